@@ -179,8 +179,15 @@
     </dependencies>
   </dependencyManagement>
 
-  <!-- The test libraries that all modules use. -->
+  <!-- The libraries that all modules use. -->
   <dependencies>
+    <dependency>
+      <!-- Nullness annotations. They are not needed at run time, so the jar and the client's users do not get them. -->
+      <groupId>org.jspecify</groupId>
+      <artifactId>jspecify</artifactId>
+      <version>1.0.0</version>
+      <scope>provided</scope>
+    </dependency>
     <dependency>
       <groupId>org.junit.jupiter</groupId>
       <artifactId>junit-jupiter</artifactId>

@@ -23,6 +23,7 @@ import kvctl.cli.core.syntax.Tokenizer;
 import kvctl.cli.verify.workload.FaultLog;
 import kvctl.cli.verify.workload.SystemUnderTest;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Model.CommandSpec;
 
@@ -169,7 +170,7 @@ public final class CommandDispatcher implements CommandRunner {
     }
 
     /** Creates the picocli command for an entry of {@link CommandTable}, including all its subcommands. */
-    private CommandLine createCommand(CommandTable.CommandInfo row, Object parent) {
+    private CommandLine createCommand(CommandTable.CommandInfo row, @Nullable Object parent) {
         Object instance = instantiateCommand(row, parent);
         CommandLine command = new CommandLine(instance);
         CommandTable.subcommandsOf(row.name())
@@ -212,7 +213,7 @@ public final class CommandDispatcher implements CommandRunner {
      * Returns the name of the top-level command that the arguments invoke, or null if finding it requires parsing with
      * the full command tree.
      */
-    static String findCommandName(String... args) {
+    static @Nullable String findCommandName(String... args) {
         if (args.length == 1 && (args[0].equals("--help") || args[0].equals("-h"))) {
             return "help";
         }
@@ -234,7 +235,7 @@ public final class CommandDispatcher implements CommandRunner {
      * Builds a command tree that contains only the named top-level command, or all commands if {@code commandName} is
      * null.
      */
-    private CommandLine buildTree(String commandName) {
+    private CommandLine buildTree(@Nullable String commandName) {
         CommandLine root = new CommandLine(new RootCommand(shell, this));
         if (commandName != null) {
             addTopLevelCommand(root, commandName);

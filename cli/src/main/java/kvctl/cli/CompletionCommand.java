@@ -9,6 +9,7 @@ import java.util.function.Predicate;
 import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.shell.Shell;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.ArgSpec;
@@ -242,7 +243,8 @@ final class CompletionCommand implements Callable<Integer> {
         return out.toString();
     }
 
-    private static void appendFishRule(StringBuilder out, String condition, String ruleArgs, String description) {
+    private static void appendFishRule(
+            StringBuilder out, @Nullable String condition, String ruleArgs, String description) {
         out.append("complete -c kvctl ");
         if (condition != null) {
             out.append("-n '").append(condition).append("' ");

@@ -8,6 +8,7 @@ import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CommandTable;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
@@ -43,7 +44,7 @@ final class HelpCommand implements Callable<Integer> {
             paramLabel = "COMMAND",
             arity = "0..*",
             description = "A command, a command group, exit-codes, prompt, or a term such as shard or leader.")
-    private List<String> topics;
+    private @Nullable List<String> topics;
 
     @Option(names = "--all", description = "List all commands with their summaries, and the global options.")
     private boolean all;

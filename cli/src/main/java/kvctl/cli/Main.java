@@ -13,6 +13,7 @@ import kvctl.cli.core.shell.WriteRequest;
 import kvctl.cli.core.syntax.Tokenizer;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /** The entry point of the kvctl jar. */
 public final class Main {
@@ -72,7 +73,7 @@ public final class Main {
      *
      * @return the command to run, or null if the command line needs the full parser
      */
-    private static Callable<Integer> parseFastPath(Shell shell, String[] args) {
+    private static @Nullable Callable<Integer> parseFastPath(Shell shell, String[] args) {
         for (String arg : args) {
             if (arg.startsWith("-") || !arg.isEmpty() && Tokenizer.TYPOGRAPHIC_DASHES.indexOf(arg.charAt(0)) >= 0) {
                 return null;

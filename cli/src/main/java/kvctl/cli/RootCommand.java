@@ -12,6 +12,7 @@ import kvctl.cli.core.shell.HelpOverview;
 import kvctl.cli.core.shell.Settings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.Model.CommandSpec;
@@ -58,21 +59,21 @@ final class RootCommand implements Callable<Integer> {
             scope = ScopeType.INHERIT,
             paramLabel = "NAME",
             description = "The cluster to connect to: its name, or host:port of one of its nodes (KVCTL_CLUSTER).")
-    private String cluster;
+    private @Nullable String cluster;
 
     @Option(
             names = "--token-file",
             scope = ScopeType.INHERIT,
             paramLabel = "FILE",
             description = "File with the cluster's token; overrides KVCTL_TOKEN. Local clusters need neither.")
-    private String tokenFile;
+    private @Nullable String tokenFile;
 
     @Option(
             names = "--tls",
             scope = ScopeType.INHERIT,
             paramLabel = "DIR",
             description = "Directory with the cluster's ca.pem, for -c host:port (KVCTL_TLS).")
-    private String tls;
+    private @Nullable String tls;
 
     @Option(
             names = {"-o", "--output"},
@@ -80,7 +81,7 @@ final class RootCommand implements Callable<Integer> {
             paramLabel = "FORMAT",
             description =
                     "auto, table, json, ndjson, csv, tsv or raw. auto is a table on a terminal, and tsv elsewhere (KVCTL_OUTPUT).")
-    private Format format;
+    private @Nullable Format format;
 
     @Option(names = "--no-header", scope = ScopeType.INHERIT, description = "Omit the header row of csv and tsv.")
     private boolean noHeader;
@@ -91,7 +92,7 @@ final class RootCommand implements Callable<Integer> {
             paramLabel = "WHEN",
             converter = ColorModeConverter.class,
             description = "Colours: auto, always or never.")
-    private String color;
+    private @Nullable String color;
 
     @Option(
             names = "--timeout",
@@ -100,7 +101,7 @@ final class RootCommand implements Callable<Integer> {
             converter = DurationConverter.class,
             description = "Timeout for one request, such as 500ms (default 2s); for 'wait', the total time to"
                     + " wait (KVCTL_TIMEOUT).")
-    private Long timeoutMs;
+    private @Nullable Long timeoutMs;
 
     @Option(names = "--debug", scope = ScopeType.INHERIT, description = "Show stack traces of errors.")
     private boolean debug;
@@ -119,14 +120,14 @@ final class RootCommand implements Callable<Integer> {
             paramLabel = "COMMAND",
             converter = ScriptRunner.SourceArgument.Converter.class,
             description = "Run this command. Multiple -e and -f options run in order.")
-    private List<ScriptRunner.SourceArgument> lines;
+    private @Nullable List<ScriptRunner.SourceArgument> lines;
 
     @Option(
             names = "-f",
             paramLabel = "FILE",
             converter = ScriptRunner.SourceArgument.Converter.class,
             description = "Run the commands in this file; - is standard input.")
-    private List<ScriptRunner.SourceArgument> files;
+    private @Nullable List<ScriptRunner.SourceArgument> files;
 
     @Option(
             names = "--keep-going",

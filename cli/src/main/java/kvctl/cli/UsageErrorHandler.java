@@ -16,6 +16,7 @@ import kvctl.cli.core.syntax.PastedPromptDetector;
 import kvctl.cli.core.syntax.Tokenizer;
 import kvctl.text.Confusables;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.MissingParameterException;
 import picocli.CommandLine.Model.ArgSpec;
@@ -179,7 +180,7 @@ final class UsageErrorHandler
      * Returns the command line without the leading prompt signs, list numbers and bullets that were pasted with it, or
      * null if no known command follows them.
      */
-    private static String stripPastedPrefix(CommandLine command, List<String> args, String mark) {
+    private static @Nullable String stripPastedPrefix(CommandLine command, List<String> args, String mark) {
         int first = args.indexOf(mark);
         while (first < args.size() && PastedPromptDetector.isPromptOrListMarker(args.get(first))) {
             first++;
@@ -194,7 +195,7 @@ final class UsageErrorHandler
     }
 
     private UserException unmatchedArgumentError(
-            CommandLine command, String arg, String escapedLine, String helpHint, List<String> args) {
+            CommandLine command, String arg, @Nullable String escapedLine, String helpHint, List<String> args) {
         String name = command.getCommandName();
         if (arg.startsWith("-") && arg.length() > 1) {
             List<String> optionNames = new ArrayList<>();
@@ -312,7 +313,7 @@ final class UsageErrorHandler
      * @return null if there is no such argument, if the command takes neither keys nor values, or if the command line
      *     is not safe to suggest
      */
-    private static String suggestDoubleDash(CommandSpec command, List<String> args) {
+    private static @Nullable String suggestDoubleDash(CommandSpec command, List<String> args) {
         if (!takesKeysOrValues(command)) {
             return null;
         }

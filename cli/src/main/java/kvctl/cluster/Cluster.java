@@ -6,6 +6,7 @@ import kvctl.cluster.view.Survey;
 import kvctl.cluster.view.Time;
 import kvctl.protocol.ShardMap;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A handle for inspecting a cluster, injecting faults and controlling its nodes, whether they are real processes or
@@ -40,7 +41,7 @@ public interface Cluster extends Time {
      *     also affect the client; null for none
      * @param timeoutMs the timeout of each request
      */
-    KvClient client(String colocatedNode, long timeoutMs);
+    KvClient client(@Nullable String colocatedNode, long timeoutMs);
 
     // --- faults and processes ---
 

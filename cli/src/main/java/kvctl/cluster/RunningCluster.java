@@ -8,6 +8,7 @@ import kvctl.cluster.local.Endpoints;
 import kvctl.cluster.view.Survey;
 import kvctl.cluster.view.Time;
 import kvctl.protocol.ShardMap;
+import org.jspecify.annotations.Nullable;
 
 /** A {@link Cluster} whose nodes are real processes, on this machine or on others. */
 public final class RunningCluster extends Time.Real implements Cluster, AutoCloseable {
@@ -61,7 +62,7 @@ public final class RunningCluster extends Time.Real implements Cluster, AutoClos
     }
 
     @Override
-    public KvClient client(String colocatedNode, long timeoutMs) {
+    public KvClient client(@Nullable String colocatedNode, long timeoutMs) {
         return connector.connect(colocatedNode == null ? 0 : map.nodeId(colocatedNode), timeoutMs);
     }
 

@@ -20,6 +20,7 @@ import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Injects network, disk and clock faults into running nodes, removes them, and verifies with probe messages that cut
@@ -47,7 +48,10 @@ public final class RunningFaults {
      * @param response the node's response, or null if there is none
      * @param problem the reason why there is no response or the node rejected the request; null on success
      */
-    public record Answer(String node, Response response, KvException problem) {
+    public record Answer(
+            String node,
+            @Nullable Response response,
+            @Nullable KvException problem) {
         /**
          * Returns true if the request timed out. The node's process then probably still exists, and it enforces its
          * faults until it exits.

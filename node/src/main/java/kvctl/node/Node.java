@@ -37,6 +37,7 @@ import kvctl.storage.StorageConfig;
 import kvctl.storage.StorageException;
 import kvctl.storage.StorageIdentity;
 import kvctl.text.FileErrorMessages;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -190,7 +191,7 @@ public final class Node {
     }
 
     /** Starts the event loop and the peer connections, and logs that the node is ready. */
-    private void startServing(StartupConfig config, LastBuildFile lastBuild, Tls tls) {
+    private void startServing(StartupConfig config, LastBuildFile lastBuild, @Nullable Tls tls) {
         String name = config.node().name();
         LOG.info("{}", lastBuild.formatLogLine());
         if (tls != null) {
@@ -209,7 +210,7 @@ public final class Node {
      * Returns an error message for a failed start if data files belong to another user, or null if none do. The message
      * replaces the original failure, which may look like corruption and lead the user to discard good data.
      */
-    static String describeOwnershipProblem(String node, Path dataDirectory, List<FileFlaw> problems) {
+    static @Nullable String describeOwnershipProblem(String node, Path dataDirectory, List<FileFlaw> problems) {
         return problems.stream()
                 .filter(problem -> !problem.isOpen()
                         && !problem.owner().isEmpty()
@@ -286,7 +287,7 @@ public final class Node {
         }
     }
 
-    private static Tls loadTls(Topology topology, Topology.Node node) {
+    private static @Nullable Tls loadTls(Topology topology, Topology.Node node) {
         String directory = topology.service().tls();
         try {
             if (!directory.isEmpty() && topology.nodes().size() > 1) {

@@ -5,6 +5,7 @@ import java.util.List;
 import kvctl.node.auth.AccessPolicy;
 import kvctl.node.topology.Topology;
 import kvctl.text.AccessTokenParser;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The startup arguments of a node process.
@@ -24,11 +25,11 @@ public record NodeArguments(
         String topology,
         String node,
         Path data,
-        Path log,
-        String listen,
-        String advertise,
+        @Nullable Path log,
+        @Nullable String listen,
+        @Nullable String advertise,
         Secrets secrets,
-        String launcher,
+        @Nullable String launcher,
         boolean insecure) {
 
     /**
@@ -41,7 +42,7 @@ public record NodeArguments(
      *     file
      * @param data the data token if secrets are passed in environment variables, or an empty string if it is in a file
      */
-    public record Secrets(Path tokens, Path certificates, String admin, String data) {
+    public record Secrets(@Nullable Path tokens, @Nullable Path certificates, String admin, String data) {
         public static final Secrets NONE = new Secrets(null, null, "", "");
 
         /** Returns a description that omits the token values. */
@@ -82,7 +83,7 @@ public record NodeArguments(
                 directoryOrDefault(service.tokens(), secrets.tokens()));
     }
 
-    private static String directoryOrDefault(String configured, Path fallback) {
+    private static String directoryOrDefault(String configured, @Nullable Path fallback) {
         return !configured.isEmpty() || fallback == null
                 ? configured
                 : fallback.toAbsolutePath().toString();

@@ -17,6 +17,7 @@ import ch.qos.logback.core.util.FileSize;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 
 /**
@@ -34,7 +35,7 @@ final class NodeLog {
      *
      * @param directory the log directory, or null to log to standard output
      */
-    static void configure(Path directory) {
+    static void configure(@Nullable Path directory) {
         LoggerContext context = MinimalLogbackProvider.loggerContext();
         context.reset();
 

@@ -9,6 +9,7 @@ import kvctl.node.auth.BindSafetyCheck;
 import kvctl.node.topology.Topology;
 import kvctl.node.topology.TopologyException;
 import kvctl.storage.StorageException;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -130,7 +131,7 @@ public final class NodeMain {
      * hook or a fatal error. Halts the process if its data files disappear, because the operating system would let it
      * keep writing to files that can never be found again.
      */
-    private static void awaitLauncherExit(String launcher, Path dataDirectory) {
+    private static void awaitLauncherExit(@Nullable String launcher, Path dataDirectory) {
         Optional<ProcessHandle> process = launcher == null ? Optional.empty() : findLiveProcess(launcher);
         try {
             do {

@@ -6,6 +6,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
 import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -27,7 +28,7 @@ final class SystemdNotifier {
     static final int MAX_PROGRESS_CHECKS = 360;
 
     /** The function that sends a notification to the service manager, or null if no service manager is listening. */
-    private final BiConsumer<String, String> sender;
+    private final @Nullable BiConsumer<String, String> sender;
 
     private final LongSupplier progress;
     private final CountDownLatch started = new CountDownLatch(1);
@@ -40,7 +41,7 @@ final class SystemdNotifier {
      * @param sender accepts an argument for {@value #NOTIFY_COMMAND} and a status text
      * @param progress returns a value that keeps changing while startup makes progress
      */
-    SystemdNotifier(BiConsumer<String, String> sender, LongSupplier progress) {
+    SystemdNotifier(@Nullable BiConsumer<String, String> sender, LongSupplier progress) {
         this.sender = sender;
         this.progress = progress;
     }

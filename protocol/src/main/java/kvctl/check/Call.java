@@ -1,5 +1,7 @@
 package kvctl.check;
 
+import org.jspecify.annotations.Nullable;
+
 /**
  * The invocation of an operation: what is known about a request when the client sends it. Once the outcome is known,
  * the instance methods combine it with the invocation into an {@link Operation}.
@@ -16,9 +18,9 @@ public record Call(
         int process,
         Operation.Kind kind,
         String key,
-        String argument,
+        @Nullable String argument,
         long expectedVersion,
-        String expectedValue,
+        @Nullable String expectedValue,
         long startNs) {
     public static Call get(int process, String key, long startNs) {
         return createUnconditional(process, Operation.Kind.GET, key, null, startNs);
@@ -50,12 +52,12 @@ public record Call(
     }
 
     private static Call createUnconditional(
-            int process, Operation.Kind kind, String key, String argument, long startNs) {
+            int process, Operation.Kind kind, String key, @Nullable String argument, long startNs) {
         return new Call(process, kind, key, argument, Operation.NOT_TOLD, null, startNs);
     }
 
     /** Completes this invocation as a successful get. A null {@code value} means that the key did not exist. */
-    public Operation read(long endNs, String value, long version) {
+    public Operation read(long endNs, @Nullable String value, long version) {
         return toCompletedOperation(endNs, value, version, false);
     }
 
@@ -112,7 +114,7 @@ public record Call(
                 Operation.NO_INDEX);
     }
 
-    private Operation toCompletedOperation(long endNs, String value, long version, boolean effective) {
+    private Operation toCompletedOperation(long endNs, @Nullable String value, long version, boolean effective) {
         return new Operation(
                 this, endNs, Operation.Outcome.DONE, value, version, effective, Operation.NO_GROUP, Operation.NO_INDEX);
     }

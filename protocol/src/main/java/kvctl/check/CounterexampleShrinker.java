@@ -5,6 +5,7 @@ import java.util.Comparator;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Shrinks the operations of a non-linearizable key to a counterexample small enough for a person to read. Every
@@ -161,7 +162,7 @@ final class CounterexampleShrinker {
      * Returns the operations from time {@code starts[i]} onward if they are non-linearizable from any initial state, in
      * simplified form where that preserves the violation. Otherwise returns null.
      */
-    private List<Operation> findViolatingSuffix(List<Operation> all, long[] starts, int i) {
+    private @Nullable List<Operation> findViolatingSuffix(List<Operation> all, long[] starts, int i) {
         List<Operation> reduced = historyFrom(all, starts[i]);
         List<Operation> simplified = dropUnobservedWrites(reduced);
         if (isViolated(simplified, RegisterModel.UNCONSTRAINED)) {

@@ -8,6 +8,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import kvctl.text.SourceReader;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Reads and writes histories in Jepsen's EDN format: one map per event, either at the top level or inside a vector.
@@ -181,7 +182,7 @@ final class EdnHistoryCodec {
          * Formats a key or value as EDN. Integers of up to 18 characters are written as numbers, because the models of
          * other checkers expect numbers; everything else is written as a string.
          */
-        private static String formatScalar(String text) {
+        private static String formatScalar(@Nullable String text) {
             if (text == null) {
                 return "nil";
             }

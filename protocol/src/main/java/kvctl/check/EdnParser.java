@@ -6,6 +6,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import kvctl.text.SourceReader;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A parser for the subset of EDN (extensible data notation) used in Jepsen histories: nil, booleans, numbers, strings,
@@ -128,7 +129,7 @@ final class EdnParser {
      *
      * @throws NumberFormatException if the token is an integer that does not fit in a long
      */
-    static Object parseAtom(String name) {
+    static @Nullable Object parseAtom(String name) {
         char first = name.charAt(0);
         boolean signed = name.length() > 1 && (first == '-' || first == '+');
         if (Character.isDigit(signed ? name.charAt(1) : first)) {

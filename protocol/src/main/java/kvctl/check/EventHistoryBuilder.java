@@ -6,6 +6,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Builds a history from Jepsen-style events by pairing each invocation ({@code invoke}) with its completion
@@ -183,7 +184,7 @@ final class EventHistoryBuilder {
     }
 
     /** Returns the operation kind for a Jepsen {@code :f} name, or null if the name is not a register operation. */
-    static Operation.Kind parseKind(String f) {
+    static Operation.@Nullable Kind parseKind(String f) {
         return switch (f) {
             case "read", "r", "get" -> Operation.Kind.GET;
             case "write", "w", "put" -> Operation.Kind.PUT;

@@ -7,6 +7,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The order in which the events of a history occurred, taken either from their timestamps or from their line order.
@@ -16,7 +17,10 @@ import java.util.Set;
  * @param warning a sentence that tells the user which order was chosen when lines and timestamps disagree; null if they
  *     agree
  */
-record EventOrder(List<HistoryEvent> events, long[] timesNs, String warning) {
+record EventOrder(
+        List<HistoryEvent> events,
+        long @Nullable [] timesNs,
+        @Nullable String warning) {
     /**
      * The threshold for deciding that a history's timestamps come from a nanosecond clock: the clock's resolution must
      * be finer than this, and the average gap between events at least this long.

@@ -9,6 +9,7 @@ import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
 import java.time.temporal.TemporalAccessor;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Converts event timestamps to nanoseconds. If all timestamps are integers, they are taken to be nanoseconds already.
@@ -21,7 +22,7 @@ final class EventTimestampParser {
     private EventTimestampParser() {}
 
     /** Returns the time of each event in nanoseconds, or null if any event has no usable timestamp. */
-    static long[] parseNanos(List<HistoryEvent> events) {
+    static long @Nullable [] parseNanos(List<HistoryEvent> events) {
         long[] timesNs = new long[events.size()];
         for (int i = 0; i < timesNs.length; i++) {
             if (!(events.get(i).getField("time") instanceof Long timeNs)) {
@@ -32,7 +33,7 @@ final class EventTimestampParser {
         return timesNs;
     }
 
-    private static long[] parseDecimalsAndDates(List<HistoryEvent> events) {
+    private static long @Nullable [] parseDecimalsAndDates(List<HistoryEvent> events) {
         BigDecimal[] times = new BigDecimal[events.size()];
         BigDecimal largest = BigDecimal.ZERO;
         for (int i = 0; i < times.length; i++) {
@@ -54,7 +55,7 @@ final class EventTimestampParser {
         return null;
     }
 
-    private static BigDecimal parseSeconds(Object time) {
+    private static @Nullable BigDecimal parseSeconds(Object time) {
         if (time instanceof Long integer) {
             return BigDecimal.valueOf(integer);
         }

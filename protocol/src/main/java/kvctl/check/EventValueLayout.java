@@ -5,6 +5,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The structure of the {@code :value} field in the events of a history, inferred mainly from the invocations. The value
@@ -21,7 +22,7 @@ record EventValueLayout(boolean keyed, boolean versioned) {
      * @param key the key, or null if there is none
      * @param version the version, or null if there is none
      */
-    record Parts(Object key, Object version, Object value) {}
+    record Parts(@Nullable Object key, @Nullable Object version, Object value) {}
 
     /**
      * Infers from the invocations, which must all agree, whether a history's values are preceded by a key or a version.
@@ -46,7 +47,7 @@ record EventValueLayout(boolean keyed, boolean versioned) {
             }
         }
 
-        private static Boolean requireConsistentLayout(HistoryEvent event, Boolean before, boolean now)
+        private static Boolean requireConsistentLayout(HistoryEvent event, @Nullable Boolean before, boolean now)
                 throws HistoryFormatException {
             if (before != null && before != now) {
                 event.toScalarString(event.getField("value"));

@@ -7,6 +7,7 @@ import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import kvctl.text.SourceReader;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Parses Porcupine operations (see {@link PorcupineHistoryBuilder}) that Go printed with {@code %v} or {@code %+v},
@@ -94,7 +95,7 @@ final class GoStructParser {
      * Maps the capture groups of an input or output struct to {@code names}. Returns null if the struct does not match
      * the pattern.
      */
-    private static Map<String, Object> parseStructFields(Matcher matcher, List<String> names) {
+    private static @Nullable Map<String, Object> parseStructFields(Matcher matcher, List<String> names) {
         if (!matcher.matches()) {
             return null;
         }
@@ -111,7 +112,7 @@ final class GoStructParser {
         return fields;
     }
 
-    private static Object parseNumber(String digits) {
+    private static Object parseNumber(@Nullable String digits) {
         return digits == null ? 0L : EdnParser.parseAtom(digits);
     }
 

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A history: the operations that clients invoked and the responses they received, timed by a single monotonic clock.
@@ -11,7 +12,7 @@ import java.util.TreeMap;
  *
  * @param first the initial value of every key, or null if keys did not exist initially
  */
-public record History(List<Operation> operations, String first) {
+public record History(List<Operation> operations, @Nullable String first) {
     /** The process id of the synthetic write that sets a key's initial state. */
     static final int INITIAL_STATE_PROCESS = -1;
 
@@ -24,7 +25,7 @@ public record History(List<Operation> operations, String first) {
      * Returns a history with the same operations in which every key has the given initial value. Null means that keys
      * do not exist initially.
      */
-    public History from(String initialValue) {
+    public History from(@Nullable String initialValue) {
         return new History(operations, initialValue);
     }
 

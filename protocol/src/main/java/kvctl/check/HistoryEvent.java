@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One event of a history, independent of the file format: the invocation or the completion of an operation by a
@@ -43,6 +44,7 @@ record HistoryEvent(List<String> names, List<Object> values, int line, int colum
         };
     }
 
+    @Nullable
     Object getField(String name) {
         int i = names.indexOf(name);
         return i >= 0 && i < values.size() ? values.get(i) : null;
@@ -84,7 +86,8 @@ record HistoryEvent(List<String> names, List<Object> values, int line, int colum
      *
      * @throws HistoryFormatException if the value is a list or map, which a register cannot hold
      */
-    String toScalarString(Object form) throws HistoryFormatException {
+    @Nullable
+    String toScalarString(@Nullable Object form) throws HistoryFormatException {
         if (form instanceof List<?> || form instanceof Map<?, ?>) {
             String excerpt = form.toString().replace(", ", " ");
             excerpt = excerpt.length() <= MAX_DISPLAY_CHARS ? excerpt : excerpt.substring(0, MAX_DISPLAY_CHARS) + "...";

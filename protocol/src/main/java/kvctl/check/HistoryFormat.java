@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.List;
 import kvctl.text.SourceReader;
 import kvctl.text.TextDecoder;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The file formats in which a history can be written, and the entry point for reading history files.
@@ -48,7 +49,7 @@ public enum HistoryFormat {
      * @param remark a sentence that tells the user which event order was chosen when lines and timestamps disagree;
      *     null if they agree
      */
-    public record Reading(History history, String remark) {}
+    public record Reading(History history, @Nullable String remark) {}
 
     /**
      * Reads a complete history. The format is detected from the start of the input: EDN, native JSON, JSON events,

@@ -9,6 +9,7 @@ import java.util.Locale;
 import java.util.Map;
 import kvctl.text.Confusables;
 import kvctl.text.SourceReader;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Reads and writes histories in JSON. The native format is lossless: one object per operation, usually one per line,
@@ -220,7 +221,7 @@ final class JsonHistoryCodec {
         return value;
     }
 
-    private <T> T optionalField(Map<String, Object> fields, String name, Class<T> type, T defaultValue)
+    private <T> T optionalField(Map<String, Object> fields, String name, Class<T> type, @Nullable T defaultValue)
             throws HistoryFormatException {
         Object value = fields.get(name);
         if (value == null) {
@@ -272,7 +273,7 @@ final class JsonHistoryCodec {
         }
     }
 
-    private static void writeStringField(Appendable out, String name, String value) throws IOException {
+    private static void writeStringField(Appendable out, String name, @Nullable String value) throws IOException {
         if (value != null) {
             out.append(",\"").append(name).append("\":").append(HistoryLexer.quote(value));
         }

@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
 import kvctl.text.SourceReader;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A JSON parser for history files that tracks source positions for error messages. Strings are returned as String,
@@ -99,7 +100,7 @@ final class JsonReader {
         return items;
     }
 
-    private Object readLiteral() throws IOException {
+    private @Nullable Object readLiteral() throws IOException {
         int line = text.line();
         int column = text.column();
         String token = text.readToken(DELIMITERS);

@@ -7,6 +7,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Searches for a linearization of one key's operations, using the Wing and Gong algorithm with Lowe's cache of visited
@@ -18,9 +19,11 @@ final class LinearizationSearch {
     /** An invocation or response in the doubly linked list of events that have not been linearized yet. */
     private static final class EventListNode {
         final int id;
-        final Operation call;
+        final @Nullable Operation call;
         EventListNode response;
         EventListNode previous;
+
+        @Nullable
         EventListNode next;
 
         /**
@@ -28,7 +31,7 @@ final class LinearizationSearch {
          *
          * @param call the operation if this is its invocation, or null if this is its response
          */
-        EventListNode(int id, Operation call) {
+        EventListNode(int id, @Nullable Operation call) {
             this.id = id;
             this.call = call;
         }
@@ -95,7 +98,7 @@ final class LinearizationSearch {
     private final Set<VisitedState> visited = new HashSet<>();
     private long visitedBytes;
     private List<Operation> longestPrefix = List.of();
-    private Operation stuckAt;
+    private @Nullable Operation stuckAt;
 
     LinearizationSearch(String key, List<Operation> operations, Budget budget) {
         this.key = key;
@@ -173,7 +176,7 @@ final class LinearizationSearch {
     }
 
     /** Returns the reason for giving up if the search budget is exhausted, or null if the search may continue. */
-    private String checkBudget(long steps) {
+    private @Nullable String checkBudget(long steps) {
         if (steps > budget.stepsMax()) {
             return "gave up on '" + key + "' after " + budget.stepsMax() + " steps";
         }
@@ -250,7 +253,7 @@ final class LinearizationSearch {
         return event.call != null ? event.call.startNs() : byId[event.id].endNs();
     }
 
-    private void recordLongestPrefix(EventListNode cursor) {
+    private void recordLongestPrefix(@Nullable EventListNode cursor) {
         if (cursor != null && (stuckAt == null || choices.size() > longestPrefix.size())) {
             stuckAt = byId[cursor.id];
             longestPrefix = new ArrayList<>();

@@ -1,6 +1,7 @@
 package kvctl.check;
 
 import java.util.Locale;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One operation in a history: a client's invocation and its outcome, as the client observed them. Keys and values are
@@ -19,7 +20,7 @@ public record Operation(
         Call call,
         long endNs,
         Outcome outcome,
-        String value,
+        @Nullable String value,
         long version,
         boolean effective,
         int groupId,
@@ -81,7 +82,7 @@ public record Operation(
         return call.key();
     }
 
-    public String argument() {
+    public @Nullable String argument() {
         return call.argument();
     }
 

@@ -1,6 +1,7 @@
 package kvctl.check;
 
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The sequential model of one key: a register with a value and a version. Every write that takes effect increases the
@@ -12,7 +13,7 @@ import java.util.List;
  *     it
  * @param exact false after a write whose version was not reported
  */
-record RegisterModel(ValueCertainty known, String value, long version, boolean exact) {
+record RegisterModel(ValueCertainty known, @Nullable String value, long version, boolean exact) {
     static final RegisterModel INITIAL = new RegisterModel(ValueCertainty.ALL, null, 0, true);
 
     /**
@@ -167,7 +168,7 @@ record RegisterModel(ValueCertainty known, String value, long version, boolean e
         return reportedVersion > version ? List.of(new RegisterModel(known, value, reportedVersion, true)) : List.of();
     }
 
-    private List<RegisterModel> applyWrite(ValueCertainty newKnown, String newValue, Operation op) {
+    private List<RegisterModel> applyWrite(ValueCertainty newKnown, @Nullable String newValue, Operation op) {
         long lowerBound = exact ? version : version + 1;
         if (!op.isDone() || op.version() == Operation.NOT_TOLD) {
             return List.of(new RegisterModel(newKnown, newValue, lowerBound, false));

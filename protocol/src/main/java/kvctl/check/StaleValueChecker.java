@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.ToLongFunction;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Finds stale or never-written values in the responses for one key, without a search. An operation that observes a
@@ -25,9 +26,10 @@ final class StaleValueChecker {
      * Records that an operation observed {@code value} at some point between {@code startNs} and {@code endNs}. A null
      * value means that the key did not exist.
      */
-    private record ValueObservation(Operation observer, String value, long startNs, long endNs) {
+    private record ValueObservation(
+            Operation observer, @Nullable String value, long startNs, long endNs) {
         /** Returns the observation implied by an operation's response, or null if the response reveals no value. */
-        static ValueObservation fromOperation(Operation op) {
+        static @Nullable ValueObservation fromOperation(Operation op) {
             boolean foundNone = op.kind() == Operation.Kind.DELETE && op.isDone() && !op.effective()
                     || definitelyTookEffect(op) && op.call().expectedVersion() == 0;
             boolean found = op.kind() == Operation.Kind.GET || definitelyTookEffect(op) && op.expectsValue();
@@ -45,7 +47,10 @@ final class StaleValueChecker {
      * @param other the most recently invoked one that shows a different value than {@code last}, or null if there is
      *     none
      */
-    private record ObservedValueSummary(Operation last, Object value, Operation other) {
+    private record ObservedValueSummary(
+            @Nullable Operation last,
+            @Nullable Object value,
+            @Nullable Operation other) {
         ObservedValueSummary withObservation(Operation op, Object newValue) {
             boolean same = last != null && newValue != APPENDED_VALUE && Objects.equals(newValue, value);
             if (last == null || op.startNs() > last.startNs()) {
@@ -101,7 +106,7 @@ final class StaleValueChecker {
      *
      * @param operations the operations of one key, after {@link ObservedWriteFinder} has inferred their end times
      */
-    static Verdict check(String key, List<Operation> operations) {
+    static @Nullable Verdict check(String key, List<Operation> operations) {
         StaleValueChecker checker = new StaleValueChecker(key, operations);
         for (Operation op : operations) {
             ValueObservation observation = ValueObservation.fromOperation(op);
@@ -121,7 +126,7 @@ final class StaleValueChecker {
      * Checks that some write can have produced an observed value. If the only candidate is an append, checks the value
      * before that append in the same way.
      */
-    private Verdict checkObservation(ValueObservation first) {
+    private @Nullable Verdict checkObservation(ValueObservation first) {
         ValueObservation observation = first;
         while (true) {
             List<Operation> candidates = findCandidateWrites(observation);
@@ -172,7 +177,7 @@ final class StaleValueChecker {
      * Returns the most recently invoked operation that shows a different value and completed before the observation
      * started, or null.
      */
-    private Operation findInterveningOperation(ValueObservation observation) {
+    private @Nullable Operation findInterveningOperation(ValueObservation observation) {
         return summaries[countOperationsUpToTime(completed, Operation::endNs, observation.startNs - 1)]
                 .latestOperationWithOtherValue(observation.value);
     }

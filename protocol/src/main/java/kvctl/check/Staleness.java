@@ -5,6 +5,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Checks the guarantees of stale reads (HAZARDS C10): every value read was held by the key at some time; no client
@@ -151,7 +152,7 @@ public final class Staleness {
         return maxAgeNs > 0 && write.endNs() < read.startNs() - maxAgeNs;
     }
 
-    private static Operation pickNewerVersion(Operation one, Operation other) {
+    private static Operation pickNewerVersion(@Nullable Operation one, @Nullable Operation other) {
         return one == null || other != null && other.version() > one.version() ? other : one;
     }
 
@@ -160,7 +161,7 @@ public final class Staleness {
      * of {@code minimum}. A read of a missing key is attributed to the first delete at or after the minimum version. If
      * there is no minimum, it may also have observed the initial state.
      */
-    private Operation findObservedVersion(Operation read, Operation minimum) {
+    private @Nullable Operation findObservedVersion(Operation read, @Nullable Operation minimum) {
         long version = minimum == null ? 0 : minimum.version();
         if (version == 0 || read.value() != null) {
             return read.version() >= version ? read : null;

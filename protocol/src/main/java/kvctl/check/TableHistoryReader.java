@@ -8,6 +8,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import kvctl.text.Confusables;
 import kvctl.text.SourceReader;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Reads histories with one event per line, as in Jepsen's {@code history.txt} and its log. By default the columns are
@@ -38,7 +39,7 @@ final class TableHistoryReader {
     private static final Pattern JEPSEN_LOG_PREFIX =
             Pattern.compile("\\bjepsen\\.util(?:[\\s\\h]*[-:\u2013\u2014][\\s\\h]*|[\\s\\h]+(?=[0-9:]))");
 
-    private List<String> columns;
+    private @Nullable List<String> columns;
     private boolean hasHeader;
     private char separator;
 

@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.List;
 import kvctl.text.Confusables;
 import kvctl.text.SourceReader;
+import org.jspecify.annotations.Nullable;
 
 /** Splits a row of a history table into cells and parses their values. Stateless. */
 final class TableTokenizer {
@@ -113,7 +114,7 @@ final class TableTokenizer {
      * Parses a cell into a value as {@link EdnParser} represents it. A cell that is not a single EDN form is returned
      * as text.
      */
-    static Object parseValue(String cell) throws IOException {
+    static @Nullable Object parseValue(String cell) throws IOException {
         if (isNullLiteral(cell)) {
             return null;
         }

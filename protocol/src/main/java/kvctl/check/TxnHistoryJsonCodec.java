@@ -13,6 +13,7 @@ import kvctl.check.TxnOperation.Outcome;
 import kvctl.protocol.Txn;
 import kvctl.text.SourceReader;
 import kvctl.text.TextDecoder;
+import org.jspecify.annotations.Nullable;
 
 /** Reads and writes a {@link TxnHistory} as JSON Lines. Unknown fields are rejected, as in {@link JsonHistoryCodec}. */
 final class TxnHistoryJsonCodec {
@@ -154,7 +155,8 @@ final class TxnHistoryJsonCodec {
      *
      * @param defaultValue the value to use if the field is absent, or null if the field is required
      */
-    private <T> T requireFieldOfType(String name, Class<T> type, T defaultValue) throws HistoryFormatException {
+    private <T> T requireFieldOfType(String name, Class<T> type, @Nullable T defaultValue)
+            throws HistoryFormatException {
         Object value = fields.containsKey(name) ? fields.get(name).value() : defaultValue;
         if (!type.isInstance(value)) {
             String expectedType = type == Long.class ? "an integer" : type == String.class ? "a string" : "an array";

@@ -12,6 +12,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.stream.Collectors;
 import kvctl.check.TxnOperation.Outcome;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Searches for a linearization of one hash tag's operations that {@link TxnModel} accepts. The expiry of a key is an
@@ -42,10 +43,10 @@ final class TxnLinearizationSearch {
 
     /** A partial linearization, represented by its last step and a link to the preceding prefix. */
     private static final class PartialLinearization {
-        final PartialLinearization parent;
+        final @Nullable PartialLinearization parent;
 
         /** The operation of the last step, or null if that step is the expiry of a key. */
-        final TxnOperation last;
+        final @Nullable TxnOperation last;
 
         final SearchState searchState;
         final BitSet appliedUnknowns;
@@ -59,8 +60,8 @@ final class TxnLinearizationSearch {
         final int firstRemainingId;
 
         PartialLinearization(
-                PartialLinearization parent,
-                TxnOperation last,
+                @Nullable PartialLinearization parent,
+                @Nullable TxnOperation last,
                 SearchState searchState,
                 BitSet appliedUnknowns,
                 int length) {

@@ -5,6 +5,7 @@ import java.util.Map;
 import kvctl.check.TxnOperation.Answer;
 import kvctl.check.TxnOperation.Outcome;
 import kvctl.protocol.Txn;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The immutable sequential model of the keys that share one hash tag. It tracks the earliest time at which each key may
@@ -37,6 +38,7 @@ record TxnModel(Map<String, KeyState> keyStates, long version) {
      * Returns the state after applying an operation, or null if its response is impossible in this state. An operation
      * with an unknown outcome is assumed to take effect.
      */
+    @Nullable
     TxnModel nextState(TxnOperation op, TxnHistory.Clocks clocks) {
         if (op.txn() == null) {
             return isValidRead(op, keyStates.get(op.key()), clocks) ? this : null;
@@ -57,7 +59,7 @@ record TxnModel(Map<String, KeyState> keyStates, long version) {
         return applyWrites(op, clocks);
     }
 
-    private static boolean isValidRead(TxnOperation op, KeyState keyState, TxnHistory.Clocks clocks) {
+    private static boolean isValidRead(TxnOperation op, @Nullable KeyState keyState, TxnHistory.Clocks clocks) {
         Answer answer = op.answer();
         if (keyState == null || answer.value() == null) {
             return keyState == null && answer.value() == null;
@@ -69,7 +71,7 @@ record TxnModel(Map<String, KeyState> keyStates, long version) {
         return ttlMatches && keyState.value.equals(answer.value()) && matchesVersion(keyState, answer.version());
     }
 
-    private static boolean matchesVersion(KeyState keyState, long version) {
+    private static boolean matchesVersion(@Nullable KeyState keyState, long version) {
         return keyState == null
                 ? version == 0
                 : version != 0 && (keyState.version == version || keyState.version == Operation.NOT_TOLD);
@@ -79,7 +81,7 @@ record TxnModel(Map<String, KeyState> keyStates, long version) {
      * Returns whether a condition can evaluate to {@code holds}. Both results are possible if the model does not know
      * the key's version or remaining TTL.
      */
-    private static boolean canConditionEvaluateTo(boolean holds, Txn.Condition condition, KeyState keyState) {
+    private static boolean canConditionEvaluateTo(boolean holds, Txn.Condition condition, @Nullable KeyState keyState) {
         long number = condition.number();
         return switch (condition.test()) {
             case VERSION_IS, VERSION_IS_NOT -> {
@@ -99,7 +101,7 @@ record TxnModel(Map<String, KeyState> keyStates, long version) {
         };
     }
 
-    private TxnModel applyWrites(TxnOperation op, TxnHistory.Clocks clocks) {
+    private @Nullable TxnModel applyWrites(TxnOperation op, TxnHistory.Clocks clocks) {
         Answer answer = op.answer();
         long commitVersion = answer.outcome() == Outcome.COMMITTED ? answer.version() : Operation.NOT_TOLD;
         Map<String, KeyState> after = new HashMap<>(keyStates);
@@ -132,7 +134,8 @@ record TxnModel(Map<String, KeyState> keyStates, long version) {
     }
 
     /** Returns the state of a key after a write, or null if the key does not exist afterwards. */
-    private static KeyState applyWrite(Txn.Write write, KeyState old, long sum, long version, long expiryNs) {
+    private static @Nullable KeyState applyWrite(
+            Txn.Write write, @Nullable KeyState old, long sum, long version, long expiryNs) {
         String value = TxnOperation.text(write.value());
         long oldExpiryNs = old == null ? NEVER : old.earliestExpiryNs;
         return switch (write.action()) {
@@ -155,7 +158,7 @@ record TxnModel(Map<String, KeyState> keyStates, long version) {
      * Returns whether a write definitely changes its key and so needs a new version. Replacing one TTL with another may
      * yield the same expiry millisecond, which is not a change.
      */
-    private static boolean requiresNewVersion(Txn.Write write, KeyState old, long expiryNs) {
+    private static boolean requiresNewVersion(Txn.Write write, @Nullable KeyState old, long expiryNs) {
         return switch (write.action()) {
             case PUT, APPEND, INCR, PUBLISH -> true;
             case DELETE -> old != null;
@@ -167,7 +170,7 @@ record TxnModel(Map<String, KeyState> keyStates, long version) {
      * Returns the result of an increment, or null if it is rejected because the value is not an integer or the sum
      * overflows.
      */
-    private static Long tryIncrement(KeyState keyState, long delta) {
+    private static @Nullable Long tryIncrement(@Nullable KeyState keyState, long delta) {
         Long number = keyState == null ? Long.valueOf(0) : Txn.integer(TxnOperation.toBytes(keyState.value));
         try {
             return number == null ? null : Math.addExact(number, delta);

@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.stream.Collectors;
 import kvctl.protocol.Txn;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One get or transaction in a history, with its outcome as the client observed it. Keys and values are bytes
@@ -14,7 +15,8 @@ import kvctl.protocol.Txn;
  * @param txn the transaction, or null for a get
  * @param endNs the time of the response, or {@link Operation#OPEN} if the outcome is unknown
  */
-public record TxnOperation(int process, String key, Txn txn, long startNs, long endNs, Answer answer) {
+public record TxnOperation(
+        int process, @Nullable String key, @Nullable Txn txn, long startNs, long endNs, Answer answer) {
     /** The possible outcomes of a get or transaction. */
     public enum Outcome {
         /** A get completed and returned a result. */
@@ -39,7 +41,7 @@ public record TxnOperation(int process, String key, Txn txn, long startNs, long 
      * @param number for a get, the remaining TTL in milliseconds (0 if the key has no TTL); for a commit, the result of
      *     its last increment; otherwise the zero-based index of the condition that failed
      */
-    public record Answer(Outcome outcome, String value, long version, long number) {
+    public record Answer(Outcome outcome, @Nullable String value, long version, long number) {
         /** Returns a response that carries only an outcome. */
         public static Answer of(Outcome outcome) {
             return new Answer(outcome, null, 0, 0);

@@ -18,6 +18,7 @@ import kvctl.protocol.Response;
 import kvctl.protocol.Txn;
 import kvctl.protocol.Txn.Condition;
 import kvctl.protocol.Txn.Write;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A random transaction workload: generates requests on keys that share a hash tag, sends them and records the history.
@@ -248,7 +249,7 @@ public final class TxnWorkload {
     // --- recording ---
 
     private CompletableFuture<TxnOperation> sendAndRecord(
-            int process, String key, Txn txn, Supplier<CompletableFuture<Result>> send) {
+            int process, @Nullable String key, @Nullable Txn txn, Supplier<CompletableFuture<Result>> send) {
         int index = recordInvocation(process, key, txn);
         return send.get().handle((result, thrown) -> {
             Answer answer = thrown == null ? toResponse(txn, result) : Answer.of(classifyFailure(thrown));
@@ -284,7 +285,7 @@ public final class TxnWorkload {
         return operations.get(index);
     }
 
-    private static Answer toResponse(Txn txn, Result result) {
+    private static Answer toResponse(@Nullable Txn txn, Result result) {
         if (txn == null) {
             String value = result.value() == null ? null : TxnOperation.text(result.value());
             return new Answer(Outcome.READ, value, result.version(), result.ttlMs());

@@ -2,6 +2,7 @@ package kvctl.check;
 
 import java.util.List;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The result of checking a history, with a counterexample if it is not linearizable.
@@ -22,8 +23,8 @@ import java.util.stream.Collectors;
  */
 public record Verdict(
         Kind kind,
-        String key,
-        String reason,
+        @Nullable String key,
+        @Nullable String reason,
         List<Operation> operations,
         List<Operation> window,
         boolean anyStart,
@@ -71,7 +72,7 @@ public record Verdict(
         return new Verdict(Kind.VIOLATED, key, reason, operations, operations, false, Counts.NONE, false);
     }
 
-    static Verdict unknown(String key, String reason) {
+    static Verdict unknown(@Nullable String key, String reason) {
         return new Verdict(Kind.UNKNOWN, key, reason, List.of(), List.of(), false, Counts.NONE, false);
     }
 

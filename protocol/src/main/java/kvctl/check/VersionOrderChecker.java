@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Checks one key in O(n log n) time, using the versions in the responses. Versions order the writes, and each read
@@ -21,9 +22,12 @@ final class VersionOrderChecker {
          * The write that created this version, or null if the version was observed but its write has yet to be found
          * among the indeterminate writes.
          */
+        @Nullable
         Operation write;
 
+        @Nullable
         String value;
+
         final List<Operation> readers = new ArrayList<>();
         long earliestNs = Long.MIN_VALUE;
     }
@@ -41,7 +45,7 @@ final class VersionOrderChecker {
     }
 
     /** Checks the operations of one key by version order. Returns null if the check is inconclusive. */
-    static Verdict check(String key, List<Operation> operations) {
+    static @Nullable Verdict check(String key, List<Operation> operations) {
         for (Operation op : operations) {
             if (op.isDone() && op.version() == Operation.NOT_TOLD) {
                 return null;
@@ -239,7 +243,7 @@ final class VersionOrderChecker {
         return Verdict.OK;
     }
 
-    private static Operation pickFirstCompleted(Operation one, Operation other) {
+    private static Operation pickFirstCompleted(@Nullable Operation one, @Nullable Operation other) {
         return one == null || other != null && other.endNs() < one.endNs() ? other : one;
     }
 
@@ -247,7 +251,7 @@ final class VersionOrderChecker {
      * Returns whether the response of an operation that observed a version (a get, or a CAS or delete that changed
      * nothing) is consistent with {@code value}.
      */
-    private static boolean isResponseConsistentWithValue(Operation reader, String value) {
+    private static boolean isResponseConsistentWithValue(Operation reader, @Nullable String value) {
         return switch (reader.kind()) {
             case GET -> value != null && value.equals(reader.value());
             case CAS ->
@@ -270,7 +274,7 @@ final class VersionOrderChecker {
         };
     }
 
-    private static String valueAfterWrite(Operation write, VersionEntry previous) {
+    private static @Nullable String valueAfterWrite(Operation write, VersionEntry previous) {
         return switch (write.kind()) {
             case DELETE -> null;
             case APPEND -> previous.value == null ? write.argument() : previous.value + write.argument();
@@ -282,7 +286,7 @@ final class VersionOrderChecker {
      * Returns the only indeterminate write that can have produced the value read at a version, or null if there is none
      * or more than one.
      */
-    private Operation findUniqueWriter(VersionEntry versionEntry, VersionEntry previous, long version) {
+    private @Nullable Operation findUniqueWriter(VersionEntry versionEntry, VersionEntry previous, long version) {
         String observedValue = null;
         for (Operation reader : versionEntry.readers) {
             observedValue = reader.kind() == Operation.Kind.GET ? reader.value() : observedValue;

@@ -6,6 +6,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Indexes the writes of one key that took effect, or may have, by the value or suffix that they write. Deletes are
@@ -38,7 +39,7 @@ final class WriteIndex {
      * Returns all writes that can have been the last one to produce {@code value}, as lists that are each sorted by
      * invocation time.
      */
-    List<List<Operation>> findCandidates(String value) {
+    List<List<Operation>> findCandidates(@Nullable String value) {
         List<List<Operation>> found = new ArrayList<>(1);
         if (overwritesByValue.containsKey(value)) {
             found.add(overwritesByValue.get(value));
@@ -53,6 +54,7 @@ final class WriteIndex {
     }
 
     /** Returns the only write that can have produced {@code value}, or null if there is none or more than one. */
+    @Nullable
     Operation findUniqueWriter(String value) {
         List<List<Operation>> found = findCandidates(value);
         return found.size() == 1 && found.get(0).size() == 1 ? found.get(0).get(0) : null;

@@ -11,6 +11,7 @@ import kvctl.protocol.Op;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.Txn;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The state of one client request across all of its retries. Apart from the future, it is modified only on behalf of
@@ -64,13 +65,13 @@ final class Call implements Runnable {
     final String operationName;
 
     /** The key that is used for routing and in error messages, or null if the request has no key. */
-    final byte[] key;
+    final byte @Nullable [] key;
 
     final int pinnedShardId;
     final int pinnedGroupId;
 
     /** The address of the only node that may respond, or null if the call is not pinned to an address. */
-    final String pinnedAddress;
+    final @Nullable String pinnedAddress;
 
     /** The id of the only node that may respond, or 0 if the call is not pinned to a node id. */
     final int pinnedNodeId;
@@ -84,9 +85,9 @@ final class Call implements Runnable {
     final boolean isConfigChange;
 
     /** The consistency options of a read that overrides the cluster's default; otherwise null. */
-    final Reads reads;
+    final @Nullable Reads reads;
 
-    private final Ack ack;
+    private final @Nullable Ack ack;
     private final Function<Request.Tag, Request> requestFactory;
     final CompletableFuture<Result> future = new CompletableFuture<>();
     final long timeoutMs;
@@ -106,8 +107,13 @@ final class Call implements Runnable {
 
     int shardId = -1;
     int groupId = NO_GROUP;
+
+    @Nullable
     DeduplicationSession session;
-    Request.Tag tag;
+
+    Request.@Nullable Tag tag;
+
+    @Nullable
     Request request;
 
     /**
@@ -145,7 +151,9 @@ final class Call implements Runnable {
     /** Whether the call is routed to the target group of a shard migration instead of the shard's current owner. */
     boolean useMigrationTarget;
 
+    @Nullable
     NodeLink awaitedLink;
+
     final List<Attempt> pendingAttempts = new ArrayList<>(1);
 
     /**
@@ -155,9 +163,10 @@ final class Call implements Runnable {
     int staleReplicaCount;
 
     /** The text of the latest rejection, for the error message if the call times out; null if there has been none. */
+    @Nullable
     String lastRejection;
 
-    Response.Code lastRejectionCode;
+    Response.@Nullable Code lastRejectionCode;
 
     Call(CallDispatcher dispatcher, Builder builder) {
         this.dispatcher = dispatcher;
@@ -263,6 +272,8 @@ final class Call implements Runnable {
         boolean isConfigChange;
         Reads reads;
         Ack ack;
+
+        @Nullable
         RequestId requestId;
 
         /** An upper bound on this call's timeout. The client's request timeout applies if it is shorter. */

@@ -10,6 +10,7 @@ import java.util.function.BiFunction;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Drives each call to completion: it routes the request, sends it, retries it and times it out. The dispatcher runs on
@@ -58,6 +59,7 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener {
         this.nextRoundRobinIndex = transport.random().nextInt(1 << 16);
     }
 
+    @Nullable
     ShardMap shardMap() {
         return connections.shardMap();
     }
@@ -403,7 +405,7 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener {
     }
 
     @Override
-    public void onShardMapChanged(ShardMap previous) {
+    public void onShardMapChanged(@Nullable ShardMap previous) {
         for (Call call : List.copyOf(active)) {
             if (call.state == Call.State.AWAITING_MAP) {
                 route(call);
@@ -568,7 +570,7 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener {
     }
 
     /** Completes a call and releases its resources. Exactly one of {@code result} and {@code failure} is non-null. */
-    private void finishCall(Call call, Result result, KvException failure) {
+    private void finishCall(Call call, @Nullable Result result, @Nullable KvException failure) {
         call.state = Call.State.DONE;
         for (Call.Attempt attempt : call.pendingAttempts) {
             attempt.node.pendingAttempts.remove(attempt.correlationId);
@@ -613,7 +615,7 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener {
      * Releases a finished write's sequence number. If the outcome is unknown, the session is retired instead, because
      * the write may still be retried with its request id.
      */
-    private void releaseSequenceNumber(Call call, KvException failure) {
+    private void releaseSequenceNumber(Call call, @Nullable KvException failure) {
         if (failure != null && failure.outcome() == KvException.Outcome.UNKNOWN) {
             call.session.retire();
         } else {

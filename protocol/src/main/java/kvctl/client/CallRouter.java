@@ -5,6 +5,7 @@ import java.util.List;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Shards;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Routes a call to a shard, a Raft group and one of that group's nodes. During a migration, either the source or the
@@ -23,6 +24,7 @@ final class CallRouter {
      *
      * @return null on success, or an error message if the call names a node, shard or group that does not exist
      */
+    @Nullable
     String resolveShardAndGroup(Call call) {
         ShardMap map = connections.shardMap();
         int shards = map.shardGroups().length;
@@ -84,6 +86,7 @@ final class CallRouter {
      * replicas were too stale. Returns null if every candidate has a pending attempt for this call or has failed
      * recently.
      */
+    @Nullable
     NodeLink chooseNode(Call call, long nowMs) {
         if (call.pinnedNodeId != 0) {
             return connections.linkById(call.pinnedNodeId);
@@ -134,7 +137,7 @@ final class CallRouter {
         return !call.hasPendingAttemptAt(node) && isHealthy(node, nowMs);
     }
 
-    static boolean isHealthy(NodeLink node, long nowMs) {
+    static boolean isHealthy(@Nullable NodeLink node, long nowMs) {
         return node != null && !node.isSuspect(nowMs) && !node.hasFailedRecently(nowMs);
     }
 }

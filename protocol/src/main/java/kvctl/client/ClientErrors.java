@@ -13,6 +13,7 @@ import java.util.concurrent.CompletionException;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Tls;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Creates the {@link KvException} for a failed call. Each message is one line that says what happened and where, and a
@@ -35,7 +36,7 @@ final class ClientErrors {
         return cause instanceof KvException known ? known : internalError(cause, KvException.Outcome.UNKNOWN, null);
     }
 
-    static KvException internalError(Throwable cause, KvException.Outcome outcome, RequestId id) {
+    static KvException internalError(Throwable cause, KvException.Outcome outcome, @Nullable RequestId id) {
         KvException error = new KvException(KvException.Code.INTERNAL, outcome, "Internal error: " + cause, null, id);
         error.initCause(cause);
         return error;

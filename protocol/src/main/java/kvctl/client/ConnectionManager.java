@@ -11,6 +11,7 @@ import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Manages the client's connections to nodes and its cached cluster metadata: the latest shard map, the last known
@@ -26,7 +27,7 @@ final class ConnectionManager {
          *
          * @param previous the previous map, or null if this is the first one
          */
-        void onShardMapChanged(ShardMap previous);
+        void onShardMapChanged(@Nullable ShardMap previous);
 
         /** Called when the connection to a node has opened, so the calls that were waiting for it can be sent. */
         void onConnected(NodeLink node);
@@ -48,13 +49,13 @@ final class ConnectionManager {
     private final Map<Integer, ShardMap.Group> groups = new TreeMap<>();
     private final Map<Integer, Integer> leaders = new TreeMap<>();
     private final List<NodeLink> endpoints = new ArrayList<>();
-    private ShardMap map;
+    private @Nullable ShardMap map;
 
     /**
      * The newest state of each shard that this client has seen (its session watermark), indexed by shard id. The array
      * and its elements are null until a response has been recorded.
      */
-    private Seen[] watermarks;
+    private Seen @Nullable [] watermarks;
 
     private String clusterId;
     private int nextEndpoint;
@@ -64,7 +65,7 @@ final class ConnectionManager {
      * forwards; null if there is none. When it is set, the other nodes are also tried on loopback first, because their
      * host names may not resolve here.
      */
-    private String forwardedEndpoint;
+    private @Nullable String forwardedEndpoint;
 
     private int forwardedNodeId;
 
@@ -82,6 +83,7 @@ final class ConnectionManager {
     }
 
     /** Returns the latest shard map, or null if none has been received yet. */
+    @Nullable
     ShardMap shardMap() {
         return map;
     }
@@ -99,12 +101,13 @@ final class ConnectionManager {
     }
 
     /** Returns the link to a node, or null if the shard map has no such node. */
+    @Nullable
     NodeLink linkById(int nodeId) {
         return linksById.get(nodeId);
     }
 
     /** Returns the group with this id, or null if the shard map has no such group. */
-    ShardMap.Group group(int groupId) {
+    ShardMap.@Nullable Group group(int groupId) {
         return groups.get(groupId);
     }
 
@@ -228,7 +231,7 @@ final class ConnectionManager {
      * several nodes in the shard map use the port that is known to be forwarded, only the node already reached through
      * it gets that address.
      */
-    private String forwardedAddressOf(ShardMap.Node node) {
+    private @Nullable String forwardedAddressOf(ShardMap.Node node) {
         boolean isRemote = forwardedEndpoint != null && !isLoopbackHost(node.host());
         if (!isRemote || forwardedEndpoint.endsWith(":" + node.port()) && node.nodeId() != forwardedNodeId) {
             return null;
@@ -331,7 +334,7 @@ final class ConnectionManager {
      * Sends a call on the node's connection and returns the new attempt, or null if the request was not sent and never
      * will be.
      */
-    Call.Attempt send(NodeLink node, Call call, long timeLeftMs) {
+    Call.@Nullable Attempt send(NodeLink node, Call call, long timeLeftMs) {
         long correlationId = node.nextCorrelationId++;
         if (!node.link.send(new Frame.Ask(correlationId, timeLeftMs, call.request))) {
             return null;

@@ -6,6 +6,7 @@ import java.nio.file.Path;
 import java.util.Objects;
 import kvctl.protocol.ListeningSocket;
 import kvctl.protocol.Tls;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The credentials of a client: the access token that it authenticates with, and the TLS certificates that it uses to
@@ -20,8 +21,8 @@ public final class Credentials {
     public static final Credentials NONE = new Credentials("", null);
 
     private final String token;
-    private final Path folder;
-    private Tls tls;
+    private final @Nullable Path folder;
+    private @Nullable Tls tls;
 
     /**
      * Creates credentials from an access token and a certificate directory.
@@ -29,7 +30,7 @@ public final class Credentials {
      * @param token the token that grants more than anonymous access, or empty for none
      * @param tls the certificate directory in the layout that {@link Tls} reads, or null for unencrypted connections
      */
-    public Credentials(String token, Path tls) {
+    public Credentials(String token, @Nullable Path tls) {
         this.token = token;
         this.folder = tls;
     }
@@ -40,7 +41,7 @@ public final class Credentials {
     }
 
     /** Returns the certificate directory, or null if TLS is not used. */
-    public Path folder() {
+    public @Nullable Path folder() {
         return folder;
     }
 
@@ -57,7 +58,7 @@ public final class Credentials {
      *
      * @throws KvException if the certificates are missing or unusable
      */
-    public synchronized Tls open() {
+    public synchronized @Nullable Tls open() {
         try {
             if (tls == null && folder != null) {
                 tls = Tls.ofClient(folder);

@@ -4,6 +4,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The future of one read from a cursor, that is a {@link Watch} or a {@link Scan}. It records whether the caller received the
@@ -16,7 +17,7 @@ final class CursorFuture<T> extends CompletableFuture<T> {
     /**
      * The result that the watch or scan produced. The future may hold something else if the caller completed it first.
      */
-    private volatile T offered;
+    private volatile @Nullable T offered;
 
     /**
      * Whether the caller has read this future's result or attached a callback. If so, the result counts as received
@@ -117,7 +118,7 @@ final class CursorFuture<T> extends CompletableFuture<T> {
         return isDone() ? join() : valueIfAbsent;
     }
 
-    private T markResultClaimed(T result) {
+    private T markResultClaimed(@Nullable T result) {
         claimed = true;
         onClaim.run();
         return result;

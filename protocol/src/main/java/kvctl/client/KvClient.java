@@ -20,6 +20,7 @@ import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.ShardStatus;
 import kvctl.protocol.Txn;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A client for a kvctl cluster. It routes each request to the leader of the key's shard and retries until the request
@@ -38,8 +39,8 @@ public final class KvClient implements AutoCloseable {
     private final ClientConfig config;
     private final CallDispatcher dispatcher;
     private final AtomicInteger pendingCalls;
-    private final Reads reads;
-    private final Ack ack;
+    private final @Nullable Reads reads;
+    private final @Nullable Ack ack;
     private final SharedDeadline sharedDeadline;
     private final boolean zeroCopy;
     /** One year. Request timeouts are capped at this value so that deadlines cannot overflow. */
@@ -60,7 +61,7 @@ public final class KvClient implements AutoCloseable {
         transport.start(dispatcher::onTimer, this::onTransportFailure);
     }
 
-    private KvClient(KvClient parent, Reads reads, Ack ack, SharedDeadline sharedDeadline) {
+    private KvClient(KvClient parent, @Nullable Reads reads, @Nullable Ack ack, SharedDeadline sharedDeadline) {
         this.zeroCopy = parent.zeroCopy;
         this.config = parent.config;
         this.transport = parent.transport;
@@ -97,7 +98,7 @@ public final class KvClient implements AutoCloseable {
      * @param newReads the read options, or null for the default in the cluster's topology, which is linearizable unless
      *     configured otherwise
      */
-    public KvClient with(Reads newReads) {
+    public KvClient with(@Nullable Reads newReads) {
         return new KvClient(this, newReads, ack, sharedDeadline);
     }
 
@@ -109,7 +110,7 @@ public final class KvClient implements AutoCloseable {
      * @param newAck the acknowledgement level, or null for the default in the cluster's topology, which is a majority
      *     unless configured otherwise
      */
-    public KvClient with(Ack newAck) {
+    public KvClient with(@Nullable Ack newAck) {
         return new KvClient(this, reads, newAck, sharedDeadline);
     }
 
@@ -152,11 +153,13 @@ public final class KvClient implements AutoCloseable {
      * @param value the value to write, or null for a delete
      * @param id the request id of the write to retry, or null for a new write
      */
-    public CompletableFuture<Result> writeAsync(Op op, byte[] key, long expectedVersion, byte[] value, RequestId id) {
+    public CompletableFuture<Result> writeAsync(
+            Op op, byte[] key, long expectedVersion, byte @Nullable [] value, @Nullable RequestId id) {
         return startWrite(op, defensiveCopy(key), expectedVersion, defensiveCopy(value), id);
     }
 
-    private CompletableFuture<Result> startWrite(Op op, byte[] key, long expectedVersion, byte[] value, RequestId id) {
+    private CompletableFuture<Result> startWrite(
+            Op op, byte[] key, long expectedVersion, byte[] value, @Nullable RequestId id) {
         if (!op.writes()) {
             throw new IllegalArgumentException(op.word() + " is not a write operation");
         }
@@ -171,7 +174,7 @@ public final class KvClient implements AutoCloseable {
         return putAsync(key, value, null);
     }
 
-    public CompletableFuture<Result> putAsync(byte[] key, byte[] value, RequestId id) {
+    public CompletableFuture<Result> putAsync(byte[] key, byte[] value, @Nullable RequestId id) {
         return writeAsync(Op.PUT, key, 0, value, id);
     }
 
@@ -179,7 +182,7 @@ public final class KvClient implements AutoCloseable {
         return appendAsync(key, value, null);
     }
 
-    public CompletableFuture<Result> appendAsync(byte[] key, byte[] value, RequestId id) {
+    public CompletableFuture<Result> appendAsync(byte[] key, byte[] value, @Nullable RequestId id) {
         return writeAsync(Op.APPEND, key, 0, value, id);
     }
 
@@ -187,7 +190,7 @@ public final class KvClient implements AutoCloseable {
         return deleteAsync(key, null);
     }
 
-    public CompletableFuture<Result> deleteAsync(byte[] key, RequestId id) {
+    public CompletableFuture<Result> deleteAsync(byte[] key, @Nullable RequestId id) {
         return deleteAsync(key, 0, id);
     }
 
@@ -195,7 +198,7 @@ public final class KvClient implements AutoCloseable {
      * Deletes a key if its version equals {@code expectedVersion}. An expected version of 0 deletes the key
      * unconditionally.
      */
-    public CompletableFuture<Result> deleteAsync(byte[] key, long expectedVersion, RequestId id) {
+    public CompletableFuture<Result> deleteAsync(byte[] key, long expectedVersion, @Nullable RequestId id) {
         return writeAsync(Op.DELETE, key, expectedVersion, null, id);
     }
 
@@ -207,7 +210,7 @@ public final class KvClient implements AutoCloseable {
         return casAsync(key, expectedVersion, value, null);
     }
 
-    public CompletableFuture<Result> casAsync(byte[] key, long expectedVersion, byte[] value, RequestId id) {
+    public CompletableFuture<Result> casAsync(byte[] key, long expectedVersion, byte[] value, @Nullable RequestId id) {
         return writeAsync(Op.CAS, key, expectedVersion, value, id);
     }
 
@@ -217,11 +220,11 @@ public final class KvClient implements AutoCloseable {
      *
      * @param id the request id of the transaction to retry, or null for a new transaction
      */
-    public CompletableFuture<Result> txnAsync(Txn txn, RequestId id) {
+    public CompletableFuture<Result> txnAsync(Txn txn, @Nullable RequestId id) {
         return startTxn(defensiveCopy(txn), id);
     }
 
-    private CompletableFuture<Result> startTxn(Txn txn, RequestId id) {
+    private CompletableFuture<Result> startTxn(Txn txn, @Nullable RequestId id) {
         Call.Builder builder = new Call.Builder(Call.operationName(txn), tag -> new Request.Transact(tag, txn));
         builder.key = txn.firstKey();
         builder.isWrite = true;
@@ -255,7 +258,7 @@ public final class KvClient implements AutoCloseable {
      * @param after the {@linkplain Watch#position position} to resume after, such as a version of the key, or null to
      *     start from now
      */
-    public Watch watch(KeyEvent.Scope scope, byte[] watched, String after) {
+    public Watch watch(KeyEvent.Scope scope, byte[] watched, @Nullable String after) {
         KvClient withoutDeadline = new KvClient(this, null, null, SharedDeadline.NONE);
         return new Watch(withoutDeadline, transport::nowMs, config.failoverTimeoutMs() / 2, scope, watched)
                 .start(after);
@@ -358,7 +361,7 @@ public final class KvClient implements AutoCloseable {
      * @param bytesPerS the maximum rate at which a group receives data, in bytes per second; 0 for no limit, or
      *     negative to leave the limit unchanged
      */
-    public CompletableFuture<Result> steerMovesAsync(Boolean paused, long bytesPerS) {
+    public CompletableFuture<Result> steerMovesAsync(@Nullable Boolean paused, long bytesPerS) {
         Call.Builder builder = new Call.Builder("migrate", tag -> new Request.SteerMoves(paused, bytesPerS));
         builder.groupId = ShardMap.CONTROLLER;
         builder.isConfigChange = true;
@@ -412,7 +415,7 @@ public final class KvClient implements AutoCloseable {
     }
 
     /** Returns the value of a key decoded as UTF-8, or null if the key does not exist. */
-    public String get(String key) {
+    public @Nullable String get(String key) {
         byte[] value = await(startRead(Op.GET, utf8(key))).value();
         return value == null ? null : new String(value, StandardCharsets.UTF_8);
     }
@@ -503,7 +506,8 @@ public final class KvClient implements AutoCloseable {
      *
      * @param id the id of the request to retry, or null for a new request
      */
-    public CompletableFuture<Result> restoreAsync(int shardId, long version, List<Response.Row> rows, RequestId id) {
+    public CompletableFuture<Result> restoreAsync(
+            int shardId, long version, List<Response.Row> rows, @Nullable RequestId id) {
         List<Response.Row> copies = rows.stream().map(this::defensiveCopy).toList();
         Call.Builder builder = new Call.Builder("restore", tag -> new Request.Restore(tag, shardId, version, copies));
         builder.shardId = shardId;
@@ -526,13 +530,13 @@ public final class KvClient implements AutoCloseable {
         return startCall(builder).thenApply(Result::response);
     }
 
-    CompletableFuture<Result> startKeyOperation(Op op, Call.Builder builder, byte[] key, byte[] value) {
+    CompletableFuture<Result> startKeyOperation(Op op, Call.Builder builder, byte[] key, byte @Nullable [] value) {
         builder.key = key;
         builder.isWrite = op.writes();
         return startCallIfValid(op.hasValue() ? Limits.validateWrite(key, value) : Limits.validateKey(key), builder);
     }
 
-    private CompletableFuture<Result> startCallIfValid(String validationError, Call.Builder builder) {
+    private CompletableFuture<Result> startCallIfValid(@Nullable String validationError, Call.Builder builder) {
         return validationError == null
                 ? startCall(builder)
                 : CompletableFuture.failedFuture(KvException.notApplied(KvException.Code.BAD_REQUEST, validationError));
@@ -557,7 +561,7 @@ public final class KvClient implements AutoCloseable {
      * Copies an argument, because a request is encoded later and again for each retry. Blocking methods need the copy too: their
      * request stays in flight if the waiting thread is interrupted.
      */
-    byte[] defensiveCopy(byte[] bytes) {
+    byte @Nullable [] defensiveCopy(byte @Nullable [] bytes) {
         return zeroCopy || bytes == null ? bytes : bytes.clone();
     }
 

@@ -1,6 +1,7 @@
 package kvctl.client;
 
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Signals that a request failed. The message is a single human-readable line, and {@link #outcome} indicates whether a
@@ -71,10 +72,10 @@ public final class KvException extends RuntimeException {
 
     private final Code code;
     private final Outcome outcome;
-    private final String hint;
-    private final RequestId requestId;
+    private final @Nullable String hint;
+    private final @Nullable RequestId requestId;
 
-    KvException(Code code, Outcome outcome, String message, String hint, RequestId requestId) {
+    KvException(Code code, Outcome outcome, String message, @Nullable String hint, @Nullable RequestId requestId) {
         super(message);
         this.code = code;
         this.outcome = outcome;

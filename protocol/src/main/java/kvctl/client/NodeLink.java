@@ -3,6 +3,7 @@ package kvctl.client;
 import java.util.ArrayDeque;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The client's connection state for one node address: the node's identity, its health, and its pending requests.
@@ -22,6 +23,7 @@ final class NodeLink {
     final String address;
 
     /** A loopback address that may be forwarded to the node and is tried first, or null if there is none. */
+    @Nullable
     String forwardedAddress;
 
     /** The address of the latest connection attempt: either {@link #forwardedAddress} or {@link #address}. */
@@ -34,7 +36,7 @@ final class NodeLink {
     int protocolVersion;
 
     State state = State.IDLE;
-    Transport.Link link;
+    Transport.@Nullable Link link;
 
     /** A counter that distinguishes the events of the current connection from late events of earlier connections. */
     long generation;
@@ -56,9 +58,10 @@ final class NodeLink {
      * The latest connection problem as a phrase that follows the node's name, such as "refused the connection"; null if
      * there is none.
      */
+    @Nullable
     String problem;
 
-    Transport.Closed problemKind;
+    Transport.@Nullable Closed problemKind;
 
     NodeLink(String address) {
         this.address = address;

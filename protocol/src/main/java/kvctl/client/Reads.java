@@ -3,6 +3,7 @@ package kvctl.client;
 import java.util.Locale;
 import kvctl.protocol.DurationFormat;
 import kvctl.protocol.Freshness;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Read consistency options for {@link KvClient#with(Reads)}: the guarantee that a read gives, and which node serves it.
@@ -50,7 +51,7 @@ public record Reads(Freshness.Level level, long maxAgeMs, int from) {
      * {@code stale:500ms}. The age uses the {@link DurationFormat} format, is in seconds if it has no unit, and may be at
      * most one day. Returns null if the text is invalid.
      */
-    public static Reads of(String text) {
+    public static @Nullable Reads of(String text) {
         String lower = text.toLowerCase(Locale.ROOT);
         if (lower.startsWith(STALE_PREFIX)) {
             long maxAgeMs = DurationFormat.parseMsDefaultingToSeconds(lower.substring(STALE_PREFIX.length()));

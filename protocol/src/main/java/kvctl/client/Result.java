@@ -3,6 +3,7 @@ package kvctl.client;
 import kvctl.protocol.Freshness;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The result of a request: the response, and details of the node that served it.
@@ -18,12 +19,12 @@ import kvctl.protocol.Response;
  */
 public record Result(
         Response response,
-        Response.Relaxed relaxed,
+        Response.@Nullable Relaxed relaxed,
         int shardId,
         int nodeId,
         String node,
         int attempts,
-        Request.Tag tag) {
+        Request.@Nullable Tag tag) {
     /** The value of {@link #groupId} for a response that does not come from a particular Raft group. */
     public static final int NO_GROUP = -1;
 
@@ -42,7 +43,7 @@ public record Result(
     }
 
     /** Returns the value that was read, or null if the key does not exist. */
-    public byte[] value() {
+    public byte @Nullable [] value() {
         return response instanceof Response.Value value ? value.value() : null;
     }
 

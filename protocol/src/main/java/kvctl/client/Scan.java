@@ -11,6 +11,7 @@ import java.util.function.Supplier;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.Shards;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A cursor over the rows of all shards, merged in unsigned key order and fetched on demand. At most one page per shard
@@ -37,16 +38,16 @@ public final class Scan {
     private final byte[] prefix;
     private final byte[] from;
     private long remainingLimit;
-    private List<ShardCursor> cursors;
+    private @Nullable List<ShardCursor> cursors;
     private int pageRows;
     private long bufferedBytes;
-    private Result oldest;
+    private @Nullable Result oldest;
 
     /** Merged rows that the caller has not received yet. */
     private List<Response.Row> merged = new ArrayList<>();
 
     /** The result of a {@link #count} that the caller has not received yet; null if there is none. */
-    private Long total;
+    private @Nullable Long total;
 
     /**
      * Completes when the requests of the latest read have finished. An abandoned read may still have requests in
@@ -54,7 +55,7 @@ public final class Scan {
      */
     private CompletableFuture<?> fetching = completedFuture();
 
-    private CursorFuture<?> reader;
+    private @Nullable CursorFuture<?> reader;
     private boolean readerCounts;
 
     Scan(KvClient client, byte[] prefix, byte[] from, long limit) {
@@ -281,7 +282,7 @@ public final class Scan {
      * Returns the cursor of the shard that has the lowest key among the rows evicted from the scan's buffer, or null if
      * no row is evicted.
      */
-    private ShardCursor cursorWithLowestEvictedKey() {
+    private @Nullable ShardCursor cursorWithLowestEvictedKey() {
         return cursors.stream()
                 .filter(cursor -> cursor.hasEvicted)
                 .min((a, b) -> Arrays.compareUnsigned(a.from, b.from))
@@ -294,7 +295,7 @@ public final class Scan {
     }
 
     /** Returns the stalest of the non-linearizable pages fetched so far, or null if all pages were linearizable. */
-    public Result oldest() {
+    public @Nullable Result oldest() {
         return oldest;
     }
 

@@ -1,6 +1,7 @@
 package kvctl.client;
 
 import kvctl.protocol.Response;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A session watermark: the newest state of a shard that a client has observed through its own reads and writes. A stale
@@ -9,7 +10,7 @@ import kvctl.protocol.Response;
  * @param version the shard version that includes everything observed; it remains valid when the shard migrates
  * @param accepted the client's latest write that was acknowledged by the leader alone, or null if there is none
  */
-public record Seen(long version, Response.Accepted accepted) {
+public record Seen(long version, Response.@Nullable Accepted accepted) {
     static final Seen INITIAL = new Seen(0, null);
 
     Seen advancePastResult(Result result) {

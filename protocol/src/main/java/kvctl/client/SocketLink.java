@@ -19,6 +19,7 @@ import kvctl.protocol.HelloReply;
 import kvctl.protocol.Limits;
 import kvctl.protocol.ProtocolException;
 import kvctl.protocol.Tls;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One non-blocking TCP connection of a {@link SocketTransport}, optionally with TLS. It is confined to the transport's
@@ -37,10 +38,10 @@ final class SocketLink implements Transport.Link {
     private final SocketTransport transport;
     private final Supplier<Hello> hello;
     private final Transport.Listener listener;
-    private SocketChannel channel;
+    private @Nullable SocketChannel channel;
 
     /** The TLS layer on top of the socket channel, through which all frames pass; null if TLS is not used. */
-    private TlsChannel tlsChannel;
+    private @Nullable TlsChannel tlsChannel;
 
     private SelectionKey key;
     private BytesWriter out = new BytesWriter(8 << 10);

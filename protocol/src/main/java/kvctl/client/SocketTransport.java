@@ -21,6 +21,7 @@ import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import kvctl.protocol.Hello;
 import kvctl.protocol.Tls;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A {@link Transport} based on {@code java.nio}. A single event-loop thread serves all connections and also runs the
@@ -36,7 +37,7 @@ final class SocketTransport implements Transport {
     private final RandomGenerator random = new SplittableRandom(generateSeed());
     private final List<SocketLink> linksToFlush = new ArrayList<>();
     private final Thread thread = new Thread(this::runEventLoop, "kvctl-client");
-    private final Tls tls;
+    private final @Nullable Tls tls;
     private ByteBuffer buffer;
     private Selector selector;
     private Runnable timerCallback;
@@ -50,7 +51,7 @@ final class SocketTransport implements Transport {
      *
      * @param tls the TLS context, or null for unencrypted connections
      */
-    SocketTransport(Tls tls) {
+    SocketTransport(@Nullable Tls tls) {
         this.tls = tls;
     }
 
@@ -147,6 +148,7 @@ final class SocketTransport implements Transport {
         return selector;
     }
 
+    @Nullable
     Tls tlsContext() {
         return tls;
     }

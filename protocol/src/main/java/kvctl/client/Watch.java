@@ -15,6 +15,7 @@ import kvctl.protocol.Limits;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.Shards;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A subscription to the events of a key, a prefix or pub/sub channels. Each event is delivered exactly once, in order
@@ -63,16 +64,16 @@ public final class Watch implements AutoCloseable {
 
     private UnaryOperator<KeyEvent> interner = UnaryOperator.identity();
     private long bufferedBytes;
-    private KvException terminalError;
+    private @Nullable KvException terminalError;
 
     /** The future of the latest {@link #nextAsync}. */
-    private CursorFuture<List<KeyEvent>> reader;
+    private @Nullable CursorFuture<List<KeyEvent>> reader;
 
     /**
      * The events with which the pending read ({@link #reader}) was completed. They are kept until the caller is known
      * to have received them.
      */
-    private EventBatch batch;
+    private @Nullable EventBatch batch;
 
     /** The shards whose latest request failed and is being retried. */
     private final BitSet unavailable = new BitSet();
@@ -120,7 +121,7 @@ public final class Watch implements AutoCloseable {
         }
     }
 
-    private static long[] parsePosition(String position, int shards) {
+    private static long[] parsePosition(@Nullable String position, int shards) {
         long[] versions = new long[shards];
         if (position == null || position.equals("0")) {
             Arrays.fill(versions, position == null ? Request.Watch.NOW : 0);
@@ -202,7 +203,7 @@ public final class Watch implements AutoCloseable {
      * continue. It consists of one version per watched shard, joined by dots. Returns null until the watch is
      * {@linkplain #established established}.
      */
-    public synchronized String position() {
+    public synchronized @Nullable String position() {
         if (!established.isDone() || established.isCompletedExceptionally()) {
             return null;
         }

@@ -6,6 +6,7 @@ import kvctl.protocol.Op;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.Way;
+import org.jspecify.annotations.Nullable;
 
 /** Request tracing: sends requests that nodes record a trace of, and fetches those traces afterwards. */
 public final class Ways {
@@ -19,7 +20,8 @@ public final class Ways {
      * @param verb the operation: get, put or append
      * @param value the value to write, or null for a get
      */
-    public static CompletableFuture<Result> send(KvClient client, long traceId, String verb, byte[] key, byte[] value) {
+    public static CompletableFuture<Result> send(
+            KvClient client, long traceId, String verb, byte[] key, byte @Nullable [] value) {
         Op op = Op.valueOf(verb.toUpperCase(Locale.ROOT));
         byte[] keyCopy = client.defensiveCopy(key);
         byte[] valueCopy = client.defensiveCopy(value);

@@ -1,6 +1,7 @@
 package kvctl.protocol;
 
 import java.util.Locale;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The acknowledgement level of a write, which determines how durable the write is when the client receives the
@@ -16,7 +17,7 @@ public enum Ack {
     LEADER;
 
     /** Parses {@code quorum} or {@code leader}, ignoring case. Returns null for any other text. */
-    public static Ack of(String text) {
+    public static @Nullable Ack of(String text) {
         return switch (text.toLowerCase(Locale.ROOT)) {
             case "quorum" -> QUORUM;
             case "leader" -> LEADER;

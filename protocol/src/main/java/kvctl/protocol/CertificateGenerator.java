@@ -32,6 +32,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
 import javax.security.auth.x500.X500Principal;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Generates the PEM files that {@link Tls} reads, using the JDK's keytool: a certificate authority (CA) and the
@@ -240,7 +241,7 @@ public final class CertificateGenerator {
     }
 
     /** Returns the CA that was added for a rotation but does not sign yet, or null if there is none. */
-    private KeyAndCertificate readPendingAuthority() throws IOException {
+    private @Nullable KeyAndCertificate readPendingAuthority() throws IOException {
         String keys = readAuthorityKeys();
         int keyStart = keys.lastIndexOf(PEM_KEY_HEADER);
         int certificateStart = keys.indexOf(PEM_CERTIFICATE_HEADER, keyStart);

@@ -2,6 +2,7 @@ package kvctl.protocol;
 
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * An assignment of shards to replica groups. Configurations are numbered and immutable, and each one can be read by its
@@ -26,7 +27,7 @@ public record Configuration(long number, int[] shardGroups, List<Group> groups) 
     public record Move(int shardId, int fromGroupId, int toGroupId) {}
 
     /** Returns the group with the given name, or null if there is none. */
-    public Group group(String name) {
+    public @Nullable Group group(String name) {
         return groups.stream()
                 .filter(group -> group.name().equals(name))
                 .findFirst()
@@ -34,7 +35,7 @@ public record Configuration(long number, int[] shardGroups, List<Group> groups) 
     }
 
     /** Returns the group with the given id, or null if there is none. */
-    public Group group(int groupId) {
+    public @Nullable Group group(int groupId) {
         return groups.stream()
                 .filter(group -> group.groupId() == groupId)
                 .findFirst()

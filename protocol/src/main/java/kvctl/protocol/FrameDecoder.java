@@ -10,6 +10,7 @@ import io.netty.util.concurrent.ScheduledFuture;
 import java.nio.ByteOrder;
 import java.util.concurrent.TimeUnit;
 import javax.net.ssl.SSLException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Decodes inbound bytes into {@link Frame}s, as the first handler in a node's Netty pipeline. Until
@@ -24,7 +25,7 @@ public final class FrameDecoder extends LengthFieldBasedFrameDecoder {
     private final long helloTimeoutMs;
     private int maxFrameBytes = Limits.MAX_HELLO_FRAME_BYTES;
     private boolean failed;
-    private ScheduledFuture<?> helloTimer;
+    private @Nullable ScheduledFuture<?> helloTimer;
 
     /**
      * Creates a decoder for one connection.
@@ -100,7 +101,7 @@ public final class FrameDecoder extends LengthFieldBasedFrameDecoder {
     }
 
     @Override
-    protected Object decode(ChannelHandlerContext ctx, ByteBuf in) throws Exception {
+    protected @Nullable Object decode(ChannelHandlerContext ctx, ByteBuf in) throws Exception {
         if (failed) {
             in.skipBytes(in.readableBytes());
             return null;

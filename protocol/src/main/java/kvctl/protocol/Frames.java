@@ -2,6 +2,7 @@ package kvctl.protocol;
 
 import java.nio.ByteBuffer;
 import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Encodes and decodes the frames of the wire protocol. The layout is
@@ -150,7 +151,7 @@ public final class Frames {
      * Verifies the checksum of the frame body at {@code offset} and decodes it. The frame header must immediately
      * precede the body in the array.
      */
-    public static Frame read(byte[] bytes, int offset, int length) throws ProtocolException {
+    public static @Nullable Frame read(byte[] bytes, int offset, int length) throws ProtocolException {
         int expected = new BytesReader(bytes, offset - 4, offset).u32();
         if (crc32c(bytes, offset, length) != expected) {
             throw new ProtocolException("frame of " + length + " bytes has a wrong checksum");

@@ -1,5 +1,7 @@
 package kvctl.protocol;
 
+import org.jspecify.annotations.Nullable;
+
 /** A node's response to the {@link Hello} handshake. After a rejection, the node closes the connection. */
 public sealed interface HelloReply extends Frame {
     /**
@@ -12,8 +14,13 @@ public sealed interface HelloReply extends Frame {
      *     bootstrapped. It is null for other peers, and for clients if the responding node has not joined the cluster
      *     yet
      */
-    record Accepted(int version, String clusterId, int nodeId, String name, long incarnation, ShardMap map)
-            implements HelloReply {}
+    record Accepted(
+            int version,
+            String clusterId,
+            int nodeId,
+            String name,
+            long incarnation,
+            @Nullable ShardMap map) implements HelloReply {}
 
     /** The response to a rejected handshake. {@code message} is a single human-readable line. */
     record Refused(Code code, String message) implements HelloReply {}

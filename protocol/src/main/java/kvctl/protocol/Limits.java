@@ -1,5 +1,7 @@
 package kvctl.protocol;
 
+import org.jspecify.annotations.Nullable;
+
 /**
  * The size and count limits that are enforced on the wire, in the client and in the node (HAZARDS A1). All sizes are in
  * bytes.
@@ -89,13 +91,13 @@ public final class Limits {
      * Validates the key and value of a write against the protocol limits. Returns the error as a sentence, or null if
      * both are valid.
      */
-    public static String validateWrite(byte[] key, byte[] value) {
+    public static @Nullable String validateWrite(byte[] key, byte[] value) {
         String error = validateKey(key);
         return error == null ? validateValueSize(value.length) : error;
     }
 
     /** Validates the length of a key. Returns the error as a sentence, or null if the key is valid. */
-    public static String validateKey(byte[] key) {
+    public static @Nullable String validateKey(byte[] key) {
         if (key.length == 0) {
             return "A key cannot be empty.";
         }
@@ -106,12 +108,12 @@ public final class Limits {
      * Validates a TTL in milliseconds, where 0 means no expiry. Returns the error as a sentence, or null if the TTL is
      * valid.
      */
-    public static String validateTtl(long ttlMs) {
+    public static @Nullable String validateTtl(long ttlMs) {
         return ttlMs >= 0 && ttlMs <= MAX_TTL_MS ? null : "A TTL of " + ttlMs + " ms is out of range.";
     }
 
     /** Validates the size of a value. Returns the error as a sentence, or null if the size is within the limit. */
-    public static String validateValueSize(long bytes) {
+    public static @Nullable String validateValueSize(long bytes) {
         return bytes <= MAX_VALUE_BYTES
                 ? null
                 : "Value is " + ByteSizeFormat.formatRoundedUp(bytes) + "; limit is "

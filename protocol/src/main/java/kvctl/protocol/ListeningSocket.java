@@ -14,6 +14,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A listening TCP socket on this host and the user who owns it. The information comes from {@code /proc/net}, so it is
@@ -88,7 +89,7 @@ public record ListeningSocket(String address, long userId, String inode) {
      * Parses one line of a socket table. Returns null unless the socket is listening and its local address field ends
      * with {@code suffix}, which selects the port.
      */
-    private static ListeningSocket parseListener(String line, String suffix) {
+    private static @Nullable ListeningSocket parseListener(String line, String suffix) {
         String[] fields = line.strip().split("\\s+");
         return fields.length > 9 && fields[1].endsWith(suffix) && fields[3].equals(STATE_LISTEN)
                 ? new ListeningSocket(
@@ -103,7 +104,7 @@ public record ListeningSocket(String address, long userId, String inode) {
      * tables list listening sockets first, and reading stops at the first match, because the kernel needs milliseconds
      * to produce a whole table and a program may open many connections at once.
      */
-    private static ListeningSocket findExactListener(String hexAddress, int port) {
+    private static @Nullable ListeningSocket findExactListener(String hexAddress, int port) {
         String suffix = String.format(Locale.ROOT, ":%04X", port);
         for (Path table : List.of(TCP6_TABLE, TCP4_TABLE)) {
             try (InputStream in = new BufferedInputStream(new FileInputStream(table.toFile()), READ_BUFFER_BYTES)) {

@@ -1,6 +1,7 @@
 package kvctl.protocol;
 
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A diagnostics snapshot of one node: the Raft state of its replicas and its recent events, in enough detail to
@@ -16,7 +17,7 @@ public record NodeSight(int nodeId, long nowMs, List<Replica> replicas, List<Eve
     }
 
     /** Returns the node's replica of the given group, or null if the node reported none. */
-    public Replica replica(int groupId) {
+    public @Nullable Replica replica(int groupId) {
         return replicas.stream()
                 .filter(replica -> replica.groupId() == groupId)
                 .findFirst()

@@ -1,6 +1,7 @@
 package kvctl.protocol;
 
 import java.util.Locale;
+import org.jspecify.annotations.Nullable;
 
 /**
  * An operation on keys, independent of the protocol (native, HTTP or RESP) through which it was requested. Each
@@ -36,7 +37,7 @@ public enum Op {
     }
 
     /** Returns the operation whose Raft log entries start with the given byte, or null if there is none. */
-    public static Op ofLog(int code) {
+    public static @Nullable Op ofLog(int code) {
         for (Op op : VALUES) {
             if (op.logCode == code && code != 0) {
                 return op;
@@ -51,7 +52,7 @@ public enum Op {
     }
 
     /** Returns the operation whose requests start with the given byte, or null if there is none. */
-    static Op fromWireCode(int code) {
+    static @Nullable Op fromWireCode(int code) {
         for (Op op : VALUES) {
             if (op.wireCode == code) {
                 return op;

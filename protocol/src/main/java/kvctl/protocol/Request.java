@@ -1,6 +1,7 @@
 package kvctl.protocol;
 
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A request from a client to a node. Keys and values are byte arrays. Each request is sent in one frame, together with
@@ -8,12 +9,12 @@ import java.util.List;
  */
 public sealed interface Request {
     /** Returns the operation that this request performs on keys, or null if it is another kind of request. */
-    default Op op() {
+    default @Nullable Op op() {
         return null;
     }
 
     /** Returns the key that determines which shard this request is routed to, or null if there is none. */
-    default byte[] key() {
+    default byte @Nullable [] key() {
         return null;
     }
 
@@ -54,7 +55,7 @@ public sealed interface Request {
         }
 
         /** Creates the write request for the given operation. Arguments that the operation does not use are ignored. */
-        static Write of(Op op, Tag tag, byte[] key, long expectedVersion, byte[] value) {
+        static Write of(Op op, Tag tag, byte[] key, long expectedVersion, byte @Nullable [] value) {
             return switch (op) {
                 case PUT -> new Put(tag, key, value);
                 case APPEND -> new Append(tag, key, value);
@@ -353,7 +354,7 @@ public sealed interface Request {
      * @param paused whether migrations are paused, or null to keep the current setting
      * @param bytesPerS the bandwidth limit; 0 means unlimited, and a negative value keeps the current setting
      */
-    record SteerMoves(Boolean paused, long bytesPerS) implements Request {}
+    record SteerMoves(@Nullable Boolean paused, long bytesPerS) implements Request {}
 
     /**
      * A request that concerns the machine that a node runs on, such as its health report. A node that predates these

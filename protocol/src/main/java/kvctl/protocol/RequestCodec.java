@@ -1,5 +1,7 @@
 package kvctl.protocol;
 
+import org.jspecify.annotations.Nullable;
+
 /**
  * Encodes and decodes requests as a type byte followed by the record's components in declaration order. For operations
  * on keys, the type byte is {@link Op#wireCode}.
@@ -306,7 +308,7 @@ final class RequestCodec {
         return new Request.Explain(traceId, read(kind, in));
     }
 
-    private static Boolean readPauseSetting(BytesReader in) throws ProtocolException {
+    private static @Nullable Boolean readPauseSetting(BytesReader in) throws ProtocolException {
         int code = in.u8();
         return switch (code) {
             case KEEP_PAUSE_STATE -> null;

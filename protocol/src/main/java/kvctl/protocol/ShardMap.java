@@ -3,6 +3,7 @@ package kvctl.protocol;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The cluster's routing table: which group currently owns each shard, which shards are being migrated, and which nodes
@@ -99,7 +100,7 @@ public record ShardMap(
     }
 
     /** Returns the group with the given id, or null if there is none. */
-    public Group group(int groupId) {
+    public @Nullable Group group(int groupId) {
         for (Group group : groups) {
             if (group.groupId() == groupId) {
                 return group;
@@ -111,17 +112,17 @@ public record ShardMap(
     /**
      * Returns the group that owns the shard, or null if the shard is unassigned or its group is no longer in this map.
      */
-    public Group owner(int shardId) {
+    public @Nullable Group owner(int shardId) {
         return shardGroups[shardId] == NO_GROUP ? null : group(shardGroups[shardId]);
     }
 
     /** Returns the target group of the shard's migration, or null if the shard is not being migrated. */
-    public Group taker(int shardId) {
+    public @Nullable Group taker(int shardId) {
         return movingTo[shardId] == NO_GROUP ? null : group(movingTo[shardId]);
     }
 
     /** Returns the group with the given name, or null if there is none. */
-    public Group group(String name) {
+    public @Nullable Group group(String name) {
         for (Group group : groups) {
             if (group.name().equals(name)) {
                 return group;

@@ -30,6 +30,7 @@ import javax.net.ssl.SSLSession;
 import javax.net.ssl.SSLSocket;
 import javax.net.ssl.TrustManagerFactory;
 import javax.security.auth.x500.X500Principal;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The TLS 1.3 and 1.2 configuration of a node or client, loaded from a directory of PEM files. {@code ca.pem} contains
@@ -88,7 +89,7 @@ public final class Tls {
      * Returns the expiry times of the certificates that this instance loaded, or null for a client without a
      * certificate.
      */
-    public Ends ends() {
+    public @Nullable Ends ends() {
         return ends;
     }
 
@@ -174,7 +175,7 @@ public final class Tls {
         }
     }
 
-    private static Tls load(Path directory, String name) throws IOException {
+    private static Tls load(Path directory, @Nullable String name) throws IOException {
         try {
             KeyStore trustStore = KeyStore.getInstance("PKCS12");
             trustStore.load(null, NO_PASSWORD);

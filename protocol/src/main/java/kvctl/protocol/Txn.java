@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
+import org.jspecify.annotations.Nullable;
 
 /**
  * An atomic, conditional transaction on keys of one shard. If all conditions hold, all writes are applied in order, as
@@ -241,7 +242,7 @@ public record Txn(List<Condition> conditions, List<Write> writes) {
      * Validates the transaction against the protocol limits. Returns the error as a sentence, or null if the
      * transaction is valid.
      */
-    public String problem() {
+    public @Nullable String problem() {
         int stepCount = Math.max(conditions.size(), writes.size());
         if (stepCount == 0 || stepCount > Limits.MAX_TXN_STEPS) {
             return "A transaction must have 1 to " + Limits.MAX_TXN_STEPS + " conditions or writes, not " + stepCount
@@ -273,7 +274,7 @@ public record Txn(List<Condition> conditions, List<Write> writes) {
      * Checks that all keys are in the same shard of a cluster with {@code shardCount} shards, as a transaction
      * requires. Returns the error as a sentence, or null if they are.
      */
-    public static String apart(List<byte[]> keys, int shardCount) {
+    public static @Nullable String apart(List<byte[]> keys, int shardCount) {
         int firstShard = keys.size() < 2 ? 0 : Shards.forKey(keys.get(0), shardCount);
         for (int i = 1; i < keys.size(); i++) {
             int shard = Shards.forKey(keys.get(i), shardCount);
@@ -303,7 +304,7 @@ public record Txn(List<Condition> conditions, List<Write> writes) {
      * Parses a value as a 64-bit integer, or returns null if it is not one. As in Redis, only the canonical form is
      * accepted, so {@code 007} and {@code +7} are not integers.
      */
-    public static Long integer(byte[] value) {
+    public static @Nullable Long integer(byte[] value) {
         if (value.length > 20) {
             return null;
         }

@@ -1,6 +1,7 @@
 package kvctl.protocol;
 
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A node's host health report, which covers its clock, file descriptors, backups, certificates, peer connections and
@@ -20,7 +21,7 @@ public record Vitals(
         long openFiles,
         long mostFiles,
         long backupMs,
-        Tls.Ends ends,
+        Tls.@Nullable Ends ends,
         List<Link> links,
         List<FileFlaw> flaws) {
     /**

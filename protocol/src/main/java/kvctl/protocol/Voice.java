@@ -1,6 +1,7 @@
 package kvctl.protocol;
 
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The state of one replica as reported by its node: its role, its term and the leader that it knows. This is the part
@@ -34,7 +35,7 @@ public interface Voice {
      * @param replicas the states of all responding replicas of the group, keyed by node name or id
      * @return the key of the leader, or null if no replica claims leadership
      */
-    static <K> K leader(Map<K, ? extends Voice> replicas) {
+    static <K> @Nullable K leader(Map<K, ? extends Voice> replicas) {
         K leader = null;
         for (Map.Entry<K, ? extends Voice> each : replicas.entrySet()) {
             Voice replica = each.getValue();

@@ -4,6 +4,7 @@ import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
+import org.jspecify.annotations.Nullable;
 
 /** Converts keys and values, which are arbitrary bytes, to and from text. */
 public final class Bytes {
@@ -62,7 +63,7 @@ public final class Bytes {
     }
 
     /** Decodes the bytes as UTF-8, or returns null if they are not valid UTF-8. */
-    public static String decodeUtf8OrNull(byte[] bytes) {
+    public static @Nullable String decodeUtf8OrNull(byte[] bytes) {
         try {
             return StandardCharsets.UTF_8
                     .newDecoder()

@@ -1,6 +1,7 @@
 package kvctl.text;
 
 import java.util.Locale;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Detects confusable Unicode characters, such as curly quotes, dashes, ligatures and invisible characters, which other
@@ -36,7 +37,7 @@ public final class Confusables {
      * Returns the first non-ASCII character of the text in the format of {@link #formatCodePoint}, or null if there is
      * none.
      */
-    public static String describeFirstNonAscii(String text) {
+    public static @Nullable String describeFirstNonAscii(String text) {
         return text.codePoints()
                 .filter(character -> character > 0x7e)
                 .mapToObj(Confusables::formatCodePoint)
@@ -74,7 +75,7 @@ public final class Confusables {
      * Returns the ASCII text that a confusable character replaces, an empty string for an invisible character, or null
      * if the character is not confusable.
      */
-    public static String asciiReplacement(int c) {
+    public static @Nullable String asciiReplacement(int c) {
         if (c >= ' ' && c < 0x7f || c == '\t' || c == '\n' || c == '\r') {
             return null;
         } else if (c == 0x0b || c == 0x0c || c == 0x85 || c == 0x2028 || c == 0x2029) {

@@ -12,6 +12,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Locale;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A reader for user-supplied text that detects whether it is UTF-8 or, as is common on Windows, UTF-16, with or without
@@ -53,7 +54,7 @@ public final class TextDecoder extends Reader {
     private final InputStream in;
     private final ByteBuffer bytes = ByteBuffer.allocate(8192).flip();
     private final CharBuffer chars = CharBuffer.allocate(8192).flip();
-    private CharsetDecoder decoder;
+    private @Nullable CharsetDecoder decoder;
     private boolean isAtStart = true;
     private boolean isEndOfInput;
     private int line = 1;

@@ -1,12 +1,14 @@
 package kvctl.text;
 
+import org.jspecify.annotations.Nullable;
+
 /**
  * Thrown when a command fails for a reason that the user can understand. It carries an exit code, a one-line message
  * and a hint about what to do next.
  */
 public final class UserException extends RuntimeException {
     private final ExitCode code;
-    private final String hint;
+    private final @Nullable String hint;
     private boolean isPartlyDone;
 
     /**
@@ -15,18 +17,18 @@ public final class UserException extends RuntimeException {
      * @param message what went wrong and where, as one line that ends with a period
      * @param hint what the user should do next, without the "hint:" prefix; null if there is no advice
      */
-    public UserException(ExitCode code, String message, String hint) {
+    public UserException(ExitCode code, String message, @Nullable String hint) {
         this(code, message, hint, null);
     }
 
     /** Creates an exception with a cause, which is printed if {@code --debug} is given. */
-    public UserException(ExitCode code, String message, String hint, Throwable cause) {
+    public UserException(ExitCode code, String message, @Nullable String hint, @Nullable Throwable cause) {
         super(message, cause);
         this.code = code;
         this.hint = hint;
     }
 
-    public static UserException usage(String message, String hint) {
+    public static UserException usage(String message, @Nullable String hint) {
         return new UserException(ExitCode.USAGE, message, hint);
     }
 
@@ -45,7 +47,7 @@ public final class UserException extends RuntimeException {
     }
 
     /** Returns advice on what the user should do next, or null if there is none. */
-    public String hint() {
+    public @Nullable String hint() {
         return hint;
     }
 }

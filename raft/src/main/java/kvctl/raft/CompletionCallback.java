@@ -1,5 +1,7 @@
 package kvctl.raft;
 
+import org.jspecify.annotations.Nullable;
+
 /**
  * Receives the outcome of a Raft proposal or read. Exactly one of its methods is called, once, on the node's event loop
  * (HAZARDS R16).
@@ -13,7 +15,7 @@ public interface CompletionCallback {
      * @param reply the state machine's result; the entry's term if only the leader has
      *     {@linkplain MultiRaft#proposeWithLeaderOnlyAck acknowledged} it; null for a read
      */
-    void onSuccess(long index, Object reply);
+    void onSuccess(long index, @Nullable Object reply);
 
     void onFailure(Failure reason);
 

@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.random.RandomGenerator;
 import kvctl.raft.Message.ReadIndex;
 import kvctl.raft.Message.ReadIndexReply;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Implements linearizable follower reads with the ReadIndex protocol (thesis §6.4). The follower requests a read index
@@ -113,6 +114,7 @@ final class FollowerReads {
      * Returns the ReadIndex request to send to the leader now, either for newly queued reads or as a retry, or null if
      * none is due.
      */
+    @Nullable
     ReadIndex pollRequest(long nowMs) {
         if (!queuedReads.isEmpty()) {
             if (token == 0) {

@@ -11,6 +11,7 @@ import kvctl.raft.Message.AppendEntries;
 import kvctl.raft.Message.AppendEntriesReply;
 import kvctl.raft.Ready.OutgoingMessage;
 import kvctl.raft.Ready.SnapshotChunkRequest;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The volatile state and logic of a Raft leader: log replication, linearizable reads, the leader lease, membership
@@ -123,6 +124,7 @@ final class LeaderState {
         return List.copyOf(peers);
     }
 
+    @Nullable
     FollowerProgress progressOf(int nodeId) {
         for (FollowerProgress progress : followers) {
             if (progress.nodeId == nodeId) {

@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The immutable membership configuration of a Raft group (paper §6). A new configuration is derived from the current
@@ -116,7 +117,7 @@ public record Members(List<Member> voters, List<Member> outgoing, List<Member> l
         }
     }
 
-    private static Member findByNodeId(List<Member> members, int nodeId) {
+    private static @Nullable Member findByNodeId(List<Member> members, int nodeId) {
         return members.stream()
                 .filter(member -> member.nodeId() == nodeId)
                 .findFirst()
@@ -170,6 +171,7 @@ public record Members(List<Member> voters, List<Member> outgoing, List<Member> l
     }
 
     /** Returns the member on the given node, or null if there is none. */
+    @Nullable
     Member member(int nodeId) {
         for (List<Member> each : List.of(voters, outgoing, learners)) {
             if (findByNodeId(each, nodeId) != null) {

@@ -3,6 +3,7 @@ package kvctl.raft;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Tracks a group's membership configuration at each log index. The configuration at an index is the one in the latest
@@ -76,7 +77,7 @@ final class MembershipHistory {
      *
      * @param members the configuration as of {@code index}, or null to use the initial configuration
      */
-    void resetUpTo(long index, Members members) {
+    void resetUpTo(long index, @Nullable Members members) {
         byIndex.headMap(index, true).clear();
         byIndex.put(index, members == null ? initialMembers : members);
         refreshLatest();

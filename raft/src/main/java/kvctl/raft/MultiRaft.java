@@ -7,6 +7,7 @@ import java.util.TreeMap;
 import java.util.function.UnaryOperator;
 import java.util.random.RandomGenerator;
 import kvctl.raft.Ready.OutgoingMessage;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Drives all Raft replicas of one node (multi-Raft) and is the only class that orders their side effects. Each
@@ -159,7 +160,7 @@ public final class MultiRaft {
     }
 
     /** Returns how fresh the group's local state machine is, or null if this node has no replica of the group. */
-    public ReadFreshness replicaFreshness(int groupId, long nowMs) {
+    public @Nullable ReadFreshness replicaFreshness(int groupId, long nowMs) {
         Replica replica = replicas.get(groupId);
         return replica == null ? null : replica.reads.replicaFreshness(nowMs);
     }

@@ -15,6 +15,7 @@ import kvctl.raft.Message.TimeoutNow;
 import kvctl.raft.RaftStatus.Role;
 import kvctl.raft.Ready.OutgoingMessage;
 import kvctl.raft.Ready.SnapshotChunkRequest;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The Raft algorithm (paper, Figure 2) for one replica of one group, implemented as a state machine without I/O or
@@ -50,9 +51,9 @@ final class Raft {
     private long skippedMs;
 
     /** The votes received in the current election. Null unless this replica is a candidate or pre-candidate. */
-    private VoteTally votes;
+    private @Nullable VoteTally votes;
     /** The leader's volatile state. Null unless this replica is the leader. */
-    private LeaderState leaderState;
+    private @Nullable LeaderState leaderState;
 
     final VoterEligibility eligibility;
     /** The index up to which the local log is known to match the log of the current term's leader. */
@@ -65,8 +66,8 @@ final class Raft {
 
     // Pending output for the next Ready: the state to persist and the messages to send in this event-loop iteration.
     private HardState savedHardState;
-    private Store.LogStart newLogStart;
-    private StateMachine.SnapshotSink pendingSnapshot;
+    private Store.@Nullable LogStart newLogStart;
+    private StateMachine.@Nullable SnapshotSink pendingSnapshot;
     private List<OutgoingMessage> afterSave = new ArrayList<>();
 
     // Completed reads for ReadCoordinator to drain: those confirmed by a heartbeat round, and those that failed because
@@ -178,7 +179,7 @@ final class Raft {
     }
 
     /** Returns the reason why a proposal of the given size must be rejected now, or null if it can be accepted. */
-    CompletionCallback.Failure checkProposal(int bytes) {
+    CompletionCallback.@Nullable Failure checkProposal(int bytes) {
         if (role != Role.LEADER) {
             return CompletionCallback.Failure.NOT_LEADER;
         }
@@ -494,7 +495,7 @@ final class Raft {
         }
     }
 
-    private FollowerProgress findProgressOfReplySender(int from, long term) {
+    private @Nullable FollowerProgress findProgressOfReplySender(int from, long term) {
         return role == Role.LEADER && term == currentTerm ? leaderState.progressOf(from) : null;
     }
 
@@ -603,6 +604,7 @@ final class Raft {
     // --- accessors ---
 
     /** Returns the leader's volatile state, or null if this replica is not the leader. */
+    @Nullable
     LeaderState leaderState() {
         return leaderState;
     }

@@ -1,6 +1,7 @@
 package kvctl.raft;
 
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The output of one replica for one event-loop iteration, like {@code Ready} in etcd/raft. The caller sends
@@ -14,7 +15,7 @@ import java.util.List;
  */
 record Ready(
         List<OutgoingMessage> beforeSave,
-        Store.StateUpdate save,
+        Store.@Nullable StateUpdate save,
         List<OutgoingMessage> afterSave,
         List<SnapshotChunkRequest> chunks) {
     record OutgoingMessage(int to, Message message) {}

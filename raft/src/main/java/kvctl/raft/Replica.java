@@ -8,6 +8,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.UnaryOperator;
 import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
 
 /**
  * This node's replica of one Raft group. It connects the Raft algorithm to the state machine, and tracks pending
@@ -30,9 +31,9 @@ final class Replica {
 
     final ReadCoordinator reads;
     private final TreeMap<Integer, OutgoingSnapshot> outgoingSnapshots = new TreeMap<>();
-    private IncomingSnapshot incomingSnapshot;
+    private @Nullable IncomingSnapshot incomingSnapshot;
     /** The membership configuration stored with the applied state, or null if none has been stored yet. */
-    private Members storedMembers;
+    private @Nullable Members storedMembers;
 
     private boolean stopped;
 
@@ -300,7 +301,7 @@ final class Replica {
         private final CRC32C digest = new CRC32C();
         private long offset;
         private byte[] chunk = new byte[0];
-        private byte[] nextChunk;
+        private byte @Nullable [] nextChunk;
         private int retries;
 
         /** The last log index covered by the snapshot and the entries retained after it. */
@@ -396,6 +397,7 @@ final class Replica {
      * Returns the next message of a snapshot transfer: the requested chunk, or retained entries if the follower has
      * already installed the snapshot. Returns null if the transfer must restart.
      */
+    @Nullable
     Message nextSnapshotMessage(Ready.SnapshotChunkRequest request) {
         OutgoingSnapshot transfer = outgoingSnapshots.get(request.to());
         if (transfer == null || transfer.transferId != request.transferId()) {
@@ -435,7 +437,8 @@ final class Replica {
      * Returns an AppendEntries message with retained entries that bridge the gap between the follower's installed
      * snapshot and the leader's compacted log, or null if they are not available.
      */
-    private Message createCatchUpAppendEntries(OutgoingSnapshot transfer, Ready.SnapshotChunkRequest request) {
+    private @Nullable Message createCatchUpAppendEntries(
+            OutgoingSnapshot transfer, Ready.SnapshotChunkRequest request) {
         FollowerProgress follower = raft.leaderState().progressOf(request.to());
         long last = follower.matchIndex;
         long included = transfer.source.lastIncludedIndex();

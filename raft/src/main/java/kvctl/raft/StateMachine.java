@@ -1,6 +1,7 @@
 package kvctl.raft;
 
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The replicated state machine of a Raft group. It must be deterministic: results and the new state depend only on the
@@ -45,7 +46,7 @@ public interface StateMachine {
          * Reads the next chunk of the snapshot, of roughly {@code maxBytes} at most. Returns an empty array at the end,
          * or null if the snapshot was open for too long and has expired (HAZARDS D16).
          */
-        byte[] read(int maxBytes);
+        byte @Nullable [] read(int maxBytes);
 
         /**
          * Retains entries that follow the snapshot and are about to be compacted from the log, so that the follower

@@ -1,6 +1,7 @@
 package kvctl.raft;
 
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The stable storage for the hard state, logs and applied state of all Raft replicas on one node. It is used only by
@@ -31,6 +32,7 @@ public interface Store extends AutoCloseable {
     void saveMembers(int groupId, Members members);
 
     /** Returns the membership configuration stored with a group's applied state, or null if there is none yet. */
+    @Nullable
     Members loadMembers(int groupId);
 
     /**
@@ -55,10 +57,10 @@ public interface Store extends AutoCloseable {
      */
     record StateUpdate(
             int groupId,
-            HardState hardState,
-            LogStart logStart,
+            @Nullable HardState hardState,
+            @Nullable LogStart logStart,
             List<Entry> entries,
-            StateMachine.SnapshotSink snapshot) {}
+            StateMachine.@Nullable SnapshotSink snapshot) {}
 
     /**
      * The index and term of the entry just before the first entry in the log: the last compacted entry, or (0, 0) if

@@ -11,6 +11,7 @@ import java.util.function.Supplier;
 import java.util.function.ToLongFunction;
 import java.util.random.RandomGenerator;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Injects random faults into simulated processes, disks and network links at the rates given by {@link FaultRates} and
@@ -44,6 +45,7 @@ public final class ChaosInjector {
          * Creates a fault that crashes a node and discards writes that its disk had reported as durable. May return
          * null if the rollback would lose committed data.
          */
+        @Nullable
         Fault createRollbackFault(int nodeId, RandomGenerator rng);
 
         /** Creates a fault that makes one of the node's next disk writes fail, which terminates its process. */
@@ -59,6 +61,7 @@ public final class ChaosInjector {
          * Creates an action that requests a leadership transfer, or returns null if there is no leader to send the
          * request to.
          */
+        @Nullable
         Fault createLeadershipTransferAction(RandomGenerator rng);
     }
 
@@ -96,7 +99,7 @@ public final class ChaosInjector {
     private final FaultSchedule schedule;
 
     /** The numbers of the faults to replay, or null if faults are generated at random and recorded in the schedule. */
-    private final Set<Integer> replayedFaults;
+    private final @Nullable Set<Integer> replayedFaults;
 
     private final TreeMap<Integer, Iterator<Long>> replayedDowntimesUs = new TreeMap<>();
     private FaultListener listener = NO_OP_LISTENER;
@@ -117,7 +120,11 @@ public final class ChaosInjector {
      * @param replay the faults to replay, or null to generate random faults
      */
     public ChaosInjector(
-            Simulation simulation, Target target, LinkFaults links, FaultRates faults, ReplaySelection replay) {
+            Simulation simulation,
+            Target target,
+            LinkFaults links,
+            FaultRates faults,
+            @Nullable ReplaySelection replay) {
         this.simulation = simulation;
         this.target = target;
         this.links = links;

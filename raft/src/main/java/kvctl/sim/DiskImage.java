@@ -9,6 +9,7 @@ import kvctl.raft.HardState;
 import kvctl.raft.Invariant;
 import kvctl.raft.Members;
 import kvctl.raft.Store;
+import org.jspecify.annotations.Nullable;
 
 /** The contents of a simulated disk at one point in time: the hard state, log and applied state of each Raft group. */
 final class DiskImage {
@@ -18,11 +19,11 @@ final class DiskImage {
      */
     record GroupChange(
             int groupId,
-            HardState hardState,
-            Store.LogStart logStart,
+            @Nullable HardState hardState,
+            Store.@Nullable LogStart logStart,
             List<Entry> entries,
-            SimStateMachine.State state,
-            Members members) {
+            SimStateMachine.@Nullable State state,
+            @Nullable Members members) {
         long digest() {
             long digest = hardState == null ? 0 : Trace.mixIntoHash(hardState.currentTerm(), hardState.votedFor());
             digest = logStart == null ? digest : Trace.mixIntoHash(digest, logStart.index());
@@ -56,6 +57,7 @@ final class DiskImage {
         final ArrayList<Entry> entries = new ArrayList<>();
         SimStateMachine.State state = SimStateMachine.State.EMPTY;
         /** The membership as of the applied state, or null if none has been applied. */
+        @Nullable
         Members members;
 
         long lastIndex() {
@@ -83,6 +85,7 @@ final class DiskImage {
          * Returns the membership from the newest membership entry in the log, falling back to that of the applied
          * state. Returns null if there is neither.
          */
+        @Nullable
         Members latestMembers() {
             for (int i = entries.size() - 1; i >= 0; i--) {
                 if (entries.get(i).kind() == Entry.Kind.MEMBERS) {

@@ -3,6 +3,7 @@ package kvctl.sim;
 import java.util.List;
 import java.util.function.ToLongFunction;
 import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A randomly generated fault and the nodes that it affects. It holds only node ids and numeric parameters, not
@@ -98,6 +99,7 @@ public record Fault(Kind kind, String description, List<Step> steps) {
          * Applies the fault and returns the task that repairs it, or {@link #NO_REPAIR}. Returns null, without changing
          * anything, if the fault cannot be applied in the current state.
          */
+        @Nullable
         Runnable applyTo(ChaosInjector.Target target);
     }
 

@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A record of every fault that {@link ChaosInjector} injected in a run. It has enough detail to replay any subset of
@@ -36,7 +37,7 @@ public final class FaultSchedule {
         final long atUs;
 
         /** The generated fault, or null if the generator produced none. */
-        final Fault fault;
+        final @Nullable Fault fault;
 
         /** The number of the fault in the schedule, or 0 if the fault was not applied. */
         int number;
@@ -46,7 +47,7 @@ public final class FaultSchedule {
 
         static final long NOT_APPLIED = -1;
 
-        InjectionAttempt(long atUs, Fault fault) {
+        InjectionAttempt(long atUs, @Nullable Fault fault) {
             this.atUs = atUs;
             this.fault = fault;
             this.durationsUs = new long[fault == null ? 0 : fault.steps().size()];

@@ -3,6 +3,7 @@ package kvctl.sim;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
 
 /** Adapts a {@link SimCluster} with a single Raft group so that {@link ChaosInjector} can inject faults into it. */
 final class GroupChaosTarget implements ChaosInjector.Target {
@@ -91,7 +92,7 @@ final class GroupChaosTarget implements ChaosInjector.Target {
     }
 
     @Override
-    public Fault createLeadershipTransferAction(RandomGenerator rng) {
+    public @Nullable Fault createLeadershipTransferAction(RandomGenerator rng) {
         int leader = cluster.leader();
         if (leader == 0) {
             return null;

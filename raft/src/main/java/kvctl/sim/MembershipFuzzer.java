@@ -12,6 +12,7 @@ import kvctl.raft.Members.Member;
 import kvctl.raft.MembershipRisk;
 import kvctl.raft.MultiRaft;
 import kvctl.raft.RaftStatus;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Continuously requests random membership changes from every node that considers itself leader, and wipes disks,
@@ -97,7 +98,7 @@ final class MembershipFuzzer {
      * Creates a fault that interrupts a membership change. The leader is either isolated right after it starts the
      * change, or killed at about the time the joint configuration commits.
      */
-    private Fault createInterruptedChangeFault() {
+    private @Nullable Fault createInterruptedChangeFault() {
         int leader = cluster.leader();
         if (leader == 0) {
             return null;
@@ -180,7 +181,7 @@ final class MembershipFuzzer {
     /** Checks that the index reported for a completed membership change holds a membership entry. */
     private record MembershipChangeCallback(SimNode node) implements CompletionCallback {
         @Override
-        public void onSuccess(long index, Object reply) {
+        public void onSuccess(long index, @Nullable Object reply) {
             InvariantChecker.require(
                     node.disk().currentState(GROUP).entry(index).kind() == Entry.Kind.MEMBERS,
                     RaftProperty.ANSWER_IS_TRUE,

@@ -3,6 +3,7 @@ package kvctl.sim;
 import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The result of simulating one seed.
@@ -20,7 +21,7 @@ import java.util.stream.IntStream;
 public record SeedResult(
         long seed,
         Record options,
-        RuntimeException violation,
+        @Nullable RuntimeException violation,
         long events,
         long simulatedMs,
         long traceHash,

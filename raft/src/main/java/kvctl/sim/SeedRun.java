@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.random.RandomGenerator;
 import kvctl.raft.RaftStatus;
 import kvctl.sim.SimCluster.ReadMode;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Simulates one seed of a Raft group in two phases. In the first, faults are injected and no property may be violated.
@@ -29,7 +30,7 @@ public final class SeedRun {
     private final ChaosInjector injector;
     private final RandomGenerator clientRandom;
     /** Generates membership changes; null if the membership is fixed in this run. */
-    private final MembershipFuzzer membershipFuzzer;
+    private final @Nullable MembershipFuzzer membershipFuzzer;
 
     private boolean clientsStopped;
 

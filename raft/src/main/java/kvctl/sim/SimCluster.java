@@ -18,6 +18,7 @@ import kvctl.raft.MultiRaft;
 import kvctl.raft.Outbox;
 import kvctl.raft.RaftConfig;
 import kvctl.raft.RaftStatus;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A simulated Raft cluster of nodes 1..n on one virtual clock. Every node has a replica of every group, and an
@@ -404,12 +405,12 @@ public final class SimCluster {
         }
 
         /** Returns the reason why the proposal failed, or null if it has not failed. */
-        public Failure failure() {
+        public @Nullable Failure failure() {
             return failure;
         }
 
         @Override
-        public void onSuccess(long atIndex, Object reply) {
+        public void onSuccess(long atIndex, @Nullable Object reply) {
             index = atIndex;
             recordCompletion();
             checker().clientResultChecker().onProposalSucceeded(command, atIndex, reply, simulation.nowUs());
@@ -476,7 +477,7 @@ public final class SimCluster {
             private int completions;
 
             @Override
-            public void onSuccess(long index, Object reply) {
+            public void onSuccess(long index, @Nullable Object reply) {
                 recordCompletion();
                 checker()
                         .clientResultChecker()

@@ -13,6 +13,7 @@ import kvctl.raft.Invariant;
 import kvctl.raft.Members;
 import kvctl.raft.StateMachine;
 import kvctl.raft.Store;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The simulated disk of one node. A write starts with {@link #save}, is in flight for {@link #nextLatencyUs}, and
@@ -83,7 +84,7 @@ public final class SimDisk implements Store {
     private final TreeMap<Integer, HardState> latestHardStates = new TreeMap<>();
     private final TreeSet<Integer> rolledBackGroups = new TreeSet<>();
     private final TreeSet<Integer> recoveredButUnsaved = new TreeSet<>();
-    private List<DiskImage.GroupChange> openTransaction;
+    private @Nullable List<DiskImage.GroupChange> openTransaction;
 
     private long latencyMinUs = 100;
     private long latencyMeanUs = 300;
@@ -250,7 +251,7 @@ public final class SimDisk implements Store {
      *
      * @param members the new membership, or null if it is unchanged
      */
-    void writeAppliedState(int groupId, SimStateMachine.State state, Members members) {
+    void writeAppliedState(int groupId, SimStateMachine.@Nullable State state, @Nullable Members members) {
         Invariant.check(openTransaction != null, "state changes only inside a transaction");
         openTransaction.add(new DiskImage.GroupChange(groupId, null, null, List.of(), state, members));
     }
@@ -261,7 +262,7 @@ public final class SimDisk implements Store {
     }
 
     @Override
-    public Members loadMembers(int groupId) {
+    public @Nullable Members loadMembers(int groupId) {
         return current.group(groupId).members;
     }
 

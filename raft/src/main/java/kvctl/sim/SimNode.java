@@ -10,6 +10,7 @@ import kvctl.raft.Message;
 import kvctl.raft.MultiRaft;
 import kvctl.raft.Outbox;
 import kvctl.raft.RaftStatus;
+import org.jspecify.annotations.Nullable;
 
 /** A simulated node that runs the production {@link MultiRaft} event loop over a simulated network and disk. */
 public final class SimNode extends SimProcess {
@@ -30,7 +31,7 @@ public final class SimNode extends SimProcess {
     private final ReplicaInitializer initializer;
     private final EventLoopListener listener;
     private final TreeMap<Integer, SimStateMachine> stateMachines = new TreeMap<>();
-    private MultiRaft multiRaft;
+    private @Nullable MultiRaft multiRaft;
     private Outbox messageObserver = (groupId, to, message) -> {};
 
     SimNode(
@@ -57,7 +58,7 @@ public final class SimNode extends SimProcess {
     }
 
     /** Returns this node's replicas, for inspection only. The node must be up. */
-    public MultiRaft replicas() {
+    public @Nullable MultiRaft replicas() {
         return multiRaft;
     }
 

@@ -2,6 +2,7 @@ package kvctl.sim;
 
 import java.util.ArrayDeque;
 import java.util.function.LongConsumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The base class for a simulated process with an event loop. A process can start, terminate and pause. It handles
@@ -39,7 +40,7 @@ public abstract class SimProcess {
      * The remaining work of an event-loop iteration whose disk write completed while the process was paused; null if
      * there is none.
      */
-    private Runnable deferredContinuation;
+    private @Nullable Runnable deferredContinuation;
 
     private int incarnation;
     /** The virtual time of the next iteration. Wake-ups that were scheduled for a later time are ignored. */

@@ -10,6 +10,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicIntegerArray;
 import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The checksum trailer at the end of a Xodus log file. It records how much of the file was synced, and the CRC32C of
@@ -69,7 +70,7 @@ final class ChecksumTrailer {
         return trailers;
     }
 
-    private static ChecksumTrailer decode(byte[] bytes) {
+    private static @Nullable ChecksumTrailer decode(byte[] bytes) {
         ByteBuffer content = ByteBuffer.wrap(bytes);
         if (content.getInt() != computeChecksum(bytes, 4, CONTENT_BYTES - 4)) {
             return null;

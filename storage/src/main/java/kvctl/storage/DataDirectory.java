@@ -11,6 +11,7 @@ import java.util.Deque;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * An open data directory of a node, with the resources that {@link Storage} needs to start: the directory lock, the
@@ -114,6 +115,7 @@ final class DataDirectory implements AutoCloseable {
     }
 
     /** Returns the hard state file, or null if it is missing or unreadable. */
+    @Nullable
     HardStateFile hardStateFile() {
         return hardStateFile;
     }

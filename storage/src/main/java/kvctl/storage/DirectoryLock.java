@@ -12,6 +12,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Ensures that only one process uses a data directory (HAZARDS D15). It holds an operating system lock on the file
@@ -54,7 +55,7 @@ final class DirectoryLock implements AutoCloseable {
         }
     }
 
-    private static DirectoryLock tryAcquire(Path dir) throws IOException {
+    private static @Nullable DirectoryLock tryAcquire(Path dir) throws IOException {
         if (!LOCKED_DIRS.add(dir)) {
             return null;
         }

@@ -10,6 +10,7 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A file-based {@link MetadataStore}. It uses these files:
@@ -50,7 +51,7 @@ final class FileMetadataStore implements MetadataStore {
     }
 
     @Override
-    public byte[] readSlot(int slot) {
+    public byte @Nullable [] readSlot(int slot) {
         try {
             byte[] slotBytes = new byte[SLOT_BYTES];
             file.seek((long) slot * SLOT_BYTES);
@@ -91,7 +92,7 @@ final class FileMetadataStore implements MetadataStore {
     }
 
     @Override
-    public byte[] readValue(String name) {
+    public byte @Nullable [] readValue(String name) {
         try {
             return Files.readAllBytes(dir.resolve(name));
         } catch (NoSuchFileException e) {

@@ -9,6 +9,7 @@ import java.util.TreeMap;
 import kvctl.raft.Entry;
 import kvctl.raft.Invariant;
 import kvctl.raft.Store.LogStart;
+import org.jspecify.annotations.Nullable;
 
 /**
  * An in-memory index of one group's Raft log within the {@link WriteAheadLog}: its last index, the terms of its
@@ -32,7 +33,7 @@ final class GroupLogIndex {
     private long lastIndex;
 
     /** The entries replayed from the write-ahead log, buffered until they are handed to Raft. Null afterwards. */
-    private Deque<Entry> replayedEntries;
+    private @Nullable Deque<Entry> replayedEntries;
 
     private long replayedBytes;
 
@@ -176,6 +177,7 @@ final class GroupLogIndex {
      * Returns the replayed entries and clears the buffer, because Raft owns them from now on. Returns null if they were
      * already taken.
      */
+    @Nullable
     List<Entry> takeReplayedEntries() {
         List<Entry> taken = replayedEntries == null ? null : List.copyOf(replayedEntries);
         replayedEntries = null;

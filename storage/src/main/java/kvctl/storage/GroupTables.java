@@ -3,6 +3,7 @@ package kvctl.storage;
 import java.util.HashMap;
 import java.util.Map;
 import kvctl.raft.StateMachine;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The tables of one group's state machine, together with the index of the last entry applied to them. Inside
@@ -94,7 +95,7 @@ public final class GroupTables {
         }
 
         /** Returns the value of the key, or null if the row does not exist. */
-        public byte[] get(byte[] key) {
+        public byte @Nullable [] get(byte[] key) {
             try {
                 return storage.stateStore().get(resolveQualifiedName(), key);
             } catch (RuntimeException e) {

@@ -9,6 +9,7 @@ import java.io.UncheckedIOException;
 import java.util.Map;
 import java.util.TreeMap;
 import kvctl.raft.HardState;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The Raft hard state of a node, stored outside the storage engine so that it survives loss or rollback of the node's
@@ -47,7 +48,7 @@ final class HardStateFile {
     }
 
     /** Reads the hard state from the newest readable slot. Returns null if neither slot is readable. */
-    static HardStateFile read(MetadataStore metadataStore) {
+    static @Nullable HardStateFile read(MetadataStore metadataStore) {
         HardStateFile newest = null;
         for (int slot = 0; slot < 2; slot++) {
             byte[] content = metadataStore.readSlot(slot);
@@ -80,6 +81,7 @@ final class HardStateFile {
     }
 
     /** Returns the hard state record of a group, or null if none has been stored. */
+    @Nullable
     ReplicaRecord replicaRecord(int groupId) {
         return replicaRecords.get(groupId);
     }
@@ -205,7 +207,7 @@ final class HardStateFile {
         }
     }
 
-    private static HardStateFile decode(MetadataStore metadataStore, byte[] content) {
+    private static @Nullable HardStateFile decode(MetadataStore metadataStore, byte[] content) {
         try (DataInputStream in = new DataInputStream(new ByteArrayInputStream(content))) {
             int format = in.readInt();
             checkFormat(format, "promises");

@@ -12,6 +12,7 @@ import java.util.TreeMap;
 import java.util.concurrent.Executor;
 import java.util.function.LongUnaryOperator;
 import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A simulated in-memory disk that can inject power failures, lost writes and I/O errors; {@link Storage#openSimulated}
@@ -164,7 +165,7 @@ public final class MemoryDisk {
     }
 
     /** Stores a row, or deletes it if {@code value} is null. */
-    private void setRow(String name, byte[] key, byte[] value) {
+    private void setRow(String name, byte[] key, byte @Nullable [] value) {
         NavigableMap<byte[], byte[]> table = tables.get(name);
         byte[] old;
         if (value != null) {
@@ -184,7 +185,7 @@ public final class MemoryDisk {
         views.forEach(view -> view.saveOldValue(name, key, old));
     }
 
-    private void updateRowStats(byte[] key, byte[] value, int sign) {
+    private void updateRowStats(byte[] key, byte @Nullable [] value, int sign) {
         if (value != null) {
             rows += sign;
             bytes += sign * (long) (key.length + value.length);
@@ -240,7 +241,7 @@ public final class MemoryDisk {
         }
 
         @Override
-        public byte[] get(String table, byte[] key) {
+        public byte @Nullable [] get(String table, byte[] key) {
             checkNotCrashed();
             NavigableMap<byte[], byte[]> rows = tables.get(table);
             return rows == null ? null : rows.get(key);

@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A copy-on-write view of the tables of a {@link MemoryDisk}. The view saves the old value of each row that changes
@@ -48,7 +49,7 @@ final class MemoryTablesView implements StorageEngine.ReadView {
     }
 
     /** Saves the old value of a row that has changed, unless an earlier value was already saved. */
-    void saveOldValue(String table, byte[] key, byte[] oldValue) {
+    void saveOldValue(String table, byte[] key, byte @Nullable [] oldValue) {
         if (!table.startsWith(prefix)) {
             return;
         }

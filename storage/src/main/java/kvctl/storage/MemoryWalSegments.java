@@ -6,6 +6,7 @@ import java.util.Arrays;
 import java.util.Deque;
 import java.util.List;
 import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The in-memory {@link WalSegments} of a {@link MemoryDisk}. For fault injection, it can undo, corrupt and tear writes.
@@ -23,7 +24,7 @@ final class MemoryWalSegments implements WalSegments {
     private int segmentBytes;
     private final Runnable beforeWrite;
     private final Runnable beforeSync;
-    private RandomGenerator tearRandom;
+    private @Nullable RandomGenerator tearRandom;
 
     /**
      * The undo record of one write.
@@ -51,7 +52,7 @@ final class MemoryWalSegments implements WalSegments {
     }
 
     /** Simulates a power failure during the next write, so that only a random subset of its sectors is stored. */
-    void tearNextWrite(RandomGenerator random) {
+    void tearNextWrite(@Nullable RandomGenerator random) {
         tearRandom = random;
     }
 

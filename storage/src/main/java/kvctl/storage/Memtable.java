@@ -7,6 +7,7 @@ import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Set;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * An in-memory write buffer: the changed rows that have not been flushed to the {@link StorageEngine} yet, by table and
@@ -33,6 +34,7 @@ final class Memtable {
     }
 
     /** Returns the changed rows of a table, or null if there are none. */
+    @Nullable
     NavigableMap<byte[], byte[]> changedRows(String name) {
         return tables.get(name);
     }

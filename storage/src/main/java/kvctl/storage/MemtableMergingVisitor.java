@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Merges the changes of a {@link Memtable} into a scan of the older data beneath it. It receives the older rows and
@@ -20,7 +21,7 @@ final class MemtableMergingVisitor implements RowVisitor {
 
     private final Iterator<Map.Entry<byte[], byte[]>> changes;
     private final RowVisitor visitor;
-    private Map.Entry<byte[], byte[]> next;
+    private Map.@Nullable Entry<byte[], byte[]> next;
     private boolean stopped;
 
     private MemtableMergingVisitor(NavigableMap<byte[], byte[]> changes, RowVisitor visitor) {
@@ -77,7 +78,7 @@ final class MemtableMergingVisitor implements RowVisitor {
     /**
      * Visits the pending changes whose keys sort before {@code key}, or all remaining changes if {@code key} is null.
      */
-    private void visitChangesBefore(byte[] key) {
+    private void visitChangesBefore(byte @Nullable [] key) {
         while (!stopped && next != null && (key == null || Arrays.compareUnsigned(next.getKey(), key) < 0)) {
             visitNextChange(next.getValue());
             advanceToNextChange();

@@ -1,5 +1,7 @@
 package kvctl.storage;
 
+import org.jspecify.annotations.Nullable;
+
 /**
  * Stores the metadata that must survive when the node's logs and tables are lost or rolled back (HAZARDS D4), and that
  * is therefore outside the storage engine. It consists of two slots for the Raft hard state, the durability mark (the
@@ -7,13 +9,13 @@ package kvctl.storage;
  */
 interface MetadataStore extends AutoCloseable {
     /** Returns the content of slot 0 or 1, or null if the slot was never written or is unreadable. */
-    byte[] readSlot(int slot);
+    byte @Nullable [] readSlot(int slot);
 
     /** Replaces the content of a slot durably. A crash can leave this slot unreadable, but never the other one. */
     void writeSlot(int slot, byte[] content);
 
     /** Returns the value stored under the name, or null if there is none. */
-    byte[] readValue(String name);
+    byte @Nullable [] readValue(String name);
 
     /** Replaces a named value durably and atomically: a crash leaves either the old or the new value. */
     void writeValue(String name, byte[] content);

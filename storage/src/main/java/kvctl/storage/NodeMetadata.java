@@ -1,6 +1,7 @@
 package kvctl.storage;
 
 import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A store for a few small named values that belong to the node rather than to one of its groups. Each put is durable on
@@ -26,7 +27,7 @@ public final class NodeMetadata {
      *
      * @throws StorageException if both copies are corrupt, which is fatal for the storage
      */
-    public byte[] get(String name) {
+    public byte @Nullable [] get(String name) {
         storage.checkNotFailed();
         byte[] first = metadataStore.readValue(name);
         byte[] second = metadataStore.readValue(name + COPY_SUFFIX);
@@ -46,7 +47,7 @@ public final class NodeMetadata {
     }
 
     /** Verifies the checksum of a stored copy and returns its value, or null if the copy is missing or corrupt. */
-    private byte[] decode(String name, byte[] row) {
+    private byte @Nullable [] decode(String name, byte @Nullable [] row) {
         if (row == null || row.length < CRC_BYTES) {
             return null;
         }

@@ -7,6 +7,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.zip.CRC32C;
 import kvctl.raft.Entry;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Encodes and decodes the storage's internal rows. Numbers are big-endian, so that keys sort in numeric order. Every
@@ -48,6 +49,7 @@ final class RecordCodec {
      *
      * @return the entry, or null if the record is corrupt
      */
+    @Nullable
     Entry decodeEntry(long index, byte[] value) {
         if (value.length < ENTRY_HEADER_BYTES || (int) INT.get(value, 0) != computeCrc(index, value, 4)) {
             return null;
@@ -83,7 +85,7 @@ final class RecordCodec {
     }
 
     /** Decodes a record of {@code count} numbers. Returns null if the record is corrupt. */
-    long[] decodeLongs(long ownerId, int count, byte[] value) {
+    long @Nullable [] decodeLongs(long ownerId, int count, byte[] value) {
         if (value.length != 4 + 8 * count || (int) INT.get(value, 0) != computeCrc(ownerId, value, 4)) {
             return null;
         }
@@ -103,7 +105,7 @@ final class RecordCodec {
     }
 
     /** Returns the payload of a record created by {@link #encodeBytes}, or null if the record is corrupt. */
-    byte[] decodeBytes(byte[] value) {
+    byte @Nullable [] decodeBytes(byte[] value) {
         boolean isValid = value.length >= 4 && (int) INT.get(value, 0) == computeCrc(0, value, 4);
         return isValid ? Arrays.copyOfRange(value, 4, value.length) : null;
     }

@@ -5,6 +5,7 @@ import java.util.Arrays;
 import java.util.List;
 import kvctl.raft.Entry;
 import kvctl.raft.StateMachine;
+import org.jspecify.annotations.Nullable;
 
 /** Streams a point-in-time view of a group's tables as a snapshot, in the format of {@link SnapshotChunk}. */
 final class SnapshotSource implements StateMachine.SnapshotSource {
@@ -70,7 +71,7 @@ final class SnapshotSource implements StateMachine.SnapshotSource {
      * {@link Storage#runMaintenance}.
      */
     @Override
-    public byte[] read(int maxBytes) {
+    public byte @Nullable [] read(int maxBytes) {
         if (closed) {
             return null;
         }

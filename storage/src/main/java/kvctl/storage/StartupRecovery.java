@@ -8,6 +8,7 @@ import java.util.function.IntFunction;
 import kvctl.raft.Entry;
 import kvctl.raft.HardState;
 import kvctl.raft.Store.LogStart;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Performs crash recovery at startup by reconciling the write-ahead log (WAL), the state machine tables and the hard
@@ -84,7 +85,7 @@ final class StartupRecovery implements WriteAheadLog.ReplayListener {
      *     recovering
      * @param wal the WAL, or null for in-memory storage
      */
-    void reconcileHardStateAndWal(HardStateFile hardStateFile, boolean walLostData, WriteAheadLog wal) {
+    void reconcileHardStateAndWal(HardStateFile hardStateFile, boolean walLostData, @Nullable WriteAheadLog wal) {
         groupIds.addAll(hardStateFile.replicaRecords().keySet());
         boolean isWalStale = walLostData;
         for (int groupId : groupIds) {
@@ -124,7 +125,7 @@ final class StartupRecovery implements WriteAheadLog.ReplayListener {
     }
 
     /** Returns true if entries are missing between the group's applied state and the start of its log. */
-    private static boolean hasLogGap(StoredGroup group, WriteAheadLog wal) {
+    private static boolean hasLogGap(StoredGroup group, @Nullable WriteAheadLog wal) {
         return wal != null && group.log.logStart().index() > group.lastApplied;
     }
 

@@ -7,6 +7,7 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Stores the tables of all state machines, buffering recent changes in memtables that a background thread flushes to
@@ -37,17 +38,17 @@ final class StateStore {
     private final Deque<Memtable> frozen = new ArrayDeque<>();
 
     private Supplier<Runnable> checkpointHook = () -> () -> {};
-    private BackgroundTask<Integer> flushTask;
+    private @Nullable BackgroundTask<Integer> flushTask;
     private Runnable onFlushed;
     private int flushDeferrals;
-    private BackgroundTask<Integer> maintenanceTask;
+    private @Nullable BackgroundTask<Integer> maintenanceTask;
 
     /**
      * Creates a state store on top of the engine.
      *
      * @param worker the background thread, or null to write each commit to the engine immediately
      */
-    StateStore(StorageEngine engine, Executor worker, StorageConfig config) {
+    StateStore(StorageEngine engine, @Nullable Executor worker, StorageConfig config) {
         this.sizeCache = new RowSizeCache(config.rowSizeCacheBytes());
         this.engine = engine;
         this.worker = worker == null ? Runnable::run : worker;
@@ -67,7 +68,7 @@ final class StateStore {
     // ---- rows
 
     /** Returns the value of the key, or null if the row does not exist. */
-    byte[] get(String table, byte[] key) {
+    byte @Nullable [] get(String table, byte[] key) {
         byte[] value = findInMemtables(table, key);
         return value == null ? engine.get(table, key) : value == Memtable.TOMBSTONE ? null : value;
     }
@@ -92,7 +93,7 @@ final class StateStore {
      * Returns the newest value of the key in the memtables, which may be a tombstone, or null if no memtable contains
      * the key.
      */
-    private byte[] findInMemtables(String table, byte[] key) {
+    private byte @Nullable [] findInMemtables(String table, byte[] key) {
         byte[] value = getFromMemtable(active, table, key);
         if (value == null && !frozen.isEmpty()) {
             for (Iterator<Memtable> each = frozen.iterator(); value == null && each.hasNext(); ) {
@@ -102,7 +103,7 @@ final class StateStore {
         return value;
     }
 
-    private static byte[] getFromMemtable(Memtable changes, String table, byte[] key) {
+    private static byte @Nullable [] getFromMemtable(Memtable changes, String table, byte[] key) {
         var rows = changes.changedRows(table);
         return rows == null ? null : rows.get(key);
     }

@@ -15,6 +15,7 @@ import kvctl.raft.Invariant;
 import kvctl.raft.Members;
 import kvctl.raft.StateMachine;
 import kvctl.raft.Store;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The persistent storage of a node: the Raft logs, hard state and state machine tables of all its groups. The data is
@@ -38,7 +39,7 @@ public final class Storage implements Store {
     private final StorageConfig config;
     private final StateStore state;
     private final StorageEngine engine;
-    private final WalSegments segments;
+    private final @Nullable WalSegments segments;
     private final Executor worker;
     private final MetadataStore metadataStore;
     private final AutoCloseable resources;
@@ -48,16 +49,16 @@ public final class Storage implements Store {
     final TableGarbageCollector garbageCollector;
     private final List<SnapshotSource> openSnapshots = new ArrayList<>();
 
-    private HardStateFile hardStateFile;
+    private @Nullable HardStateFile hardStateFile;
 
     /** The manager of the write-ahead log, or null for in-memory storage, which does not persist logs. */
-    private LogManager logs;
+    private @Nullable LogManager logs;
 
     private long nextGeneration = 1;
     private boolean inTransaction;
     private boolean inSave;
     private boolean hardStateChanged;
-    private Throwable failure;
+    private @Nullable Throwable failure;
 
     private Storage(String location, StorageConfig config, Backend backend, AutoCloseable resources) {
         this.location = location;
@@ -78,7 +79,11 @@ public final class Storage implements Store {
      * @param segments the files of the write-ahead log, or null if logs are not persisted
      * @param worker the background thread, or null to run background work synchronously
      */
-    record Backend(StorageEngine engine, WalSegments segments, MetadataStore metadataStore, Executor worker) {}
+    record Backend(
+            StorageEngine engine,
+            @Nullable WalSegments segments,
+            MetadataStore metadataStore,
+            @Nullable Executor worker) {}
 
     /**
      * Opens the storage in a data directory, creating the directory if necessary.
@@ -408,7 +413,7 @@ public final class Storage implements Store {
     }
 
     @Override
-    public Members loadMembers(int groupId) {
+    public @Nullable Members loadMembers(int groupId) {
         byte[] row = tables(groupId).table(MEMBERS_TABLE).get(IDENTITY_KEY);
         if (row == null) {
             return null;

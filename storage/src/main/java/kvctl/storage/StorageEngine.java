@@ -1,6 +1,7 @@
 package kvctl.storage;
 
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The interface to the underlying storage library: named tables of byte-array rows, sorted by key. One thread reads
@@ -9,7 +10,7 @@ import java.util.List;
  */
 interface StorageEngine extends AutoCloseable {
     /** Returns the value of the key, or null if the row does not exist. */
-    byte[] get(String table, byte[] key);
+    byte @Nullable [] get(String table, byte[] key);
 
     /** Returns the length of the key's value in bytes without reading the value, or -1 if the row does not exist. */
     int valueLength(String table, byte[] key);

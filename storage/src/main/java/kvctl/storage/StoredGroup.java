@@ -1,5 +1,7 @@
 package kvctl.storage;
 
+import org.jspecify.annotations.Nullable;
+
 /**
  * The in-memory bookkeeping that {@link Storage} maintains for one Raft group: its log index, its applied and committed
  * positions, and its tables.
@@ -47,7 +49,7 @@ final class StoredGroup {
      * Returns true if the table holds the group's current state, that is, if its name has the group's current
      * generation number.
      */
-    static boolean isLiveTable(String table, StoredGroup group) {
+    static boolean isLiveTable(String table, @Nullable StoredGroup group) {
         return group != null && table.startsWith(group.tablePrefix(group.stateGeneration));
     }
 

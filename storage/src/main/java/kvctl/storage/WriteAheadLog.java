@@ -17,6 +17,7 @@ import kvctl.raft.Entry;
 import kvctl.raft.HardState;
 import kvctl.raft.Invariant;
 import kvctl.raft.Store.LogStart;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The write-ahead log (WAL) that all Raft groups of a node share, stored in numbered segments in the {@code journal}
@@ -92,7 +93,7 @@ public final class WriteAheadLog {
      */
     private final List<Integer> releasedFiles = new ArrayList<>();
 
-    private BackgroundTask<Integer> preallocation;
+    private @Nullable BackgroundTask<Integer> preallocation;
     private Runnable preambleWriter = () -> {};
     private ByteBuffer batch = ByteBuffer.allocate(64 << 10).position(HEADER_BYTES);
     private long segment;

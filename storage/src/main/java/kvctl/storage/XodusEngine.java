@@ -24,6 +24,7 @@ import jetbrains.exodus.env.Transaction;
 import jetbrains.exodus.log.BlockByteIterator;
 import jetbrains.exodus.log.Log;
 import jetbrains.exodus.log.LogConfig;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A {@link StorageEngine} backed by Xodus, with one environment and one Xodus store per table. A single writer uses
@@ -45,7 +46,7 @@ final class XodusEngine implements StorageEngine {
     private final EnvironmentImpl env;
 
     /** The read-only transaction of the reading thread, or null until the next read starts one. */
-    private Transaction readTxn;
+    private @Nullable Transaction readTxn;
 
     /** The stores opened in the current read transaction, by table name. */
     private final Map<String, Store> stores = new HashMap<>();
@@ -146,7 +147,7 @@ final class XodusEngine implements StorageEngine {
     }
 
     /** Returns the Xodus store of a table, or null if the table does not exist. */
-    private Store findStore(String table) {
+    private @Nullable Store findStore(String table) {
         Transaction txn = readTransaction();
         Store store = stores.get(table);
         if (store == null) {

@@ -17,6 +17,7 @@ import jetbrains.exodus.io.Block;
 import jetbrains.exodus.io.DataReader;
 import jetbrains.exodus.io.RemoveBlockType;
 import jetbrains.exodus.log.LogUtil;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The file I/O layer for Xodus, which treats the files as one addressable log of bytes. It replaces Xodus's own writer,
@@ -50,16 +51,16 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
     private final Map<Long, ChecksumTrailer> trailers = new ConcurrentHashMap<>();
     private volatile long freeSpaceCheckedNs = System.nanoTime() - FREE_SPACE_CACHE_NS - 1;
     private volatile long freeBytes;
-    private volatile RuntimeException failure;
+    private volatile @Nullable RuntimeException failure;
     private volatile boolean writesDisabled;
     private final BallastFile ballast;
     private DiskFaultHook faults;
     private String nodeName = "NODE";
 
-    private RandomAccessFile file;
-    private RandomAccessFile trailerFile;
-    private FileBlock block;
-    private ChecksumTrailer trailer;
+    private @Nullable RandomAccessFile file;
+    private @Nullable RandomAccessFile trailerFile;
+    private @Nullable FileBlock block;
+    private @Nullable ChecksumTrailer trailer;
 
     /** The address after the last byte of the Xodus log. */
     private volatile long endAddress;
@@ -191,7 +192,7 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
      * Returns the checksum trailer that describes the last durable sync of a Xodus log file, or null if the file has
      * never been synced.
      */
-    private ChecksumTrailer findDurableTrailer(long address) throws IOException {
+    private @Nullable ChecksumTrailer findDurableTrailer(long address) throws IOException {
         List<ChecksumTrailer> readable = ChecksumTrailer.read(path(address), address);
         for (ChecksumTrailer each : readable) {
             if (each.matchesFile(path(address))) {
@@ -485,7 +486,7 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
         openForRead.clear();
     }
 
-    private static void closeQuietly(AutoCloseable closeable) {
+    private static void closeQuietly(@Nullable AutoCloseable closeable) {
         if (closeable != null) {
             try {
                 closeable.close();

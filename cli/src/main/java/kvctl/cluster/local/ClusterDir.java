@@ -26,6 +26,7 @@ import kvctl.text.AtomicFile;
 import kvctl.text.ExitCode;
 import kvctl.text.TextDecoder;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The state directory of a local cluster. It holds everything that must outlive the command that launched the cluster:
@@ -161,7 +162,7 @@ public record ClusterDir(Path root) {
     }
 
     /** Returns the local cluster that has a live node process at the given address, or null if there is none. */
-    public static ClusterDir running(Path home, String address) {
+    public static @Nullable ClusterDir running(Path home, String address) {
         return having(home, address).stream()
                 .filter(dir -> dir.state(dir.findNodeAt(address)).alive())
                 .findFirst()
@@ -169,7 +170,7 @@ public record ClusterDir(Path root) {
     }
 
     /** Returns the name of this cluster's node at the given address, or null if there is no such node. */
-    private String findNodeAt(String address) {
+    private @Nullable String findNodeAt(String address) {
         String normalized = Endpoints.address(address).replace("localhost", "127.0.0.1");
         try {
             for (Endpoints.Node node : endpoints().nodes()) {
@@ -190,7 +191,7 @@ public record ClusterDir(Path root) {
      * @throws UserException an "unreachable" error if there is no such cluster, or a usage error if no local node runs
      *     at the address
      */
-    public static ClusterDir selected(Path home, String name) {
+    public static ClusterDir selected(Path home, @Nullable String name) {
         if (name != null && name.indexOf(':') >= 0) {
             ClusterDir dir = running(home, name.split(",")[0]);
             if (dir == null) {
@@ -212,7 +213,7 @@ public record ClusterDir(Path root) {
      *
      * @param name the name of the cluster, or null if there are no clusters at all
      */
-    public static UserException noneRuns(Path home, String name, Throwable cause) {
+    public static UserException noneRuns(Path home, @Nullable String name, @Nullable Throwable cause) {
         List<String> others = new ArrayList<>(
                 listExisting(home).stream().map(ClusterDir::name).toList());
         boolean isKnown = others.remove(name);

@@ -3,6 +3,7 @@ package kvctl.cluster.local;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Properties;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The connection details that a client needs to reach a cluster. They are stored in a small properties file, so that a
@@ -41,7 +42,7 @@ public record Endpoints(String clusterId, int shards, long startedMs, String tok
     }
 
     /** Returns the node with the given name, or null if there is none. */
-    public Node node(String name) {
+    public @Nullable Node node(String name) {
         for (Node node : nodes) {
             if (node.name().equals(name)) {
                 return node;

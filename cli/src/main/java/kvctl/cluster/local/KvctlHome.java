@@ -7,6 +7,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /** Locates and creates the directory in which kvctl stores its state on this machine. */
 public final class KvctlHome {
@@ -45,7 +46,7 @@ public final class KvctlHome {
      * Returns a hint on how to fix a file system error in the state directory {@code home}, or null if the error is
      * unrelated to that directory or there is no useful hint.
      */
-    public static String hintForError(Path home, IOException error) {
+    public static @Nullable String hintForError(Path home, IOException error) {
         if (!(error instanceof FileSystemException fileError) || fileError.getFile() == null) {
             return null;
         }
@@ -63,7 +64,7 @@ public final class KvctlHome {
      * Returns a hint with a {@code chown} command if the denied path passes through a root-owned entry inside another
      * user's directory, as left by running kvctl with {@code sudo}. Returns null otherwise.
      */
-    private static String chownHint(Path home, Path denied) {
+    private static @Nullable String chownHint(Path home, Path denied) {
         String user = ROOT_USER;
         Path current = denied.getRoot();
         try {

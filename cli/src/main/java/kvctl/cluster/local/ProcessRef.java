@@ -6,6 +6,7 @@ import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A reference to a local process that is safe against pid reuse.
@@ -184,7 +185,7 @@ public record ProcessRef(long pid, long startMs, String born) {
      * Returns the fields of a {@code /proc} stat file that follow the command name, which may contain spaces. Returns
      * null if the file cannot be read.
      */
-    private static String[] readStatFields(Path file) {
+    private static String @Nullable [] readStatFields(Path file) {
         try {
             String line = Files.readString(file, StandardCharsets.ISO_8859_1);
             return line.substring(line.lastIndexOf(')') + 2).split(" ");
@@ -197,7 +198,7 @@ public record ProcessRef(long pid, long startMs, String born) {
      * Returns the boot id and start tick of a process, or an empty string if they are unknown. The start time in ticks
      * since boot is field 22 of the stat file, and {@code stat} omits the first two fields.
      */
-    private static String readBootIdAndStartTick(String[] stat) {
+    private static String readBootIdAndStartTick(String @Nullable [] stat) {
         if (stat == null) {
             return "";
         }

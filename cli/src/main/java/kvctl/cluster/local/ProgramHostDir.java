@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import kvctl.node.external.ExternalProgramDiagnostic;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The directory of the program host, the process that runs a cluster's external programs. It exists only for clusters
@@ -40,7 +41,7 @@ public record ProgramHostDir(Path root) {
      *
      * @param dir the cluster's directory, or null for a remote cluster
      */
-    public static boolean existsIn(ClusterDir dir) {
+    public static boolean existsIn(@Nullable ClusterDir dir) {
         return dir != null && Files.isDirectory(forCluster(dir).root);
     }
 

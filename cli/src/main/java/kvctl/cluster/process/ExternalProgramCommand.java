@@ -16,6 +16,7 @@ import java.util.regex.Pattern;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.node.external.LoggedMessage;
 import kvctl.node.topology.Topology;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The shell command that starts the external program of one node. It can also explain why the program exited.
@@ -156,7 +157,7 @@ public record ExternalProgramCommand(String line, String workingDir) {
      * Looks for a problem with the program's files that the shell's error message would obscure, such as Windows line
      * endings. Returns a description, or null if none is found.
      */
-    private String findFileProblem(int code) {
+    private @Nullable String findFileProblem(int code) {
         if (!Files.isDirectory(Path.of(workingDir))) {
             return "its working directory " + workingDir + " no longer exists";
         }
@@ -177,7 +178,7 @@ public record ExternalProgramCommand(String line, String workingDir) {
         }
     }
 
-    private String diagnoseExecutable(String program, int code) {
+    private @Nullable String diagnoseExecutable(String program, int code) {
         Path file = Path.of(workingDir).resolve(program);
         if (!program.contains("/")) {
             return code == EXIT_NOT_FOUND && Files.isRegularFile(file)

@@ -7,6 +7,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Reads the last lines of a log file and then follows the lines appended to it, like {@code tail -F}. Handles log
@@ -18,7 +19,7 @@ public final class LogTail {
 
     private final Path file;
     private long position;
-    private Object fileKey;
+    private @Nullable Object fileKey;
 
     public LogTail(Path file) {
         this.file = file;
@@ -76,7 +77,7 @@ public final class LogTail {
         }
     }
 
-    private Object readFileKey() throws IOException {
+    private @Nullable Object readFileKey() throws IOException {
         return Files.exists(file)
                 ? Files.readAttributes(file, java.nio.file.attribute.BasicFileAttributes.class)
                         .fileKey()

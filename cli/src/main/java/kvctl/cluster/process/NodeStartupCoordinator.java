@@ -29,6 +29,7 @@ import kvctl.protocol.ShardMap;
 import kvctl.text.Durations;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /** Starts local nodes in parallel and waits until they are ready to serve requests. */
 public final class NodeStartupCoordinator {
@@ -120,7 +121,7 @@ public final class NodeStartupCoordinator {
      * Returns the error to report if all started nodes respond but {@link #obstacles} leave a group without a reachable
      * leader. Returns null otherwise.
      */
-    public UserException readinessError() {
+    public @Nullable UserException readinessError() {
         return readinessError;
     }
 
@@ -337,7 +338,7 @@ public final class NodeStartupCoordinator {
      * stops them all if one fails. Returns null if only some nodes were being started, or if no group has a majority
      * without the node.
      */
-    private String hintToStartRemainingNodes(String node) {
+    private @Nullable String hintToStartRemainingNodes(String node) {
         List<String> others = topology.present().stream()
                 .map(Topology.Node::name)
                 .filter(name -> !name.equals(node) && !NodeMain.hasLostData(dir.dataDir(name)))

@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.view.Poll;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Keeps processes suspended (SIGSTOP) until it is closed. A helper shell suspends them and resumes them as soon as its
@@ -25,7 +26,7 @@ public final class ProcessFreezer implements AutoCloseable {
     private static final long SUSPEND_TIMEOUT_MS = 2_000;
 
     private final long startNs = System.nanoTime();
-    private final Process guard;
+    private final @Nullable Process guard;
 
     /** Suspends the processes and waits until their threads have stopped. */
     public ProcessFreezer(List<ProcessRef> processes) throws IOException {

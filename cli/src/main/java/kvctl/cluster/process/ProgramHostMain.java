@@ -21,6 +21,7 @@ import kvctl.node.external.ExternalProgramHost;
 import kvctl.node.external.tcp.ProgramPortAllocator;
 import kvctl.node.external.tcp.TcpProgramDriver;
 import kvctl.node.topology.Topology;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The entry point of the program host, the process that runs a cluster's external programs. It runs from the first node
@@ -37,7 +38,7 @@ public final class ProgramHostMain {
     private final ExternalProgramHost host;
 
     /** The programs' port assignments, or null unless the programs listen on their own ports. */
-    private final ProgramPortAllocator ports;
+    private final @Nullable ProgramPortAllocator ports;
 
     private final Map<String, ExternalProgramSupervisor> runs = new ConcurrentHashMap<>();
     private long pollCount;

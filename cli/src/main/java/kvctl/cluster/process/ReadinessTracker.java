@@ -15,6 +15,7 @@ import kvctl.protocol.NodeStatus;
 import kvctl.protocol.QuorumHealth;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Evaluates one status poll during startup to determine which groups of the started nodes are not ready yet, and
@@ -115,7 +116,8 @@ public record ReadinessTracker(Survey survey, ShardMap map, Set<String> started,
                 .anyMatch(node -> !memberNames(group).contains(node) && survey.replica(node, group.name()) != null);
     }
 
-    private ElectionBlocker findElectionBlocker(ShardMap.Group group, List<FaultStatus> faults, boolean timedOut) {
+    private @Nullable ElectionBlocker findElectionBlocker(
+            ShardMap.Group group, List<FaultStatus> faults, boolean timedOut) {
         List<String> voters =
                 memberNames(group).stream().filter(node -> canVote(group, node)).toList();
         String leader = survey.leader(group.name());

@@ -15,6 +15,7 @@ import kvctl.protocol.QuorumHealth;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Voice;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A snapshot of the cluster's status, obtained by querying all nodes concurrently.
@@ -46,7 +47,10 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> acti
      * @param status the node's status, or null if it did not respond
      * @param problem the reason why the node did not respond, or null if it did
      */
-    public record Node(ShardMap.Node info, NodeStatus status, KvException problem) {
+    public record Node(
+            ShardMap.Node info,
+            @Nullable NodeStatus status,
+            @Nullable KvException problem) {
         public boolean isUp() {
             return status != null;
         }
@@ -55,12 +59,12 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> acti
          * Returns {@code GROUP:ROLE:TERM} for this node's replica if it does not follow the group's leader. Returns
          * null if it does, if the group has no leader, or if the node reported no such replica.
          */
-        public String describeReplicaNotFollowingLeader(int groupId, int leaderId) {
+        public @Nullable String describeReplicaNotFollowingLeader(int groupId, int leaderId) {
             NodeStatus.Replica replica = replica(groupId);
             return replica == null ? null : Survey.apart(replica, leaderId);
         }
 
-        public NodeStatus.Replica replica(int groupId) {
+        public NodeStatus.@Nullable Replica replica(int groupId) {
             if (status != null) {
                 for (NodeStatus.Replica replica : status.replicas()) {
                     if (replica.groupId() == groupId) {
@@ -76,7 +80,7 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> acti
      * Queries the status of every node in the shard map. The future fails with a {@link KvException} only if the map
      * cannot be fetched and {@code fallbackMap} is null.
      */
-    public static CompletableFuture<ClusterView> fetch(KvClient client, ShardMap fallbackMap) {
+    public static CompletableFuture<ClusterView> fetch(KvClient client, @Nullable ShardMap fallbackMap) {
         return fetch(client, fallbackMap, NODE_TIMEOUT_MS);
     }
 
@@ -85,7 +89,8 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> acti
      *
      * @param nodeTimeoutMs the timeout for each node
      */
-    public static CompletableFuture<ClusterView> fetch(KvClient client, ShardMap fallbackMap, long nodeTimeoutMs) {
+    public static CompletableFuture<ClusterView> fetch(
+            KvClient client, @Nullable ShardMap fallbackMap, long nodeTimeoutMs) {
         return client.mapAsync()
                 .exceptionally(error -> {
                     if (fallbackMap == null) {
@@ -155,7 +160,7 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> acti
      * Returns the node that reports itself as the group's leader, or null if none does. If several do, the one with the
      * highest term is returned.
      */
-    public Node leader(int groupId) {
+    public @Nullable Node leader(int groupId) {
         Integer leaderId = Voice.leader(replicas(groupId));
         return leaderId == null ? null : node(leaderId);
     }
@@ -183,7 +188,7 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> acti
         return leader == null ? 0 : leader.info().nodeId();
     }
 
-    public Node node(int nodeId) {
+    public @Nullable Node node(int nodeId) {
         for (Node node : nodes) {
             if (node.info().nodeId() == nodeId) {
                 return node;
@@ -256,7 +261,7 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> acti
     }
 
     /** Returns the reason why a node is not ready according to its own status, or null if it is ready. */
-    public static String notReadyReason(NodeStatus status) {
+    public static @Nullable String notReadyReason(NodeStatus status) {
         for (NodeStatus.Replica replica : status.replicas()) {
             if (replica.lacksLeader()) {
                 return status.name() + " knows no leader of " + replica.group();
@@ -269,7 +274,7 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> acti
     }
 
     /** Returns the reason why the cluster is unhealthy, or null if it is healthy. */
-    public String unhealthyReason() {
+    public @Nullable String unhealthyReason() {
         for (Node node : nodes) {
             if (!node.isUp()) {
                 return node.info().name() + " does not respond";

@@ -19,6 +19,7 @@ import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Tls;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Queries one node's status over a dedicated connection. Nothing is retried, because the purpose is to find out whether
@@ -34,7 +35,7 @@ public final class StatusProbe {
      *
      * @param map the node's shard map, or null if it has none yet
      */
-    public record Result(NodeStatus status, ShardMap map) {}
+    public record Result(NodeStatus status, @Nullable ShardMap map) {}
 
     /**
      * Connects to the node, performs the handshake and requests its status. Blocks until the node responds or a timeout

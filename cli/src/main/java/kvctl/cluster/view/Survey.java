@@ -18,6 +18,7 @@ import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Voice;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The result of a status poll, in which the nodes of a cluster are queried concurrently.
@@ -25,7 +26,8 @@ import kvctl.protocol.Voice;
  * @param answers the status of each node by name, in topology order; nodes that did not respond are omitted
  * @param map the newest shard map that any node returned, or null if no node responded
  */
-public record Survey(Map<String, NodeStatus> answers, ShardMap map) {
+public record Survey(
+        Map<String, NodeStatus> answers, @Nullable ShardMap map) {
     private static final int MAX_THREADS = 16;
 
     /** Polls the given nodes of a local cluster for their status, using the credentials in the cluster's directory. */
@@ -72,7 +74,8 @@ public record Survey(Map<String, NodeStatus> answers, ShardMap map) {
         return new Survey(answers, map);
     }
 
-    private static StatusProbe.Result awaitResult(Future<StatusProbe.Result> future) throws InterruptedException {
+    private static StatusProbe.@Nullable Result awaitResult(Future<StatusProbe.Result> future)
+            throws InterruptedException {
         try {
             return future.get();
         } catch (ExecutionException e) {
@@ -98,7 +101,7 @@ public record Survey(Map<String, NodeStatus> answers, ShardMap map) {
     }
 
     /** Returns the node's replica of the group, or null if the node did not respond or has no such replica. */
-    public NodeStatus.Replica replica(String node, String group) {
+    public NodeStatus.@Nullable Replica replica(String node, String group) {
         NodeStatus status = answers.get(node);
         if (status == null) {
             return null;
@@ -115,7 +118,7 @@ public record Survey(Map<String, NodeStatus> answers, ShardMap map) {
      * Returns the name of the node that reports itself as the group's leader, or null if none does. If several do, the
      * one with the highest term is returned.
      */
-    public String leader(String group) {
+    public @Nullable String leader(String group) {
         Map<String, NodeStatus.Replica> replicas = new LinkedHashMap<>();
         for (String node : answers.keySet()) {
             NodeStatus.Replica replica = replica(node, group);
@@ -133,7 +136,7 @@ public record Survey(Map<String, NodeStatus> answers, ShardMap map) {
      *
      * @param leaderId the node id of the group's leader, or 0 if there is none
      */
-    public static String apart(NodeStatus.Replica replica, int leaderId) {
+    public static @Nullable String apart(NodeStatus.Replica replica, int leaderId) {
         return leaderId == 0 || replica.leaderId() == leaderId || replica.is(Role.UNTOLD)
                 ? null
                 : replica.group() + ":" + replica.role() + ":" + replica.term();

@@ -7,6 +7,7 @@ import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Role;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /** Detects nodes whose data directory was deleted, and provides the error message and recovery hint for them. */
 public final class WipedNodeDetector {
@@ -30,7 +31,7 @@ public final class WipedNodeDetector {
      *
      * @param dir the cluster's local state directory, or null for a remote cluster
      */
-    public static List<String> findWipedNodes(ClusterView view, ClusterDir dir) {
+    public static List<String> findWipedNodes(ClusterView view, @Nullable ClusterDir dir) {
         return view.nodes().stream()
                 .filter(node -> !node.isUp()
                         && dir != null

@@ -7,6 +7,7 @@ import java.net.SocketException;
 import java.net.UnknownHostException;
 import java.nio.file.Path;
 import kvctl.node.topology.Topology;
+import org.jspecify.annotations.Nullable;
 
 /** Startup checks that the address on which a node is about to listen is secure and reachable by the other nodes. */
 public final class BindSafetyCheck {
@@ -18,7 +19,7 @@ public final class BindSafetyCheck {
      *
      * @return null if the port is safe; otherwise one line that says what is missing and how to fix it
      */
-    public static String findSecurityProblem(Topology topology, Topology.Node node) {
+    public static @Nullable String findSecurityProblem(Topology topology, Topology.Node node) {
         return findSecurityProblem(
                 topology, node, readPolicyOrAllowAll(topology.service().tokens()));
     }
@@ -30,7 +31,7 @@ public final class BindSafetyCheck {
      * @param access the access policy that the node will use
      * @return null if the port is safe; otherwise one line that says what is missing and how to fix it
      */
-    public static String findSecurityProblem(Topology topology, Topology.Node node, AccessPolicy access) {
+    public static @Nullable String findSecurityProblem(Topology topology, Topology.Node node, AccessPolicy access) {
         try {
             if (InetAddress.getByName(node.host()).isLoopbackAddress()) {
                 return null;
@@ -56,7 +57,7 @@ public final class BindSafetyCheck {
      * @return null if all nodes are on this machine or can reach this node; otherwise one line that says how to fix the
      *     problem
      */
-    public static String findReachabilityProblem(Topology topology, Topology.Node node) {
+    public static @Nullable String findReachabilityProblem(Topology topology, Topology.Node node) {
         InetAddress ownAddress = resolveOrNull(node);
         if (ownAddress == null || !ownAddress.isLoopbackAddress()) {
             return null;
@@ -77,7 +78,7 @@ public final class BindSafetyCheck {
                 .orElse(null);
     }
 
-    private static InetAddress resolveOrNull(Topology.Node node) {
+    private static @Nullable InetAddress resolveOrNull(Topology.Node node) {
         try {
             return InetAddress.getByName(node.host());
         } catch (UnknownHostException e) {
@@ -85,7 +86,7 @@ public final class BindSafetyCheck {
         }
     }
 
-    private static boolean isLocalAddress(InetAddress address) {
+    private static boolean isLocalAddress(@Nullable InetAddress address) {
         try {
             return address != null
                     && (address.isLoopbackAddress()

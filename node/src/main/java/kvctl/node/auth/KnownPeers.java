@@ -10,6 +10,7 @@ import java.util.TreeMap;
 import java.util.zip.CRC32C;
 import kvctl.node.topology.Topology;
 import kvctl.text.AtomicFile;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Remembers the incarnation (the identity of the data directory) that each peer had at first contact. A peer that
@@ -22,11 +23,11 @@ import kvctl.text.AtomicFile;
  * This class is thread-safe.
  */
 public final class KnownPeers {
-    private final Path file;
+    private final @Nullable Path file;
     private final TreeMap<Integer, Long> incarnations = new TreeMap<>();
 
     /** The names of the cluster's current nodes by id, or null while only the topology is known. */
-    private volatile Map<Integer, String> names;
+    private volatile @Nullable Map<Integer, String> names;
 
     /**
      * The new incarnations (data directory identities) of the nodes that lost their disk and were readmitted, by node
@@ -43,7 +44,7 @@ public final class KnownPeers {
         this(null);
     }
 
-    private KnownPeers(Path file) {
+    private KnownPeers(@Nullable Path file) {
         this.file = file;
     }
 
@@ -143,6 +144,7 @@ public final class KnownPeers {
     }
 
     /** Returns the name of a node, or null if this node does not know of a node with that id. */
+    @Nullable
     String nodeName(int nodeId, Topology topology) {
         if (names != null) {
             return names.get(nodeId);

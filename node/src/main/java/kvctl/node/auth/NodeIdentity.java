@@ -6,6 +6,7 @@ import kvctl.protocol.HelloReply;
 import kvctl.protocol.ListeningSocket;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Tls;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The identity and credentials of this node. It creates the node's side of the hello handshake and validates the other
@@ -24,7 +25,7 @@ public record NodeIdentity(
         long incarnation,
         KnownPeers knownPeers,
         AccessPolicy access,
-        Tls tls) {
+        @Nullable Tls tls) {
     public int nodeId() {
         return node.id();
     }
@@ -52,7 +53,7 @@ public record NodeIdentity(
      *
      * @param hasNodeCertificate whether the sender presented a node certificate, or TLS is disabled
      */
-    public HelloReply.Refused validateHello(Hello hello, boolean hasNodeCertificate) {
+    public HelloReply.@Nullable Refused validateHello(Hello hello, boolean hasNodeCertificate) {
         if (hello.minVersion() > Hello.VERSION || hello.maxVersion() < Hello.OLDEST_VERSION) {
             return createRejection(
                     HelloReply.Code.WRONG_VERSION,
@@ -126,7 +127,7 @@ public record NodeIdentity(
      * Validates the reply to this node's hello. Returns null if the expected peer accepted it, or else a one-line
      * description of the problem.
      */
-    public String validateHelloReply(HelloReply reply, Topology.Node expected) {
+    public @Nullable String validateHelloReply(HelloReply reply, Topology.Node expected) {
         if (reply instanceof HelloReply.Refused refused) {
             return "refused: " + refused.message();
         }

@@ -2,6 +2,7 @@ package kvctl.node.auth;
 
 import java.util.HashMap;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Rate-limits the logging of rejected connections. A rejected peer retries every two seconds for as long as it runs,
@@ -34,7 +35,7 @@ public final class RejectionLogLimiter {
     private long suppressUntilMs = Long.MIN_VALUE;
 
     /** Records a rejection and returns the line to log, or null if logging is suppressed. */
-    public synchronized String recordRejection(String reason, long nowMs) {
+    public synchronized @Nullable String recordRejection(String reason, long nowMs) {
         if (!reasons.containsKey(reason) && reasons.size() >= MAX_REASONS) {
             reasons.values().removeIf(stats -> nowMs - stats.lastLoggedMs >= 2 * REPEAT_INTERVAL_MS);
         }

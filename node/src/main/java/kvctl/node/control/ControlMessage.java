@@ -3,6 +3,7 @@ package kvctl.node.control;
 import kvctl.node.controller.DesiredMembership;
 import kvctl.node.kv.command.ShardChunk;
 import kvctl.protocol.ShardMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A message between nodes that is not part of Raft. It may be lost, delayed or duplicated, so a sender that needs a
@@ -38,8 +39,13 @@ public sealed interface ControlMessage {
      * @param frozen true if no group serves the shard until the migration completes
      * @param chunk the data, or null if this node has none to send yet
      */
-    record Piece(int shardId, long number, int toGroupId, int leaderId, boolean frozen, ShardChunk chunk)
-            implements ControlMessage {}
+    record Piece(
+            int shardId,
+            long number,
+            int toGroupId,
+            int leaderId,
+            boolean frozen,
+            @Nullable ShardChunk chunk) implements ControlMessage {}
 
     /**
      * Reports to the controller that a shard migration is complete: the target group has committed the entry that makes

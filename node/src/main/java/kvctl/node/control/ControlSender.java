@@ -1,5 +1,7 @@
 package kvctl.node.control;
 
+import org.jspecify.annotations.Nullable;
+
 /**
  * Sends control messages to other nodes. It never blocks: a message that cannot be sent is dropped, and a caller that
  * needs a response retries.
@@ -14,7 +16,7 @@ public interface ControlSender {
      * @param connectedOnly if false, a disconnected node that ran an older version when it was last seen also counts,
      *     because it would stop at such an entry when it returns
      */
-    default String findOutdatedNode(int version, boolean connectedOnly) {
+    default @Nullable String findOutdatedNode(int version, boolean connectedOnly) {
         return null;
     }
 

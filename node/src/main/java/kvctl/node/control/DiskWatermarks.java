@@ -7,6 +7,7 @@ import java.util.function.IntPredicate;
 import kvctl.protocol.ShardMap;
 import kvctl.raft.Entry;
 import kvctl.raft.Message;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Tracks the free disk space of all nodes against two watermarks, and restricts writes when space is low (HAZARDS D12).
@@ -175,7 +176,7 @@ public final class DiskWatermarks {
      * @param isSmall true if the write adds little data or eventually frees space
      * @param isAlive tests whether a member is responsive; it is called only if some member is low on space
      */
-    public String findFullNode(ShardMap map, int groupId, boolean isSmall, IntPredicate isAlive) {
+    public @Nullable String findFullNode(ShardMap map, int groupId, boolean isSmall, IntPredicate isAlive) {
         Level worstAllowed = isSmall ? Level.LITTLE : Level.ENOUGH;
         ShardMap.Group group = map.group(groupId);
         List<Integer> members = group.nodeIds();

@@ -11,6 +11,7 @@ import kvctl.raft.Entry;
 import kvctl.raft.Invariant;
 import kvctl.raft.StateMachine;
 import kvctl.storage.GroupTables;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The replicated state machine of the shard controller. It maintains a sequence of numbered configurations, of which
@@ -38,7 +39,7 @@ public final class Controller implements StateMachine {
     private ControllerState state;
 
     /** The cached shard map, or null if the state has changed since it was built. */
-    private ShardMap cachedMap;
+    private @Nullable ShardMap cachedMap;
 
     /**
      * The generation of the tables from which the in-memory state was loaded. Installing a snapshot starts a new

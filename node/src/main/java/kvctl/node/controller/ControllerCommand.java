@@ -6,6 +6,7 @@ import kvctl.protocol.Change;
 import kvctl.protocol.ConfigurationCodec;
 import kvctl.protocol.Limits;
 import kvctl.protocol.ProtocolException;
+import org.jspecify.annotations.Nullable;
 
 /** A command in the controller's Raft log. It is encoded as a type byte followed by the fields in declaration order. */
 sealed interface ControllerCommand {
@@ -24,7 +25,7 @@ sealed interface ControllerCommand {
      * @param paused whether migrations are paused, or null to leave that unchanged
      * @param bytesPerS the rate limit; 0 means unlimited, and a negative value leaves the limit unchanged
      */
-    record UpdateMigrationSettings(Boolean paused, long bytesPerS) implements ControllerCommand {}
+    record UpdateMigrationSettings(@Nullable Boolean paused, long bytesPerS) implements ControllerCommand {}
 
     /** Records that a group has completed the membership change requested at log index {@code requestIndex}. */
     record MembershipChangeCompleted(int groupId, long requestIndex) implements ControllerCommand {}

@@ -12,6 +12,7 @@ import kvctl.protocol.Configuration;
 import kvctl.protocol.ProtocolException;
 import kvctl.protocol.ShardMap;
 import kvctl.storage.GroupTables;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The controller's mutable state: the latest configuration, the progress of its migrations, and all other state that
@@ -21,7 +22,7 @@ final class ControllerState {
     private static final byte[] KEY = ControllerRows.encodeKey(0);
 
     /** The configuration that precedes {@link #latest}, or null if the latest one is the first. */
-    private Configuration previous;
+    private @Nullable Configuration previous;
 
     private Configuration latest;
 
@@ -82,6 +83,7 @@ final class ControllerState {
         table.put(KEY, ControllerRows.sealWithChecksum(KEY, row));
     }
 
+    @Nullable
     Configuration previousConfiguration() {
         return previous;
     }

@@ -6,6 +6,7 @@ import kvctl.protocol.BytesReader;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.ProtocolException;
 import kvctl.raft.Members.Member;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The immutable assignment of a group's replicas to nodes. The group's leader changes the Raft membership towards it
@@ -76,7 +77,7 @@ public record ReplicaAssignment(
     }
 
     /** Returns the assigned or outgoing replica on the given node, or null if there is none. */
-    public Member memberOn(int nodeId) {
+    public @Nullable Member memberOn(int nodeId) {
         for (List<Member> each : List.of(members, outgoing)) {
             for (Member member : each) {
                 if (member.nodeId() == nodeId) {

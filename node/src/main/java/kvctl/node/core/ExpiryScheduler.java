@@ -8,6 +8,7 @@ import kvctl.node.kv.KvStateMachine;
 import kvctl.node.kv.ShardClocks;
 import kvctl.raft.CompletionCallback;
 import kvctl.raft.MultiRaft;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Expires keys on time even when no client writes, by proposing tick entries in the groups that this node leads. A tick
@@ -46,7 +47,7 @@ final class ExpiryScheduler {
         long earliestStartMs = Long.MIN_VALUE;
 
         @Override
-        public void onSuccess(long index, Object reply) {
+        public void onSuccess(long index, @Nullable Object reply) {
             inFlight--;
             earliestStartMs = replicaManager.nowMs()
                     + Math.max(MIN_PAUSE_MS, Math.min(MAX_PAUSE_MS, replicaManager.nowMs() - startMs));

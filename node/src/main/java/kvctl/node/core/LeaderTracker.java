@@ -12,6 +12,7 @@ import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
 import kvctl.raft.MultiRaft;
 import kvctl.raft.RaftStatus;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Tracks the leader of each group as far as this node knows it, and selects followers for leadership transfers. Only
@@ -102,7 +103,7 @@ final class LeaderTracker {
      * @param requiredLevel the worst free-space level that the target may have
      * @param preferred the id of the node to select if it qualifies, or 0 for no preference
      */
-    RaftStatus.Peer selectTransferTarget(
+    RaftStatus.@Nullable Peer selectTransferTarget(
             RaftStatus status, DiskWatermarks.Level requiredLevel, int preferred, long replicaMs) {
         RaftStatus.Peer best = null;
         for (RaftStatus.Peer peer : status.peers()) {

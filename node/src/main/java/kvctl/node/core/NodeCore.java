@@ -24,6 +24,7 @@ import kvctl.raft.MultiRaft;
 import kvctl.raft.Outbox;
 import kvctl.raft.RaftStatus;
 import kvctl.storage.Storage;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The deterministic core of a node: its replicas, request handling, the shard map and shard migrations. It has no
@@ -425,12 +426,12 @@ public final class NodeCore {
     }
 
     /** Returns the state machine of the group's local replica, or null if there is none. */
-    public KvStateMachine stateMachine(int groupId) {
+    public @Nullable KvStateMachine stateMachine(int groupId) {
         return replicaManager.stateMachinesByGroup().get(groupId);
     }
 
     /** Returns the state machine of the local controller replica, or null if there is none. */
-    public Controller controller() {
+    public @Nullable Controller controller() {
         return replicaManager.controller();
     }
 

@@ -18,6 +18,7 @@ import kvctl.raft.Entry;
 import kvctl.raft.MultiRaft;
 import kvctl.raft.RaftStatus;
 import kvctl.storage.DiskUsage;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Builds the status and diagnostic reports of a node, covering its process, replicas and shards. Only the node's event
@@ -149,6 +150,7 @@ final class NodeStatusReporter {
      * Returns the name of a node that does not support this protocol version, or null if none is known. See
      * {@link kvctl.node.control.ControlSender#findOutdatedNode}.
      */
+    @Nullable
     String findOutdatedNode(int version, boolean connectedOnly) {
         return dependencies.transport().findOutdatedNode(version, connectedOnly);
     }

@@ -4,6 +4,7 @@ import kvctl.protocol.Ack;
 import kvctl.protocol.Freshness;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A client request that is awaiting its response. The connection handler that received the request creates it and
@@ -24,8 +25,8 @@ public record PendingRequest(
         ResponseSink sink,
         long correlationId,
         Request request,
-        Freshness freshness,
-        Ack ack,
+        @Nullable Freshness freshness,
+        @Nullable Ack ack,
         long traceId,
         long deadlineMs,
         int bytes,

@@ -27,6 +27,7 @@ import kvctl.raft.MultiRaft;
 import kvctl.raft.RaftConfig;
 import kvctl.raft.StateMachine;
 import kvctl.storage.Storage;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Manages the lifecycle of this node's replicas according to the shard map and the desired membership. It starts a
@@ -61,10 +62,10 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
      * The election timeout jitter that all local replicas share, so that groups tend to elect the same node. Null if
      * the nodes run on separate machines, where it is better to spread the leaders.
      */
-    private final ElectionTimeoutSource sharedJitter;
+    private final @Nullable ElectionTimeoutSource sharedJitter;
 
     private final TreeMap<Integer, KvStateMachine> machines = new TreeMap<>();
-    private Controller controller;
+    private @Nullable Controller controller;
     private DesiredMembership desiredMembership = DesiredMembership.INITIAL;
     private boolean isBootstrapMember;
     private int bootstrapVersion;
@@ -121,7 +122,7 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
 
     /** Returns the state machine of the local controller replica, or null if there is none. */
     @Override
-    public Controller controller() {
+    public @Nullable Controller controller() {
         return controller;
     }
 

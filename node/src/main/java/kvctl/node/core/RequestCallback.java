@@ -2,6 +2,7 @@ package kvctl.node.core;
 
 import kvctl.protocol.Freshness;
 import kvctl.raft.CompletionCallback;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The Raft completion callback of a client request. It passes the group's result to the router, which builds the
@@ -10,14 +11,15 @@ import kvctl.raft.CompletionCallback;
  * @param relaxedLevel the weaker consistency level that the response provides and must state, or null if the response
  *     is linearizable
  */
-record RequestCallback(RequestRouter router, PendingRequest pending, int groupId, Freshness.Level relaxedLevel)
+record RequestCallback(
+        RequestRouter router, PendingRequest pending, int groupId, Freshness.@Nullable Level relaxedLevel)
         implements CompletionCallback {
     RequestCallback withRelaxedConsistency(Freshness.Level level) {
         return new RequestCallback(router, pending, groupId, level);
     }
 
     @Override
-    public void onSuccess(long index, Object reply) {
+    public void onSuccess(long index, @Nullable Object reply) {
         router.onCompleted(this, index, reply);
     }
 

@@ -22,6 +22,7 @@ import kvctl.protocol.Shards;
 import kvctl.protocol.Txn;
 import kvctl.raft.CompletionCallback;
 import kvctl.raft.MultiRaft;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Routes client requests to the local replicas. It finds the group that serves a key, proposes writes, starts reads,
@@ -205,7 +206,7 @@ final class RequestRouter {
      * Returns a rejection if some node runs a release that cannot decode entries of this protocol version, otherwise
      * null.
      */
-    private Refused checkNodeVersions(int version, boolean connectedOnly) {
+    private @Nullable Refused checkNodeVersions(int version, boolean connectedOnly) {
         String name = reporter.findOutdatedNode(version, connectedOnly);
         return name == null
                 ? null
@@ -257,7 +258,7 @@ final class RequestRouter {
      * Returns the reason for rejecting a write to the shard without proposing it, or null if it may be proposed. A
      * write on a follower passes this check, because {@link MultiRaft} rejects it.
      */
-    private Refused checkWritable(int groupId, int shardId, boolean isSmall) {
+    private @Nullable Refused checkWritable(int groupId, int shardId, boolean isSmall) {
         KvStateMachine machine = replicaManager.stateMachinesByGroup().get(groupId);
         if (machine == null) {
             return noReplicaRejection(groupId);
@@ -471,7 +472,7 @@ final class RequestRouter {
      * Completes a request once its write has been applied or accepted by the leader, or once its read may be served.
      * Called by {@link RequestCallback#onSuccess}.
      */
-    void onCompleted(RequestCallback callback, long index, Object reply) {
+    void onCompleted(RequestCallback callback, long index, @Nullable Object reply) {
         PendingRequest pending = callback.pending();
         Request request = pending.request();
         KvStateMachine machine = replicaManager.stateMachinesByGroup().get(callback.groupId());
@@ -606,7 +607,7 @@ final class RequestRouter {
      * Returns a rejection if the group, which this node leads, has too little disk space for the write, otherwise null
      * (HAZARDS D12).
      */
-    private Refused checkDiskSpace(int groupId, boolean isSmall) {
+    private @Nullable Refused checkDiskSpace(int groupId, boolean isSmall) {
         String fullNode = replicaManager
                 .diskWatermarks()
                 .findFullNode(latestMap.get(), groupId, isSmall, id -> isMemberResponsive(groupId, id));

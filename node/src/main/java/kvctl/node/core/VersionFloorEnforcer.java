@@ -6,6 +6,7 @@ import kvctl.node.kv.KvStateMachine;
 import kvctl.node.kv.command.RaiseKeyVersionsCommand;
 import kvctl.raft.CompletionCallback;
 import kvctl.raft.MultiRaft;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Raises the key versions of all shards to a minimum, the version floor, after the node's data was restored from a
@@ -60,7 +61,7 @@ final class VersionFloorEnforcer {
     private void proposeFloor(int groupId) {
         raft.propose(groupId, new RaiseKeyVersionsCommand(floor).encode(), new CompletionCallback() {
             @Override
-            public void onSuccess(long index, Object reply) {
+            public void onSuccess(long index, @Nullable Object reply) {
                 groupsWithProposal.remove(groupId);
             }
 

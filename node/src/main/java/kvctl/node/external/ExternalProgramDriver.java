@@ -5,6 +5,7 @@ import java.util.function.Consumer;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.Response.Code;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The protocol-specific part of a {@link ExternalProgramHost}: sends requests to external programs and carries the traffic
@@ -26,13 +27,14 @@ public interface ExternalProgramDriver {
      * @return null if the program is ready or has exited; otherwise one or two sentences that explain why it is not
      *     ready
      */
+    @Nullable
     String awaitReady(ExternalProgramNode programNode, long timeoutMs) throws InterruptedException;
 
     /**
      * Returns a sentence that explains why a program must be terminated, or null if it may keep running. Called every
      * few seconds from outside the program host's thread.
      */
-    default String findTerminationReason(ExternalProgramNode programNode) {
+    default @Nullable String findTerminationReason(ExternalProgramNode programNode) {
         return null;
     }
 

@@ -24,6 +24,7 @@ import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Connects the processes of an external program into a cluster. The caller starts and stops the processes. All state is
@@ -64,7 +65,7 @@ public final class ExternalProgramHost implements AutoCloseable {
             Topology topology,
             AccessPolicy access,
             Path directory,
-            Function<ExternalProgramHost, ExternalProgramDriver> driverFactory)
+            @Nullable Function<ExternalProgramHost, ExternalProgramDriver> driverFactory)
             throws IOException {
         this.topology = topology;
         this.access = access;
@@ -222,7 +223,7 @@ public final class ExternalProgramHost implements AutoCloseable {
     }
 
     /** Returns the running node with the given name, or null if it is not running. */
-    public ExternalProgramNode findRunningNode(String node) {
+    public @Nullable ExternalProgramNode findRunningNode(String node) {
         return runningNodes.get(node);
     }
 

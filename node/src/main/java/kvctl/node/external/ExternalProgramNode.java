@@ -17,6 +17,7 @@ import kvctl.node.net.Server;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Presents one process of an external program as a kvctl node. The node's port is open while the process runs, status
@@ -92,7 +93,7 @@ public final class ExternalProgramNode {
      *
      * @return one or two sentences that explain why the node is unusable, or null if there is no such problem
      */
-    public String bindWhenReady(long timeoutMs) throws InterruptedException {
+    public @Nullable String bindWhenReady(long timeoutMs) throws InterruptedException {
         String problem = host.driver().awaitReady(this, timeoutMs);
         try {
             if (problem == null && process().isAlive()) {
@@ -105,7 +106,7 @@ public final class ExternalProgramNode {
     }
 
     /** Returns a sentence that explains why the process must be terminated, or null if it may keep running. */
-    public String findTerminationReason() {
+    public @Nullable String findTerminationReason() {
         return host.driver().findTerminationReason(this);
     }
 

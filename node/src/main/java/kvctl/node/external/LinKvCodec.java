@@ -10,6 +10,7 @@ import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.Response.Code;
 import kvctl.text.Bytes;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Translates kvctl requests into requests of Maelstrom's {@code lin-kv} workload, and {@code lin-kv} replies into kvctl
@@ -81,7 +82,7 @@ final class LinKvCodec {
      *
      * @param requestType the {@code type} field of the request's body
      */
-    static Response decodeReply(Request request, String requestType, MaelstromMessage reply, JsonNode body) {
+    static @Nullable Response decodeReply(Request request, String requestType, MaelstromMessage reply, JsonNode body) {
         if (request instanceof Request.Send) {
             return valueResponse(reply.body());
         } else if (reply.type().equals("error")) {

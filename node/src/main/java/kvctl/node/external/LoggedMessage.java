@@ -3,6 +3,7 @@ package kvctl.node.external;
 import java.util.Locale;
 import java.util.regex.Pattern;
 import kvctl.text.Bytes;
+import org.jspecify.annotations.Nullable;
 
 /**
  * An entry in the message log: a message between external programs, or between a program and a client, together with
@@ -73,7 +74,7 @@ public record LoggedMessage(
     }
 
     /** Parses a log line that has no trailing newline. Returns null if the line is corrupt. */
-    public static LoggedMessage parse(String line) {
+    public static @Nullable LoggedMessage parse(String line) {
         String[] fields = line.split("\t", FIELD_COUNT);
         try {
             return fields.length < FIELD_COUNT

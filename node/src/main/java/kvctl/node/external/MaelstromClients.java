@@ -8,6 +8,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.BiConsumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Tracks the requests of the virtual Maelstrom clients {@code c1}, {@code c2}, ... that external programs see. As in
@@ -50,6 +51,7 @@ final class MaelstromClients {
      *
      * @return a phrase that explains why the reply is invalid, to be appended to a sentence, or null if it is valid
      */
+    @Nullable
     String handleReply(MaelstromMessage reply) {
         JsonNode body = reply.bodyAsJson();
         if (!body.path("in_reply_to").isIntegralNumber()) {

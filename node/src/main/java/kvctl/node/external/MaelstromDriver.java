@@ -19,6 +19,7 @@ import kvctl.node.topology.Topology;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.text.Durations;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Drives external programs that use the Maelstrom protocol on standard input and output. The driver parses every line
@@ -61,13 +62,13 @@ final class MaelstromDriver implements ExternalProgramDriver {
         private long initId;
         private long lineCount;
         private boolean isOutputCheckScheduled;
-        private volatile String lastLine;
+        private volatile @Nullable String lastLine;
 
         /**
          * The first error in an output line that the program intended as a message or, until there is one, the first
          * error in any output line.
          */
-        private volatile String firstError;
+        private volatile @Nullable String firstError;
 
         private boolean isErrorInMessage;
     }

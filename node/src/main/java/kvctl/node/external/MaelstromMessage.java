@@ -12,6 +12,7 @@ import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A message in the Maelstrom protocol.
@@ -28,7 +29,7 @@ record MaelstromMessage(String src, String dest, String type, String body) {
     static final class MalformedMessageException extends Exception {
         private static final long serialVersionUID = 1;
 
-        MalformedMessageException(String reason, Throwable cause) {
+        MalformedMessageException(String reason, @Nullable Throwable cause) {
             super(reason, cause);
         }
     }

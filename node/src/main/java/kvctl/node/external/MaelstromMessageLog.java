@@ -12,6 +12,7 @@ import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A rolling log of the most recent messages in a cluster of external programs. It stores one {@link LoggedMessage} per
@@ -26,7 +27,7 @@ public final class MaelstromMessageLog {
     private long currentBlock;
     private long lastSequenceNumber;
     private Writer out = Writer.nullWriter();
-    private IOException failure;
+    private @Nullable IOException failure;
 
     MaelstromMessageLog(Path directory) throws IOException {
         this.directory = directory;

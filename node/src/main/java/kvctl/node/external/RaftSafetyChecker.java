@@ -5,6 +5,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import kvctl.node.external.ReportedRaftState.LogEntry;
 import kvctl.protocol.Role;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Checks the states that external programs report against Raft's safety rules (Figures 2 and 3 of the Raft paper). It
@@ -47,6 +48,7 @@ final class RaftSafetyChecker {
      * @param previous the node's previous state, or {@link ReportedRaftState#UNKNOWN} if it has just started
      * @return one or two sentences that describe the violation, or null if there is none
      */
+    @Nullable
     String findViolation(String node, ReportedRaftState previous, ReportedRaftState current) {
         String[] violations = {
             checkElectionSafety(node, current),
@@ -73,7 +75,7 @@ final class RaftSafetyChecker {
         }
     }
 
-    private String checkElectionSafety(String node, ReportedRaftState current) {
+    private @Nullable String checkElectionSafety(String node, ReportedRaftState current) {
         String other = current.role() == Role.LEADER && current.term() > 0
                 ? leadersByTerm.putIfAbsent(current.term(), node)
                 : null;
@@ -83,7 +85,7 @@ final class RaftSafetyChecker {
                         .formatted(other, node, current.term());
     }
 
-    private String checkSingleVotePerTerm(String node, ReportedRaftState current) {
+    private @Nullable String checkSingleVotePerTerm(String node, ReportedRaftState current) {
         ReportedRaftState voted = lastVotes.get(node);
         if (current.vote() == null || current.term() == 0 || voted != null && voted.term() > current.term()) {
             return null;
@@ -121,7 +123,7 @@ final class RaftSafetyChecker {
         return violation;
     }
 
-    private String checkLeaderCompleteness(String node, ReportedRaftState current) {
+    private @Nullable String checkLeaderCompleteness(String node, ReportedRaftState current) {
         if (current.role() != Role.LEADER || current.log() == null) {
             return null;
         }
@@ -168,7 +170,7 @@ final class RaftSafetyChecker {
         return violation;
     }
 
-    private static String checkCommitsOnlyCurrentTerm(
+    private static @Nullable String checkCommitsOnlyCurrentTerm(
             String node, ReportedRaftState previous, ReportedRaftState current) {
         boolean isSameLeaderTerm =
                 previous.role() == Role.LEADER && current.role() == Role.LEADER && previous.term() == current.term();

@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import kvctl.protocol.Role;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The Raft state that an external program reports by sending a message of type {@code state} to {@code kvctl}.
@@ -16,7 +17,13 @@ import kvctl.protocol.Role;
  * @param log the whole log or a suffix of it, or null if it was not reported
  * @param vote the node voted for in this term, an empty string if there is none, or null if it was not reported
  */
-record ReportedRaftState(Role role, long term, long commitIndex, long firstIndex, List<LogEntry> log, String vote) {
+record ReportedRaftState(
+        Role role,
+        long term,
+        long commitIndex,
+        long firstIndex,
+        @Nullable List<LogEntry> log,
+        @Nullable String vote) {
     static final ReportedRaftState UNKNOWN = new ReportedRaftState(Role.UNTOLD, 0, 0, 1, null, null);
 
     /**
@@ -108,6 +115,7 @@ record ReportedRaftState(Role role, long term, long commitIndex, long firstIndex
     }
 
     /** Returns the log entry at the given index, or null if the report does not include it. */
+    @Nullable
     LogEntry entryAt(long index) {
         return log == null || index < firstIndex || index > lastIndex() ? null : log.get((int) (index - firstIndex));
     }

@@ -7,6 +7,7 @@ import java.util.Map;
 import java.util.function.Consumer;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Deduplicates writes so that each one reaches an external program at most once. The kvctl client retries a write on
@@ -21,7 +22,7 @@ final class WriteDeduplicator {
 
     private static final class TrackedWrite {
         private final List<Consumer<Response>> callbacks = new ArrayList<>(1);
-        private Response response;
+        private @Nullable Response response;
     }
 
     private final Map<WriteId, TrackedWrite> writes = new LinkedHashMap<>();

@@ -5,6 +5,7 @@ import java.util.Comparator;
 import java.util.PriorityQueue;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Queues the messages in flight on one direction of a link that has faults. Order is preserved, except for messages
@@ -94,7 +95,7 @@ public final class DelayedMessageQueue<T> {
      *
      * @param rules the link's fault rules, or null if it no longer has any, in which case all messages are delivered
      */
-    public void deliverDue(LinkFaultRules rules, long nowMs, Consumer<T> receiver) {
+    public void deliverDue(@Nullable LinkFaultRules rules, long nowMs, Consumer<T> receiver) {
         if (rules != null && rules.isCut()) {
             clear(); // Messages that are in flight when a link is cut never arrive.
             return;
@@ -112,7 +113,7 @@ public final class DelayedMessageQueue<T> {
         }
     }
 
-    private Item<T> pollDue(long nowMs) {
+    private @Nullable Item<T> pollDue(long nowMs) {
         Item<T> first = inOrder.peek();
         Item<T> other = reordered.peek();
         boolean takeReordered = other != null && (first == null || other.dueMs < first.dueMs);
@@ -137,7 +138,7 @@ public final class DelayedMessageQueue<T> {
      * Returns the time at which the next message is due, or {@code Long.MAX_VALUE} if the queue is empty or only
      * healing a fault can release its messages.
      */
-    public long nextDueMs(LinkFaultRules rules) {
+    public long nextDueMs(@Nullable LinkFaultRules rules) {
         if (rules == null || rules.isClogged()) {
             return Long.MAX_VALUE;
         }

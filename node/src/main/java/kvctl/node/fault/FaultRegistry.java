@@ -16,6 +16,7 @@ import kvctl.protocol.FaultStatus;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Request;
 import kvctl.storage.DiskFaultHook;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The registry of a node's active injected faults (HAZARDS A10). Faults are changed only on the event loop that serves
@@ -61,7 +62,7 @@ public final class FaultRegistry {
      *
      * @param eventLoop the event loop, or null before the node has started
      */
-    private record EventLoopTimer(ScheduledExecutorService eventLoop) implements Timer {
+    private record EventLoopTimer(@Nullable ScheduledExecutorService eventLoop) implements Timer {
         @Override
         public long nowMs() {
             return TimeUnit.NANOSECONDS.toMillis(System.nanoTime());
@@ -161,7 +162,7 @@ public final class FaultRegistry {
      * Returns the fault rules for messages to another node, or null if there are none. Only the node's main loop may
      * use their random sources.
      */
-    public LinkFaultRules messageRulesTo(int nodeId) {
+    public @Nullable LinkFaultRules messageRulesTo(int nodeId) {
         return rulesForNode(active.messages, nodeId);
     }
 
@@ -169,7 +170,7 @@ public final class FaultRegistry {
      * Returns the fault rules for traffic from another node, or null if there are none. They apply to that peer's bytes
      * and to the requests of clients co-located with it. Only the network event loop may use their random sources.
      */
-    public LinkFaultRules inboundRulesFrom(int nodeId) {
+    public @Nullable LinkFaultRules inboundRulesFrom(int nodeId) {
         return rulesForNode(active.inbound, nodeId);
     }
 
@@ -178,7 +179,7 @@ public final class FaultRegistry {
      * that peer and to the responses to clients co-located with it. Only the network event loop may use their random
      * sources.
      */
-    public LinkFaultRules outboundRulesTo(int nodeId) {
+    public @Nullable LinkFaultRules outboundRulesTo(int nodeId) {
         return rulesForNode(active.outbound, nodeId);
     }
 
@@ -194,7 +195,7 @@ public final class FaultRegistry {
         return rules != null && rules.isCut();
     }
 
-    private static LinkFaultRules rulesForNode(LinkFaultRules[] rules, int nodeId) {
+    private static @Nullable LinkFaultRules rulesForNode(LinkFaultRules[] rules, int nodeId) {
         return nodeId < rules.length ? rules[nodeId] : null;
     }
 

@@ -9,6 +9,7 @@ import kvctl.protocol.Limits;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.Response.Code;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Handles fault injection requests. It runs on the network event loop, so that a node can be healed even if its main
@@ -93,7 +94,7 @@ public final class FaultRequestHandler {
         return validate(inject.rules());
     }
 
-    private String validate(List<Fault> rules) {
+    private @Nullable String validate(List<Fault> rules) {
         if (rules.isEmpty()) {
             return "A fault needs at least one rule.";
         }

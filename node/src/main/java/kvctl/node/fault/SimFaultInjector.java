@@ -9,6 +9,7 @@ import java.util.function.Supplier;
 import kvctl.node.core.ReplicaClock;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Fault injection for one simulated process. As in a real node, commands inject faults through a
@@ -25,7 +26,7 @@ public final class SimFaultInjector {
     private final List<SimulatedLink> linksWithDelayedMessages = new ArrayList<>();
 
     /** The clock that the replicas use, or null if they use the process clock directly. */
-    private ReplicaClock clock;
+    private @Nullable ReplicaClock clock;
 
     private long sleptMs;
 

@@ -20,6 +20,7 @@ import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The HTTP endpoints that describe the node and the cluster: the home page, health checks, metrics, status and
@@ -93,7 +94,7 @@ final class AdminRoutes {
     }
 
     /** Returns a response with the static asset at the given path, or null if there is none. */
-    private static CompletableFuture<HttpReply> serveAsset(String path) {
+    private static @Nullable CompletableFuture<HttpReply> serveAsset(String path) {
         StaticAsset asset = path.startsWith(ASSET_PATH_PREFIX)
                 ? StaticAsset.find(path.substring(ASSET_PATH_PREFIX.length()))
                 : null;

@@ -36,6 +36,7 @@ import kvctl.node.net.ConnectionRegistry;
 import kvctl.node.net.Gateway;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Shards;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Processes the HTTP requests of one connection sequentially. While a request is in flight, the handler buffers what
@@ -78,8 +79,8 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
     private boolean streaming;
 
     // The state of the current request. The request and body are null between requests.
-    private HttpRequest request;
-    private RequestBody body;
+    private @Nullable HttpRequest request;
+    private @Nullable RequestBody body;
     private Runnable onBodyComplete;
     private boolean requestComplete;
     private boolean responded;
@@ -232,7 +233,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
         }
     }
 
-    private void executeTxn(String id) {
+    private void executeTxn(@Nullable String id) {
         try {
             TxnRequest txnRequest = TxnRequest.parse(body.bytes(), id, System.currentTimeMillis());
             KvClient client = gateway.clients().forRequest(ctx.channel(), RealClock.nowMs() - body.reservationWaitMs());
@@ -316,7 +317,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
      * redirected only if the client asks for that, because many clients treat an unfollowed redirect as success or
      * cannot resend their body.
      */
-    private void routeKeyRequest(KeyRequest keyRequest) {
+    private void routeKeyRequest(@Nullable KeyRequest keyRequest) {
         if (keyRequest == null) {
             return;
         }
@@ -347,7 +348,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
         });
     }
 
-    private KeyRequest mergeBodyOrReject(KeyRequest keyRequest) {
+    private @Nullable KeyRequest mergeBodyOrReject(KeyRequest keyRequest) {
         try {
             String type = request.headers().get(HttpHeaderNames.CONTENT_TYPE, "");
             boolean isRestPath = request.uri().startsWith("/v1/");
@@ -365,7 +366,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
         }
     }
 
-    private void executeKeyRequest(KeyRequest keyRequest) {
+    private void executeKeyRequest(@Nullable KeyRequest keyRequest) {
         if (keyRequest == null) {
             return;
         }
@@ -438,7 +439,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
                 .toReply(acceptsJson()));
     }
 
-    private void respond(HttpReply reply, Throwable failure) {
+    private void respond(HttpReply reply, @Nullable Throwable failure) {
         if (failure == null) {
             respond(reply);
         } else {
@@ -499,7 +500,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
      *
      * @param largeBody the body to stream, or null if the response already contains its whole body
      */
-    private ChannelFuture send(FullHttpResponse response, StreamedJsonDocument largeBody) {
+    private ChannelFuture send(FullHttpResponse response, @Nullable StreamedJsonDocument largeBody) {
         if (largeBody == null) {
             return ctx.writeAndFlush(response);
         }

@@ -7,6 +7,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import kvctl.client.KvException;
 import kvctl.client.RequestId;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A failure of an HTTP request, with the status and headers of the error response. The message is a single line meant
@@ -77,7 +78,7 @@ final class HttpException extends Exception {
         };
     }
 
-    private static HttpException unknownOutcome(String message, RequestId id, boolean hasClientId) {
+    private static HttpException unknownOutcome(String message, @Nullable RequestId id, boolean hasClientId) {
         if (id == null) {
             return new HttpException(UNKNOWN_OUTCOME, message);
         } else if (hasClientId) {

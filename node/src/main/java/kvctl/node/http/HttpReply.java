@@ -13,13 +13,18 @@ import io.netty.handler.codec.http.HttpResponseStatus;
 import java.time.Instant;
 import java.util.Date;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The status, headers and body of an HTTP response.
  *
  * @param largeBody if not null, it is sent instead of {@code body}, which is then empty
  */
-record HttpReply(HttpResponseStatus status, HttpHeaders headers, byte[] body, StreamedJsonDocument largeBody) {
+record HttpReply(
+        HttpResponseStatus status,
+        HttpHeaders headers,
+        byte[] body,
+        @Nullable StreamedJsonDocument largeBody) {
     static final String TEXT_CONTENT_TYPE = "text/plain; charset=utf-8";
     static final String JSON_CONTENT_TYPE = "application/json";
 

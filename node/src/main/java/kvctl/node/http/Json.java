@@ -14,6 +14,7 @@ import java.lang.reflect.RecordComponent;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Serializes values to JSON: records and maps become objects, and iterables become arrays. A byte array is written as a
@@ -45,7 +46,7 @@ final class Json {
     }
 
     /** Returns the object as a {@link StreamedJsonDocument} if its field {@code value} is large; otherwise null. */
-    static StreamedJsonDocument toStreamedJsonIfLarge(Map<String, Object> fields) {
+    static @Nullable StreamedJsonDocument toStreamedJsonIfLarge(Map<String, Object> fields) {
         if (!(fields.get("value") instanceof byte[] value) || value.length <= MAX_INLINE_VALUE_BYTES) {
             return null;
         }
@@ -75,7 +76,7 @@ final class Json {
         return FACTORY.createParser(text);
     }
 
-    private void writeValue(Object value) throws IOException {
+    private void writeValue(@Nullable Object value) throws IOException {
         if (value instanceof Number number) {
             out.writeNumber(number.longValue());
         } else if (value instanceof Boolean flag) {

@@ -20,6 +20,7 @@ import kvctl.protocol.Freshness;
 import kvctl.protocol.Op;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Txn;
+import org.jspecify.annotations.Nullable;
 
 /** Executes a {@link KeyRequest} against the cluster and converts the result to an HTTP response. */
 final class KeyHandler {
@@ -89,7 +90,8 @@ final class KeyHandler {
      *
      * @param expectedVersion the version that the key must have, or null for an unconditional write
      */
-    private static CompletableFuture<Result> write(KeyRequest request, KvClient client, Long expectedVersion) {
+    private static CompletableFuture<Result> write(
+            KeyRequest request, KvClient client, @Nullable Long expectedVersion) {
         RequestId id = request.toRequestId(System.currentTimeMillis());
         boolean mustExist = expectedVersion != null && expectedVersion == ConditionalHeaders.ANY_VERSION;
         long version = expectedVersion == null || mustExist ? 0 : expectedVersion;

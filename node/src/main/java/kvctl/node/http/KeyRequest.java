@@ -22,6 +22,7 @@ import kvctl.client.RequestId;
 import kvctl.protocol.Ack;
 import kvctl.protocol.DurationFormat;
 import kvctl.protocol.Txn;
+import org.jspecify.annotations.Nullable;
 
 /**
  * An operation on a single key, parsed from the request line, the headers and possibly the body of an HTTP request.
@@ -38,12 +39,12 @@ import kvctl.protocol.Txn;
  */
 record KeyRequest(
         Operation operation,
-        byte[] key,
-        byte[] value,
+        byte @Nullable [] key,
+        byte @Nullable [] value,
         List<Long> expectedVersions,
         boolean allowsRedirect,
         ConsistencyOptions consistency,
-        String id,
+        @Nullable String id,
         Map<String, String> parameters) {
     private static final String KEY_PATH_PREFIX = "/v1/kv/";
 
@@ -74,7 +75,7 @@ record KeyRequest(
         private final String path = "/" + name().toLowerCase(Locale.ROOT);
 
         /** Returns the operation that is served at the given path, or null if there is none. */
-        static Operation fromPath(String path) {
+        static @Nullable Operation fromPath(String path) {
             return Stream.of(values())
                     .filter(operation -> operation.path.equals(path))
                     .findFirst()
@@ -91,7 +92,8 @@ record KeyRequest(
     }
 
     /** The read and acknowledgement modes of a request. A null component means that the topology's default applies. */
-    record ConsistencyOptions(Reads reads, Ack ack) {}
+    record ConsistencyOptions(
+            @Nullable Reads reads, @Nullable Ack ack) {}
 
     boolean isWrite() {
         return operation.isWrite();
@@ -103,7 +105,7 @@ record KeyRequest(
      * @return the request, or null if the path is not that of a key operation
      * @throws HttpException if the request is invalid
      */
-    static KeyRequest parse(HttpRequest request) throws HttpException {
+    static @Nullable KeyRequest parse(HttpRequest request) throws HttpException {
         QueryStringDecoder decoder = new QueryStringDecoder(request.uri(), ISO_8859_1, true, MAX_PARAMETERS, true);
         String path;
         Map<String, String> parameters = new TreeMap<>();
@@ -269,7 +271,7 @@ record KeyRequest(
         }
     }
 
-    private static Reads parseReadMode(String text) throws HttpException {
+    private static Reads parseReadMode(@Nullable String text) throws HttpException {
         Reads reads = text == null ? null : Reads.of(text);
         if (text != null && reads == null) {
             throw HttpException.badRequest("read must be linearizable, lease, stale or stale:500ms, not " + text);
@@ -277,7 +279,7 @@ record KeyRequest(
         return reads;
     }
 
-    private static Ack parseAckMode(String text) throws HttpException {
+    private static Ack parseAckMode(@Nullable String text) throws HttpException {
         Ack ack = text == null ? null : Ack.of(text);
         if (text != null && ack == null) {
             throw HttpException.badRequest("ack must be quorum or leader, not " + text);
@@ -292,6 +294,7 @@ record KeyRequest(
      *
      * @param epochMs the current time
      */
+    @Nullable
     RequestId toRequestId(long epochMs) {
         if (id == null) {
             return null;
@@ -330,6 +333,7 @@ record KeyRequest(
     }
 
     /** Returns the amount that an increment adds, or null if the {@code by} parameter is not an integer. */
+    @Nullable
     Long incrementAmount() {
         return Txn.integer(parameters.getOrDefault("by", "1").getBytes(ISO_8859_1));
     }

@@ -17,6 +17,7 @@ import kvctl.protocol.ShardStatus;
 import kvctl.protocol.Tls;
 import kvctl.protocol.Vitals;
 import kvctl.protocol.Voice;
+import org.jspecify.annotations.Nullable;
 
 /** Formats a node's metrics in the Prometheus text exposition format. */
 final class PrometheusFormatter {
@@ -81,7 +82,8 @@ final class PrometheusFormatter {
      * @param lastBackupMs when the last backup completed, or 0 if none is known
      * @param certificateExpiry when the certificates expire, or null if TLS is disabled
      */
-    record HostInfo(HostMetrics.ResourceUsage usage, long lastBackupMs, Tls.Ends certificateExpiry, Build build) {}
+    record HostInfo(
+            HostMetrics.ResourceUsage usage, long lastBackupMs, Tls.@Nullable Ends certificateExpiry, Build build) {}
 
     static String format(MetricsSnapshot snapshot) {
         PrometheusFormatter out = new PrometheusFormatter();

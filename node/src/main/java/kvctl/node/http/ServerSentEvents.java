@@ -13,6 +13,7 @@ import io.netty.handler.codec.http.HttpResponseStatus;
 import io.netty.handler.codec.http.HttpVersion;
 import java.util.Map;
 import kvctl.node.net.ChunkedContent;
+import org.jspecify.annotations.Nullable;
 
 /** Writes responses in the server-sent events (SSE) format. */
 final class ServerSentEvents {
@@ -52,7 +53,7 @@ final class ServerSentEvents {
      *
      * @param id the event's id, or null if it has none
      */
-    static ChannelFuture sendEvent(ChannelHandlerContext ctx, String kind, String id, Object data) {
+    static ChannelFuture sendEvent(ChannelHandlerContext ctx, String kind, @Nullable String id, Object data) {
         return ctx.writeAndFlush(new DefaultHttpContent(
                 Unpooled.wrappedBuffer(encodeEventPrefix(kind, id), Json.encode(data), END_OF_EVENT)));
     }
@@ -67,7 +68,7 @@ final class ServerSentEvents {
                         .add(END_OF_EVENT));
     }
 
-    private static byte[] encodeEventPrefix(String kind, String id) {
+    private static byte[] encodeEventPrefix(String kind, @Nullable String id) {
         return ("event: " + kind + (id == null ? "" : "\nid: " + id) + "\ndata: ").getBytes(UTF_8);
     }
 

@@ -3,6 +3,7 @@ package kvctl.node.http;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A script or style sheet of the cluster visualization, shared by all web pages that show it.
@@ -11,7 +12,7 @@ import java.io.UncheckedIOException;
  */
 public record StaticAsset(String contentType, byte[] bytes) {
     /** Loads the asset with the given name from the class path, or returns null if there is none. */
-    public static StaticAsset find(String name) {
+    public static @Nullable StaticAsset find(String name) {
         if (!name.matches("[a-z]+\\.(js|css)")) {
             return null;
         }

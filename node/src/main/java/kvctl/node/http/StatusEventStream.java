@@ -10,6 +10,7 @@ import kvctl.protocol.EntryText;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.NodeSight;
 import kvctl.protocol.ShardMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Streams this node's view of the cluster as server-sent events until the client disconnects. The events {@code map}
@@ -24,7 +25,7 @@ final class StatusEventStream {
 
     private final ChannelHandlerContext ctx;
     private final Gateway gateway;
-    private ShardMap lastSentMap;
+    private @Nullable ShardMap lastSentMap;
     private List<FaultInfo> lastSentFaults = List.of();
     private List<EntryText> lastSentEntries = List.of();
     private long lastEventNumber;

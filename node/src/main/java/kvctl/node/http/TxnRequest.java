@@ -21,6 +21,7 @@ import kvctl.protocol.Limits;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Txn;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A transaction parsed from the JSON body of an HTTP request. Unknown fields are rejected, because a misspelled
@@ -28,7 +29,7 @@ import kvctl.protocol.Txn;
  *
  * @param id the request id, or null if the client supplied none
  */
-record TxnRequest(Txn txn, RequestId id) {
+record TxnRequest(Txn txn, @Nullable RequestId id) {
     static final List<String> PARAMETERS = List.of("request-id");
 
     private static final String EXAMPLE = """
@@ -87,7 +88,7 @@ record TxnRequest(Txn txn, RequestId id) {
      *
      * @param id the client's idempotency key, or null if there is none
      */
-    static TxnRequest parse(byte[] body, String id, long epochMs) throws HttpException {
+    static TxnRequest parse(byte[] body, @Nullable String id, long epochMs) throws HttpException {
         Txn txn;
         try (JsonParser in = Json.createParser(body)) {
             txn = readTxn(in);

@@ -9,6 +9,7 @@ import kvctl.protocol.KeyEvent;
 import kvctl.protocol.Response;
 import kvctl.raft.Invariant;
 import kvctl.storage.GroupTables;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The table of key-value rows, and the only code that modifies them. It keeps the shard's counters, the expiry index
@@ -49,7 +50,7 @@ final class KeyTable {
     }
 
     /** Returns the row of a key, or null if the key does not exist or has expired. */
-    byte[] read(Shard shard, byte[] key) {
+    byte @Nullable [] read(Shard shard, byte[] key) {
         byte[] row = readStoredRow(key);
         return KvRowCodec.expiryMs(row) <= shard.timeMs ? null : row;
     }
@@ -58,7 +59,7 @@ final class KeyTable {
      * Returns the row of a key like {@link #read}, for a caller that may write the key next. If the key has expired,
      * its row is deleted first.
      */
-    byte[] readForUpdate(Shard shard, byte[] key) {
+    byte @Nullable [] readForUpdate(Shard shard, byte[] key) {
         byte[] row = readStoredRow(key);
         if (KvRowCodec.expiryMs(row) > shard.timeMs) {
             return row;
@@ -67,7 +68,7 @@ final class KeyTable {
         return null;
     }
 
-    private byte[] readStoredRow(byte[] key) {
+    private byte @Nullable [] readStoredRow(byte[] key) {
         byte[] row = kv.get(key);
         totalBytesRead += row == null ? 0 : row.length;
         return row == null ? null : rows.verify(key, row);
@@ -93,7 +94,7 @@ final class KeyTable {
      *
      * @param old the previous row, as returned by {@link #readForUpdate}
      */
-    void replace(Shard shard, byte[] key, byte[] old, byte[] value, long expiryMs) {
+    void replace(Shard shard, byte[] key, byte @Nullable [] old, byte[] value, long expiryMs) {
         updateExpiryIndex(shard, key, KvRowCodec.expiryMs(old), expiryMs);
         store(shard, key, old == null ? -1 : old.length, value, expiryMs);
     }
@@ -171,7 +172,7 @@ final class KeyTable {
      * Stores a row that was migrated from another group, or deletes it if {@code row} is null. The shard's counters are
      * not updated, because they arrive with the last chunk.
      */
-    void installRow(Shard shard, byte[] key, byte[] row) {
+    void installRow(Shard shard, byte[] key, byte @Nullable [] row) {
         updateExpiryIndex(
                 shard,
                 key,

@@ -8,6 +8,7 @@ import java.util.HexFormat;
 import kvctl.protocol.BytesReader;
 import kvctl.protocol.BytesWriter;
 import kvctl.storage.RowChecksum;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Encodes and decodes the rows of the state machine's tables. Every row starts with a checksum. A key-value row
@@ -53,7 +54,7 @@ final class KvRowCodec {
     }
 
     /** Returns the value of a key-value row with {@code suffix} appended. A null row counts as an empty value. */
-    static byte[] appendToValue(byte[] row, byte[] suffix) {
+    static byte[] appendToValue(byte @Nullable [] row, byte[] suffix) {
         if (row == null) {
             return suffix;
         }
@@ -74,12 +75,12 @@ final class KvRowCodec {
      * Returns the version of a key-value row, or 0 for a null row. The result for a row is at least
      * {@code versionFloor}, the shard's minimum key version.
      */
-    static long version(byte[] row, long versionFloor) {
+    static long version(byte @Nullable [] row, long versionFloor) {
         return row == null ? 0 : Math.max(versionFloor, (long) LONG.get(row, RowChecksum.BYTES) & ~HAS_EXPIRY_FLAG);
     }
 
     /** Returns the expiry time of a key-value row, or {@link #NO_EXPIRY} if it has no TTL or the row is null. */
-    static long expiryMs(byte[] row) {
+    static long expiryMs(byte @Nullable [] row) {
         return row == null || valueOffset(row) == HEADER_BYTES ? NO_EXPIRY : (long) LONG.get(row, HEADER_BYTES);
     }
 

@@ -28,6 +28,7 @@ import kvctl.raft.Entry;
 import kvctl.raft.Invariant;
 import kvctl.raft.StateMachine;
 import kvctl.storage.GroupTables;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The replicated key-value state machine of one Raft group. It holds the keys of the shards that the group owns.
@@ -520,7 +521,7 @@ public final class KvStateMachine implements StateMachine {
      * Opens a point-in-time view of a shard that can be read later, or returns null if this group does not serve the
      * shard. Must not be called during {@link #apply}.
      */
-    public ShardView openShardView(int shardId) {
+    public @Nullable ShardView openShardView(int shardId) {
         reloadIfTablesReplaced();
         Shard shard = shards.find(shardId);
         return shard.isServed()
@@ -636,7 +637,7 @@ public final class KvStateMachine implements StateMachine {
      * @return the chunk, or null if this replica has not yet applied the COPY command for that configuration, if the
      *     shard is being dropped or has been dropped, or if the cursor comes from an incompatible release
      */
-    public ShardChunk readChunk(int shardId, long configNumber, byte[] cursor, int maxBytes) {
+    public @Nullable ShardChunk readChunk(int shardId, long configNumber, byte[] cursor, int maxBytes) {
         reloadIfTablesReplaced();
         Shard shard = shards.find(shardId);
         boolean isOutgoing = shard.status == ShardState.Status.COPYING || shard.status == ShardState.Status.FROZEN;

@@ -12,6 +12,7 @@ import kvctl.protocol.ProtocolException;
 import kvctl.protocol.Response;
 import kvctl.raft.Invariant;
 import kvctl.storage.GroupTables;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Applies the log commands that migrate a shard from one group to another. Each command names the shard and the number
@@ -118,12 +119,12 @@ final class MigrationApplier {
         try {
             MigrationChunkCodec.read(chunk.rows(), new MigrationChunkCodec.ChunkRecordVisitor() {
                 @Override
-                public void visitKey(byte[] plainKey, byte[] row) {
+                public void visitKey(byte[] plainKey, byte @Nullable [] row) {
                     keys.installRow(shard, Shard.rowKey(shard.id, plainKey), row);
                 }
 
                 @Override
-                public void visitSession(byte[] plainKey, byte[] row) {
+                public void visitSession(byte[] plainKey, byte @Nullable [] row) {
                     putOrDelete(sessionTable, Shard.rowKey(shard.id, plainKey), row);
                 }
 
@@ -157,7 +158,7 @@ final class MigrationApplier {
                 chunk.configNumber());
     }
 
-    private static void putOrDelete(GroupTables.Table table, byte[] key, byte[] row) {
+    private static void putOrDelete(GroupTables.Table table, byte[] key, byte @Nullable [] row) {
         if (row == null) {
             table.delete(key);
         } else {

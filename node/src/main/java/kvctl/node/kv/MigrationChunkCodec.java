@@ -7,6 +7,7 @@ import kvctl.protocol.BytesReader;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.KeyEvent;
 import kvctl.protocol.ProtocolException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Encodes and decodes the payload of a {@link ShardChunk}, which follows its CRC32C. The payload is a sequence of
@@ -35,9 +36,9 @@ final class MigrationChunkCodec {
      * that the row was deleted.
      */
     interface ChunkRecordVisitor {
-        void visitKey(byte[] plainKey, byte[] row);
+        void visitKey(byte[] plainKey, byte @Nullable [] row);
 
-        void visitSession(byte[] plainKey, byte[] row);
+        void visitSession(byte[] plainKey, byte @Nullable [] row);
 
         /**
          * Receives the shard's counters: its version, key count, size, session count and session floor (the highest
@@ -60,11 +61,11 @@ final class MigrationChunkCodec {
 
     private MigrationChunkCodec() {}
 
-    static void writeKey(BytesWriter out, byte[] key, byte[] row) {
+    static void writeKey(BytesWriter out, byte[] key, byte @Nullable [] row) {
         writeRecord(out, row == null ? DELETED_KEY : KEY, key, row);
     }
 
-    static void writeSession(BytesWriter out, byte[] key, byte[] row) {
+    static void writeSession(BytesWriter out, byte[] key, byte @Nullable [] row) {
         writeRecord(out, row == null ? DELETED_SESSION : SESSION, key, row);
     }
 
@@ -94,7 +95,7 @@ final class MigrationChunkCodec {
         return new WatchEventBuffer.RecentEventBatch(events, completeAfter);
     }
 
-    private static void writeRecord(BytesWriter out, int kind, byte[] key, byte[] row) {
+    private static void writeRecord(BytesWriter out, int kind, byte[] key, byte @Nullable [] row) {
         out.u8(kind);
         out.varint(key.length - Shard.PREFIX_BYTES);
         out.raw(key, Shard.PREFIX_BYTES, key.length - Shard.PREFIX_BYTES);

@@ -5,6 +5,7 @@ import kvctl.protocol.BytesReader;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Limits;
 import kvctl.protocol.ProtocolException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A client session in one shard, which caches the results of the writes that the client may still retry (HAZARDS E3).
@@ -51,6 +52,7 @@ final class Session {
     }
 
     /** Returns the cached result of an earlier attempt with this sequence number, or null if there is none. */
+    @Nullable
     CachedWriteResult findResult(long seq) {
         int slot = Arrays.binarySearch(seqs, from, to, seq);
         return slot < 0

@@ -9,6 +9,7 @@ import kvctl.protocol.ProtocolException;
 import kvctl.protocol.Request;
 import kvctl.raft.Invariant;
 import kvctl.storage.GroupTables;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Stores the client sessions of all shards of a group: one row per session, with the recently used sessions cached in
@@ -79,6 +80,7 @@ final class SessionTable {
     }
 
     /** Returns the session to which a request id belongs, or null if the shard has no such session. */
+    @Nullable
     Session find(Shard shard, Request.Tag tag) {
         SessionId id = SessionId.of(shard.id, tag);
         Session session = cache.get(id);

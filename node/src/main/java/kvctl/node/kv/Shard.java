@@ -3,6 +3,7 @@ package kvctl.node.kv;
 import kvctl.protocol.BytesReader;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.ProtocolException;
+import org.jspecify.annotations.Nullable;
 
 /** The mutable metadata of a shard, that is, everything except its keys and sessions. It is stored in one small row. */
 final class Shard {
@@ -96,7 +97,7 @@ final class Shard {
      * The expiry index key at which the last deletion of expired keys stopped, or null if an index entry may precede
      * it. Not persisted.
      */
-    byte[] nextExpiryKey;
+    byte @Nullable [] nextExpiryKey;
 
     /** A lower bound on how far the shard clock is ahead of this node's clock. Not persisted. */
     long clockOffsetMs;

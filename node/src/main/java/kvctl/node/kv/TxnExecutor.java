@@ -10,6 +10,7 @@ import java.util.Map;
 import kvctl.protocol.KeyEvent;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Txn;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Executes a single transaction while its log entry is applied. The writes are buffered in memory and are stored only
@@ -29,15 +30,15 @@ final class TxnExecutor {
     /** The buffered state of a key, including the effects of the transaction's writes so far. */
     private static final class BufferedKey {
         final byte[] rowKey;
-        final byte[] oldRow;
+        final byte @Nullable [] oldRow;
 
         /** The current value, or null if the key does not exist. */
-        byte[] value;
+        byte @Nullable [] value;
 
         long expiryMs;
         boolean isWritten;
 
-        BufferedKey(byte[] rowKey, byte[] oldRow) {
+        BufferedKey(byte[] rowKey, byte @Nullable [] oldRow) {
             this.rowKey = rowKey;
             this.oldRow = oldRow;
             this.value = oldRow == null ? null : KvRowCodec.value(oldRow);
@@ -115,7 +116,7 @@ final class TxnExecutor {
      *
      * @return null if the write succeeded, otherwise the result that rejects the transaction
      */
-    private CachedWriteResult bufferWrite(Txn.Write write) {
+    private @Nullable CachedWriteResult bufferWrite(Txn.Write write) {
         if (write.action() == Txn.Action.PUBLISH) {
             messages.add(write);
             accessedBytes += write.value().length;
@@ -136,7 +137,7 @@ final class TxnExecutor {
         };
     }
 
-    private CachedWriteResult setValue(BufferedKey key, byte[] value, long expiryMs) {
+    private @Nullable CachedWriteResult setValue(BufferedKey key, byte @Nullable [] value, long expiryMs) {
         key.value = value;
         key.expiryMs = expiryMs;
         key.isWritten = true;
@@ -144,7 +145,7 @@ final class TxnExecutor {
         return null;
     }
 
-    private CachedWriteResult setExpiry(BufferedKey key, long expiryMs) {
+    private @Nullable CachedWriteResult setExpiry(BufferedKey key, long expiryMs) {
         return key.value == null || key.expiryMs == expiryMs ? null : setValue(key, key.value, expiryMs);
     }
 

@@ -2,6 +2,7 @@ package kvctl.node.loop;
 
 import kvctl.node.control.ControlMessage;
 import kvctl.raft.Message;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A Raft message or control message from another node, queued for the event loop.
@@ -12,7 +13,12 @@ import kvctl.raft.Message;
  * @param controlMessage the control message, or null if this is a Raft message
  * @param bytes the size on the wire, which counts against the inbox's limit
  */
-public record InboundMessage(int from, int groupId, Message message, ControlMessage controlMessage, int bytes) {
+public record InboundMessage(
+        int from,
+        int groupId,
+        @Nullable Message message,
+        @Nullable ControlMessage controlMessage,
+        int bytes) {
     /**
      * Returns whether the message belongs in the inbox's log queue, because it is large or must not overtake a large
      * message.

@@ -10,6 +10,7 @@ import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.Way;
 import kvctl.raft.RaftStatus;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Records the progress of requests for which the client asked for a trace. It inspects the Raft state of their groups
@@ -100,7 +101,7 @@ final class RequestTracer {
         private long term;
 
         /** The original response sink, or null once the response has been delivered. */
-        private PendingRequest.ResponseSink sink;
+        private PendingRequest.@Nullable ResponseSink sink;
 
         private boolean isResponseSent;
         private long lastReceiveNs;

@@ -15,6 +15,7 @@ import kvctl.raft.Members;
 import kvctl.raft.MembershipRisk;
 import kvctl.raft.MultiRaft;
 import kvctl.raft.RaftStatus;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Changes the Raft membership of the groups that this node leads, one step at a time ({@link Members#nextStepToward}),
@@ -29,7 +30,7 @@ public final class MembershipReconciler {
 
     private static final CompletionCallback IGNORE_RESULT = new CompletionCallback() {
         @Override
-        public void onSuccess(long index, Object reply) {}
+        public void onSuccess(long index, @Nullable Object reply) {}
 
         @Override
         public void onFailure(Failure failure) {

@@ -4,6 +4,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import kvctl.raft.CompletionCallback;
 import kvctl.raft.MultiRaft;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Tracks the migration steps that this node has recently proposed, so that each is proposed once and is retried only if
@@ -87,7 +88,7 @@ final class MigrationProposalTracker {
     void propose(StepId step, byte[] command, Runnable onApplied) {
         raft.propose(step.groupId(), command, new CompletionCallback() {
             @Override
-            public void onSuccess(long index, Object reply) {
+            public void onSuccess(long index, @Nullable Object reply) {
                 retryAtMs.remove(step);
                 scheduleWakeUp(nowMs);
                 onApplied.run();

@@ -13,6 +13,7 @@ import kvctl.node.kv.command.ShardChunk;
 import kvctl.node.migration.MigrationProposalTracker.StepId;
 import kvctl.protocol.ShardMap;
 import kvctl.raft.MultiRaft;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The source side of shard migration. Any replica responds to pull requests from its applied state. If this node leads
@@ -78,7 +79,7 @@ final class MigrationSource {
      *     it to its leader
      * @return the response if the requester is this node, or null if the response was sent over the network
      */
-    ControlMessage.Piece handlePull(int from, ControlMessage.Pull pull) {
+    ControlMessage.@Nullable Piece handlePull(int from, ControlMessage.Pull pull) {
         KvStateMachine machine = machines.get(pull.fromGroupId());
         ShardChunk chunk = null;
         boolean frozen = false;
@@ -117,7 +118,7 @@ final class MigrationSource {
     }
 
     /** Returns whether a migration chunk is null, or neither advances the cursor nor is the shard's last chunk. */
-    static boolean chunkMakesNoProgress(ShardChunk chunk) {
+    static boolean chunkMakesNoProgress(@Nullable ShardChunk chunk) {
         return chunk == null || !chunk.isLast() && java.util.Arrays.equals(chunk.startCursor(), chunk.endCursor());
     }
 
@@ -163,7 +164,7 @@ final class MigrationSource {
      * Returns whether the shard should be frozen now. All initial rows must have arrived first: a cursor in the
      * catch-up phase proves that the target group has committed them, so it is also able to commit the rest.
      */
-    private boolean shouldFreeze(StepId step, ControlMessage.Pull pull, ShardChunk chunk) {
+    private boolean shouldFreeze(StepId step, ControlMessage.Pull pull, @Nullable ShardChunk chunk) {
         if (chunk == null || !KvStateMachine.isCatchUpPhase(pull.cursor())) {
             return false;
         }

@@ -14,6 +14,7 @@ import kvctl.node.migration.MigrationProposalTracker.StepId;
 import kvctl.protocol.ShardMap;
 import kvctl.raft.CompletionCallback;
 import kvctl.raft.MultiRaft;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The target side of shard migration, active when this node leads the receiving group. It pulls a shard's chunks one at
@@ -60,6 +61,7 @@ final class MigrationTarget {
     /**
      * Returns a description of what the shard's migration is waiting for, or null if the shard is not being received.
      */
+    @Nullable
     String waitReason(StepId step) {
         Transfer transfer = transfers.get(step);
         return transfer == null ? null : transfer.waitReason;
@@ -93,7 +95,7 @@ final class MigrationTarget {
      * @return the pull request if it must be handled locally, because this node also hosts a replica of the source
      *     group; otherwise null
      */
-    ControlMessage.Pull pullNextChunk(
+    ControlMessage.@Nullable Pull pullNextChunk(
             int groupId,
             ShardState state,
             ShardMap current,
@@ -176,7 +178,7 @@ final class MigrationTarget {
      * Handles the response to a pull request. The chunk is installed if it starts at the shard's cursor, and discarded
      * otherwise.
      */
-    void handleChunk(ControlMessage.Piece response, KvStateMachine machine, ShardMap current) {
+    void handleChunk(ControlMessage.Piece response, @Nullable KvStateMachine machine, ShardMap current) {
         StepId step = new StepId(response.toGroupId(), response.shardId(), response.number());
         Transfer transfer = transfers.get(step);
         if (transfer == null || transfer.installing || machine == null || !isLeaderOf(step.groupId())) {
@@ -232,7 +234,7 @@ final class MigrationTarget {
         transfer.waitReason = "";
         raft.propose(step.groupId(), KvStateMachine.encodeInstallCommand(chunk, fromGroupId), new CompletionCallback() {
             @Override
-            public void onSuccess(long index, Object reply) {
+            public void onSuccess(long index, @Nullable Object reply) {
                 transfer.installing = false;
                 transfer.nextMs = proposals.nowMs();
                 proposals.scheduleWakeUp(proposals.nowMs());

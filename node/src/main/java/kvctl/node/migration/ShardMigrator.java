@@ -15,6 +15,7 @@ import kvctl.node.kv.ShardState;
 import kvctl.node.migration.MigrationProposalTracker.StepId;
 import kvctl.protocol.ShardMap;
 import kvctl.raft.MultiRaft;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Runs the shard migrations of the groups that this node leads (HAZARDS G12). The next step depends only on the newest
@@ -41,6 +42,7 @@ public final class ShardMigrator {
         SortedMap<Integer, KvStateMachine> stateMachinesByGroup();
 
         /** Returns the controller's state machine, or null if this node has no replica of the controller. */
+        @Nullable
         Controller controller();
 
         /** Returns the tracker of free disk space on the cluster's nodes. */

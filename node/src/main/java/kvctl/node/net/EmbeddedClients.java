@@ -11,6 +11,7 @@ import kvctl.client.Credentials;
 import kvctl.client.KvClient;
 import kvctl.node.auth.NodeIdentity;
 import kvctl.node.loop.RealClock;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Owns the {@link KvClient}s that run inside the node and execute HTTP and RESP requests. Like any other client, they
@@ -58,7 +59,7 @@ public final class EmbeddedClients {
         return watchClient.client();
     }
 
-    private EmbeddedClient ensureRunning(EmbeddedClient embedded, long maxLocalResponseBytes) {
+    private EmbeddedClient ensureRunning(@Nullable EmbeddedClient embedded, long maxLocalResponseBytes) {
         if (embedded != null && !embedded.transport().isStopped()) {
             return embedded;
         }

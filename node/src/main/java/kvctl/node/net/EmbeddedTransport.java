@@ -14,6 +14,7 @@ import kvctl.client.Transport;
 import kvctl.node.loop.RealClock;
 import kvctl.protocol.Hello;
 import kvctl.protocol.Tls;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -28,7 +29,7 @@ final class EmbeddedTransport implements Transport {
     private final EventLoop eventLoop;
     private final Executor blockingExecutor;
     private final Server server;
-    private final Tls tls;
+    private final @Nullable Tls tls;
     private final String localAddress;
     private final long maxLocalResponseBytes;
     private final RandomGenerator random = new SplittableRandom(new SecureRandom().nextLong());
@@ -36,7 +37,7 @@ final class EmbeddedTransport implements Transport {
     private Consumer<Throwable> failureHandler;
     private long wakeAtMs = Long.MAX_VALUE;
     private long timerDueMs = Long.MAX_VALUE;
-    private ScheduledFuture<?> timer;
+    private @Nullable ScheduledFuture<?> timer;
     private volatile boolean stopped;
 
     /**
@@ -52,7 +53,7 @@ final class EmbeddedTransport implements Transport {
             EventLoop eventLoop,
             Executor blockingExecutor,
             Server server,
-            Tls tls,
+            @Nullable Tls tls,
             String localAddress,
             long maxLocalResponseBytes) {
         this.eventLoop = eventLoop;

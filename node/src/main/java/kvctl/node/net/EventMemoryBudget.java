@@ -10,6 +10,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.IntConsumer;
 import kvctl.protocol.KeyEvent;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -72,7 +73,7 @@ public final class EventMemoryBudget {
      *
      * @param shared the shared event, or null if the client has its own copy
      */
-    private record Reservation(long sequence, SharedEvent shared, int privateBytes) {}
+    private record Reservation(long sequence, @Nullable SharedEvent shared, int privateBytes) {}
 
     /**
      * Creates an empty budget.
@@ -140,7 +141,7 @@ public final class EventMemoryBudget {
             return shared.event;
         }
 
-        private void addReservation(SharedEvent shared, int privateBytes) {
+        private void addReservation(@Nullable SharedEvent shared, int privateBytes) {
             reservations.add(new Reservation(nextSequence++, shared, privateBytes));
             usedBytes += privateBytes;
             disconnectSlowestWhileOverBudget();

@@ -21,6 +21,7 @@ import kvctl.protocol.Tls;
 import kvctl.protocol.Vitals;
 import kvctl.text.AtomicFile;
 import kvctl.text.FileErrorMessages;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -39,7 +40,7 @@ public final class HostMetrics {
 
     private final Path dataDirectory;
     private final Path backupTimeFile;
-    private final Tls.Ends certificateExpiry;
+    private final Tls.@Nullable Ends certificateExpiry;
     private final Executor blockingExecutor;
     private final Supplier<List<Vitals.Link>> peerLinks;
     private volatile long lastBackupMs;
@@ -74,7 +75,8 @@ public final class HostMetrics {
      *
      * @param tls the node's TLS configuration, or null if connections are not encrypted
      */
-    public HostMetrics(Path dataDirectory, Tls tls, Executor blockingExecutor, Supplier<List<Vitals.Link>> peerLinks) {
+    public HostMetrics(
+            Path dataDirectory, @Nullable Tls tls, Executor blockingExecutor, Supplier<List<Vitals.Link>> peerLinks) {
         this.dataDirectory = dataDirectory;
         this.backupTimeFile = dataDirectory.resolve("last-backup");
         this.certificateExpiry = tls == null ? null : tls.ends();
@@ -98,7 +100,7 @@ public final class HostMetrics {
     }
 
     /** Returns the expiry times of the certificates that the node is using, or null if TLS is disabled. */
-    public Tls.Ends certificateExpiry() {
+    public Tls.@Nullable Ends certificateExpiry() {
         return certificateExpiry;
     }
 

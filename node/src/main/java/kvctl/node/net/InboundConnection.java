@@ -20,6 +20,7 @@ import kvctl.protocol.ProtocolException;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.Tls;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Handles one inbound connection of the native protocol. After the hello, it carries either a client's requests or a
@@ -55,7 +56,7 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
 
     // These fields are accessed only on the event loop.
     private Channel channel;
-    private Hello hello;
+    private @Nullable Hello hello;
     private boolean isAdmin;
     private long lastReadMs;
     private int partialFrameBytes;
@@ -65,7 +66,7 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
      * The filter that applies injected network faults to a client that is treated as co-located with another node, or
      * null for any other client. It is set before the client's first request is processed.
      */
-    private ClientFaultFilter faultFilter;
+    private @Nullable ClientFaultFilter faultFilter;
 
     // Accessed only by the main loop.
     private BytesWriter responseBuffer = new BytesWriter(1 << 10);

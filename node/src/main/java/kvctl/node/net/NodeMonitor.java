@@ -10,6 +10,7 @@ import kvctl.node.loop.RealClock;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Provides the local node's metrics and status to the HTTP monitoring endpoints. It works without a shard map, so a node
@@ -58,7 +59,7 @@ public final class NodeMonitor {
         return server.metrics();
     }
 
-    public HostMetrics hostMetrics() {
+    public @Nullable HostMetrics hostMetrics() {
         return server.hostMetrics();
     }
 

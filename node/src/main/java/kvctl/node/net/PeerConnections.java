@@ -44,6 +44,7 @@ import kvctl.protocol.ShardMap;
 import kvctl.protocol.Tls;
 import kvctl.protocol.Vitals;
 import kvctl.raft.Message;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -152,7 +153,7 @@ public final class PeerConnections implements NodeCore.PeerTransport {
     }
 
     /** Returns the link to a peer, or null if there is no other node with that id. */
-    private Link link(int nodeId) {
+    private @Nullable Link link(int nodeId) {
         Link[] all = links;
         return nodeId < all.length ? all[nodeId] : null;
     }
@@ -247,7 +248,7 @@ public final class PeerConnections implements NodeCore.PeerTransport {
     }
 
     @Override
-    public String findOutdatedNode(int protocolVersion, boolean connectedOnly) {
+    public @Nullable String findOutdatedNode(int protocolVersion, boolean connectedOnly) {
         for (Link link : links) {
             boolean isRelevant = link != null && (link.channel != null || !connectedOnly);
             if (isRelevant && link.protocolVersion != 0 && link.protocolVersion < protocolVersion) {
@@ -283,7 +284,7 @@ public final class PeerConnections implements NodeCore.PeerTransport {
         private final Topology.Node peer;
         private final EventLoop eventLoop;
 
-        private volatile Channel channel;
+        private volatile @Nullable Channel channel;
         private volatile String rejectionReason = "";
 
         /**
@@ -317,7 +318,7 @@ public final class PeerConnections implements NodeCore.PeerTransport {
         private final DelayedMessageQueue<DelayedMessage> delayedMessages = new DelayedMessageQueue<>(faults);
         private long timerDueMs;
 
-        private Channel openChannel;
+        private @Nullable Channel openChannel;
         private boolean connecting;
         private int backoffMs = MIN_BACKOFF_MS;
         private boolean disconnectLogged;
@@ -370,7 +371,7 @@ public final class PeerConnections implements NodeCore.PeerTransport {
          * Applies the injected faults to a message that would otherwise have been sent. Unless they drop it, the
          * message is sent with the next flush or a later one.
          */
-        private void applyFaults(LinkFaultRules rules, DelayedMessage message) {
+        private void applyFaults(@Nullable LinkFaultRules rules, DelayedMessage message) {
             if (rules == null) {
                 delayedMessages.deliverDue(null, 0, this::appendToLane);
                 appendToLane(message);

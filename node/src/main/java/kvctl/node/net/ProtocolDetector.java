@@ -9,6 +9,7 @@ import io.netty.util.concurrent.ScheduledFuture;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Detects the protocol of a new connection from its first bytes, installs that protocol's handlers, passes the bytes on
@@ -26,7 +27,7 @@ final class ProtocolDetector extends ByteToMessageDecoder {
 
     private final Server server;
     private final long timeoutMs;
-    private ScheduledFuture<?> timer;
+    private @Nullable ScheduledFuture<?> timer;
 
     ProtocolDetector(Server server, long timeoutMs) {
         this.server = server;

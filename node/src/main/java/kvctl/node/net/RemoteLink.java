@@ -25,6 +25,7 @@ import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
 import kvctl.protocol.Response;
 import kvctl.protocol.Tls;
+import org.jspecify.annotations.Nullable;
 
 /** A connection from a node's embedded client to another node. It is confined to the event loop. */
 final class RemoteLink extends SimpleChannelInboundHandler<Frame> implements Transport.Link {
@@ -34,7 +35,7 @@ final class RemoteLink extends SimpleChannelInboundHandler<Frame> implements Tra
     private final EmbeddedTransport transport;
     private final Supplier<Hello> hello;
     private final Transport.Listener listener;
-    private Channel channel;
+    private @Nullable Channel channel;
     private BytesWriter out = new BytesWriter();
     private boolean handshakeComplete;
     private boolean closed;
@@ -54,7 +55,7 @@ final class RemoteLink extends SimpleChannelInboundHandler<Frame> implements Tra
      * @param tls the TLS configuration, or null for an unencrypted connection
      * @param blockingExecutor resolves host names, which may block
      */
-    RemoteLink startConnecting(String address, Tls tls, EventLoop eventLoop, Executor blockingExecutor) {
+    RemoteLink startConnecting(String address, @Nullable Tls tls, EventLoop eventLoop, Executor blockingExecutor) {
         blockingExecutor.execute(() -> {
             int colon = address.lastIndexOf(':');
             int port = Integer.parseInt(address.substring(colon + 1));
@@ -64,7 +65,7 @@ final class RemoteLink extends SimpleChannelInboundHandler<Frame> implements Tra
         return this;
     }
 
-    private void connect(EventLoop eventLoop, InetSocketAddress address, Tls tls) {
+    private void connect(EventLoop eventLoop, InetSocketAddress address, @Nullable Tls tls) {
         if (address.isUnresolved()) {
             closeKind = Transport.Closed.REFUSED;
             closeReason = "has an unknown host name";

@@ -45,6 +45,7 @@ import kvctl.protocol.FrameEncoder;
 import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
 import kvctl.protocol.ShardMap;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -102,10 +103,10 @@ public final class Server {
     private FaultRegistry faults = FaultRegistry.createDisabled();
     private IntConsumer peerActivityListener = nodeId -> {};
     private HostMetrics hostMetrics;
-    private Gateway gateway;
+    private @Nullable Gateway gateway;
     private Consumer<ChannelPipeline> httpInitializer;
     private Consumer<ChannelPipeline> respInitializer;
-    private Channel serverChannel;
+    private @Nullable Channel serverChannel;
     private ScheduledFuture<?> timeoutCheck;
     private ScheduledFuture<?> stallCheck;
 
@@ -161,6 +162,7 @@ public final class Server {
     }
 
     /** Returns the host metrics, or null if none were set. */
+    @Nullable
     HostMetrics hostMetrics() {
         return hostMetrics;
     }
@@ -327,7 +329,7 @@ public final class Server {
      *
      * @param hasNodeCertificate whether the sender presented a node certificate, or TLS is disabled
      */
-    HelloReply.Refused validateHello(Hello hello, boolean hasNodeCertificate) {
+    HelloReply.@Nullable Refused validateHello(Hello hello, boolean hasNodeCertificate) {
         HelloReply.Refused rejection = self.validateHello(hello, hasNodeCertificate);
         if (rejection == null && stopping) {
             rejection = new HelloReply.Refused(HelloReply.Code.STOPPING, nodeName() + " is stopping.");
@@ -387,14 +389,14 @@ public final class Server {
         peerActivityListener.accept(nodeId);
     }
 
-    void onConnectionClosed(InboundConnection connection, Hello hello) {
+    void onConnectionClosed(InboundConnection connection, @Nullable Hello hello) {
         connections.remove(connection);
         if (hello != null && hello.role() == Hello.Role.PEER) {
             peerConnections.remove(hello.nodeId(), connection);
         }
     }
 
-    void onConnectionError(Hello hello, Throwable cause) {
+    void onConnectionError(@Nullable Hello hello, Throwable cause) {
         if (cause instanceof LinkageError) {
             // The jar was replaced while the process was running, so nothing it does from now on can be trusted.
             fatalErrorHandler.accept(cause);

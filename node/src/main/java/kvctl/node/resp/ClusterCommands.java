@@ -16,6 +16,7 @@ import kvctl.node.resp.command.RespWriter;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Shards;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Implements the {@code CLUSTER} subcommands, which describe the kvctl cluster in Redis Cluster terms: slots, masters
@@ -67,7 +68,7 @@ final class ClusterCommands {
     }
 
     /** Returns true if this node leads the group, which may be null. */
-    static boolean isLeaderOf(ClusterView cluster, ShardMap.Group group) {
+    static boolean isLeaderOf(ClusterView cluster, ShardMap.@Nullable Group group) {
         return group != null && group.leaderId() == cluster.localNode().id();
     }
 

@@ -26,6 +26,7 @@ import kvctl.node.net.Gateway;
 import kvctl.node.resp.command.RedisCommand;
 import kvctl.node.resp.command.Reply;
 import kvctl.node.resp.command.RespWriter;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Executes the commands of one RESP connection so that they take effect in the order sent (HAZARDS E13). A command
@@ -55,9 +56,9 @@ final class CommandPipeline extends ChannelInboundHandlerAdapter {
     private ChannelHandlerContext ctx;
     private RespSession session;
     private Transaction transaction;
-    private ByteBuf in;
-    private ByteBuf out;
-    private Future<?> delayedFlush;
+    private @Nullable ByteBuf in;
+    private @Nullable ByteBuf out;
+    private @Nullable Future<?> delayedFlush;
 
     private boolean running;
 
@@ -90,7 +91,7 @@ final class CommandPipeline extends ChannelInboundHandlerAdapter {
     /**
      * The timer that closes the connection if a large command with reserved memory does not arrive completely in time.
      */
-    private Future<?> readTimeout;
+    private @Nullable Future<?> readTimeout;
 
     private boolean isUnauthenticated = true;
     private boolean processing;
@@ -114,7 +115,11 @@ final class CommandPipeline extends ChannelInboundHandlerAdapter {
      * @param arrivalMs when the command was received
      */
     private record QueuedCommand(
-            Command command, Reply reply, Transaction transaction, int reservedBytes, long arrivalMs) {
+            @Nullable Command command,
+            @Nullable Reply reply,
+            @Nullable Transaction transaction,
+            int reservedBytes,
+            long arrivalMs) {
         RedisCommand.Kind kind() {
             return command.type() == RedisCommand.EXEC ? RedisCommand.Kind.WRITE : command.type().kind;
         }
@@ -334,7 +339,7 @@ final class CommandPipeline extends ChannelInboundHandlerAdapter {
     }
 
     /** Parses the next command from the input buffer. Returns null if no complete command is available yet. */
-    private QueuedCommand parseNext() {
+    private @Nullable QueuedCommand parseNext() {
         try {
             while (in != null) {
                 byte[][] args = reader.read(in);
@@ -430,7 +435,7 @@ final class CommandPipeline extends ChannelInboundHandlerAdapter {
     }
 
     /** Returns the error with which a command is rejected, or null if the command may run. */
-    private Reply validateCommand(RedisCommand type, byte[][] args) {
+    private @Nullable Reply validateCommand(@Nullable RedisCommand type, byte[][] args) {
         if (type == null) {
             return Reply.error(RespDispatcher.unknownCommandError(args));
         } else if (reader.skipReason() != null) {

@@ -6,6 +6,7 @@ import kvctl.node.auth.AccessPolicy;
 import kvctl.node.net.ClusterView;
 import kvctl.node.resp.command.RedisCommand;
 import kvctl.node.resp.command.Reply;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Implements the Redis commands that concern the connection itself, such as {@code HELLO}, {@code AUTH},
@@ -68,7 +69,7 @@ final class ConnectionCommands {
      *
      * @param user the user name, or null if only a password was sent
      */
-    private Reply authenticate(byte[] user, byte[] token) {
+    private Reply authenticate(byte @Nullable [] user, byte[] token) {
         AccessPolicy access = cluster.access();
         AccessPolicy.Role role =
                 access == AccessPolicy.OPEN ? AccessPolicy.Role.NOBODY : access.roleOf(new String(token, UTF_8));
@@ -169,7 +170,7 @@ final class ConnectionCommands {
                                         session.libraryVersion));
             case "NO-EVICT/3", "NO-TOUCH/3" -> Reply.OK;
             case "TRACKING/4" -> // CLIENT TRACKING ON OPTIN is safe to accept: it tracks no keys without CLIENT
-                                 // CACHING, which is rejected.
+                // CACHING, which is rejected.
                 RedisCommand.toUpperCase(args[2]).equals("ON")
                                 && RedisCommand.toUpperCase(args[3]).equals("OPTIN")
                         ? Reply.OK

@@ -13,6 +13,7 @@ import kvctl.node.resp.command.Reply;
 import kvctl.protocol.Ack;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Implements {@code FLUSHALL} and {@code FLUSHDB}. It goes through the shards in order and deletes each key separately,
@@ -69,7 +70,7 @@ final class FlushCommand {
      * leads, which {@code DBSIZE} counts. Otherwise the flush is ambiguous: flushing the listed shards would delete
      * keys of other masters, and flushing only the led shards would leave listed keys behind.
      */
-    private static Reply validateShardScope(ClusterView cluster, BitSet visible) {
+    private static @Nullable Reply validateShardScope(ClusterView cluster, BitSet visible) {
         if (ClusterCommands.masterId(cluster) != 0) {
             return Reply.error("READONLY You can't write against a read only replica.");
         }

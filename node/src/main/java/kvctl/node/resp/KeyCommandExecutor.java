@@ -20,6 +20,7 @@ import kvctl.node.resp.command.Reply;
 import kvctl.protocol.Ack;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Txn;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Translates one Redis key command into requests of the node's embedded client. Most writes run as an optimistic
@@ -192,8 +193,11 @@ final class KeyCommandExecutor {
      * commands may be waiting for the same memory (HAZARDS A1).
      */
     private final class MgetCollector {
-        Reply[] replies;
+        Reply @Nullable [] replies;
+
+        @Nullable
         Reply error;
+
         private int bytes;
 
         MgetCollector(int count) {
@@ -264,10 +268,13 @@ final class KeyCommandExecutor {
     /** Collects the outcomes of the independent writes of a multi-key command. */
     private static final class WriteOutcomes {
         int affectedKeys;
+
+        @Nullable
         KvException failure;
+
         private int completed;
 
-        Void recordOutcome(Result result, Throwable thrown) {
+        Void recordOutcome(Result result, @Nullable Throwable thrown) {
             if (thrown == null) {
                 completed++;
                 affectedKeys += result.done() ? 1 : 0;

@@ -23,6 +23,7 @@ import kvctl.node.resp.command.Reply;
 import kvctl.protocol.KeyEvent;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Txn;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -60,8 +61,8 @@ final class PubSub {
     private final Map<Topic, Set<Subscriber>> patterns = new HashMap<>();
     private long subscriptionBytes;
     private EventLoop eventLoop;
-    private Watch watch;
-    private Future<?> lingerTimer;
+    private @Nullable Watch watch;
+    private @Nullable Future<?> lingerTimer;
 
     /** The target of a subscription: a channel name or a glob pattern. */
     private record Topic(ByteBuffer bytes, boolean isPattern) {
@@ -91,6 +92,7 @@ final class PubSub {
      * command runs normally. RESP2 cannot distinguish messages from replies, so it allows a subscriber only a few
      * commands.
      */
+    @Nullable
     Reply interceptWhileSubscribed(RespSession session, RedisCommand command, byte[][] args) {
         if (session.isResp3 || subscribedTopics(session).isEmpty()) {
             return null;
@@ -173,7 +175,7 @@ final class PubSub {
     }
 
     /** Returns an error if the new subscriptions would exceed a limit, or null if all of them fit. */
-    private Reply checkLimits(RespSession session, List<Topic> topics) {
+    private @Nullable Reply checkLimits(RespSession session, List<Topic> topics) {
         long bytes = subscriptionBytes;
         int patternCount = patterns.size();
         for (Topic topic : new LinkedHashSet<>(topics)) {
@@ -245,7 +247,7 @@ final class PubSub {
         return out -> confirmations.forEach(each -> each.writeTo(out));
     }
 
-    private static Reply confirmationReply(RedisCommand command, byte[] topic, int subscriptions) {
+    private static Reply confirmationReply(RedisCommand command, byte @Nullable [] topic, int subscriptions) {
         return out -> {
             out.writePushHeader(3);
             out.writeText(command.lowerCaseName());

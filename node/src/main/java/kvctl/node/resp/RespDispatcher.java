@@ -21,6 +21,7 @@ import kvctl.node.topology.Topology;
 import kvctl.protocol.Limits;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Shards;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Sets up connections that use RESP, the Redis protocol, and dispatches their commands to the handlers. There is one
@@ -75,7 +76,7 @@ public final class RespDispatcher {
      * @param startMs when the command's time limit started
      */
     CompletableFuture<Reply> run(
-            RespSession session, RedisCommand type, byte[][] args, Transaction transaction, long startMs) {
+            RespSession session, RedisCommand type, byte[][] args, @Nullable Transaction transaction, long startMs) {
         if (type == RedisCommand.RESET) {
             pubSub.unsubscribeAll(session);
         }

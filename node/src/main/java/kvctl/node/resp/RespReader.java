@@ -7,6 +7,7 @@ import java.io.ByteArrayOutputStream;
 import java.util.ArrayList;
 import java.util.List;
 import kvctl.protocol.Limits;
+import org.jspecify.annotations.Nullable;
 
 /**
  * An incremental decoder for RESP commands, which are either arrays of bulk strings or inline commands as typed by a
@@ -42,12 +43,12 @@ final class RespReader {
     /** The declared length of the argument being read, or -1 between arguments. */
     private int argLength = -1;
 
-    private byte[] arg;
+    private byte @Nullable [] arg;
     private int argBytesRead;
     private long bytesToSkip;
     private int commandBytes;
     private int grantedBytes = INITIAL_GRANT_BYTES;
-    private String skipReason;
+    private @Nullable String skipReason;
 
     /** Returns the memory charged for a command with these arguments, including the overhead per argument. */
     static int memorySize(byte[][] command) {
@@ -62,7 +63,7 @@ final class RespReader {
      * Returns the name and arguments of the next command as an array with at least one element. Returns null if more
      * input is needed, or if more memory must be {@link #grantBytes granted}.
      */
-    byte[][] read(ByteBuf in) throws RespException {
+    byte @Nullable [][] read(ByteBuf in) throws RespException {
         while (neededBytes() == 0) {
             if (argLength >= 0 && !readArgument(in) || bytesToSkip > 0 && !skipInput(in)) {
                 return null;
@@ -171,6 +172,7 @@ final class RespReader {
     }
 
     /** Returns the reason why arguments of the last command were skipped, or null if the command is complete. */
+    @Nullable
     String skipReason() {
         return skipReason;
     }
@@ -180,7 +182,7 @@ final class RespReader {
         return remainingArgs > 0;
     }
 
-    private static String readLine(ByteBuf in) throws RespException {
+    private static @Nullable String readLine(ByteBuf in) throws RespException {
         int end = in.indexOf(in.readerIndex(), in.writerIndex(), (byte) '\n');
         int length = end < 0 ? in.readableBytes() : end - in.readerIndex();
         if (length > MAX_LINE_BYTES) {

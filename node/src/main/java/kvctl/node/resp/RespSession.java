@@ -5,6 +5,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import kvctl.node.auth.AccessPolicy;
 import kvctl.node.resp.command.RedisCommand;
 import kvctl.node.resp.command.Reply;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The state of one RESP connection: its access role, protocol version, client name and other settings that the client
@@ -74,6 +75,7 @@ final class RespSession {
     /**
      * Returns the error with which the command is rejected in this session's state, or null if the client may send it.
      */
+    @Nullable
     Reply checkAllowed(RedisCommand command) {
         if (command.kind == RedisCommand.Kind.NO_AUTH) {
             return null;

@@ -21,6 +21,7 @@ import kvctl.node.topology.Topology;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Implements the Redis server commands {@code INFO}, {@code CONFIG}, {@code COMMAND}, {@code DBSIZE} and {@code TIME}.
@@ -244,7 +245,7 @@ final class ServerCommands {
      * Writes one {@code COMMAND INFO} entry: name, arity, flags, first key, last key and key step. The fields that
      * clients do not use (ACL categories, tips, key specifications and subcommands) are empty.
      */
-    private static void writeCommandInfo(RespWriter out, RedisCommand command) {
+    private static void writeCommandInfo(RespWriter out, @Nullable RedisCommand command) {
         if (command == null) {
             out.writeNil();
             return;

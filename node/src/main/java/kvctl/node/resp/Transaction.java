@@ -18,6 +18,7 @@ import kvctl.node.resp.command.Reply;
 import kvctl.node.resp.command.RespWriter;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Txn;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The state of a Redis transaction: the keys that a connection watches and the commands that it queues after
@@ -57,11 +58,11 @@ final class Transaction {
     private boolean finished;
 
     /** The error that {@code EXEC} will return, or null if the transaction can run. */
-    private String abortError;
+    private @Nullable String abortError;
 
     private int bytes;
     private int reservedBytes;
-    private Future<?> timeout;
+    private @Nullable Future<?> timeout;
 
     private record QueuedCommand(RedisCommand type, byte[][] args) {}
 
@@ -79,6 +80,7 @@ final class Transaction {
      * Applies the connection's next command to the transaction state. Returns the immediate reply, such as
      * {@code QUEUED}, or null if the caller must run the command.
      */
+    @Nullable
     Reply acceptCommand(RedisCommand type, byte[][] args) {
         return switch (type) {
             case MULTI -> {
@@ -110,7 +112,7 @@ final class Transaction {
         return Reply.error("ERR " + type + " without MULTI");
     }
 
-    private Reply finish(Reply reply) {
+    private Reply finish(@Nullable Reply reply) {
         finished = true;
         if (timeout != null) {
             timeout.cancel(false);
@@ -167,7 +169,7 @@ final class Transaction {
      * Adds keys to the transaction. Returns null if they are in the same shard as the earlier keys, otherwise a
      * {@code CROSSSLOT} error.
      */
-    private Reply addKeys(List<byte[]> newKeys) {
+    private @Nullable Reply addKeys(List<byte[]> newKeys) {
         for (byte[] key : newKeys) {
             keys.add(key);
             String crossShardError = Txn.apart(
@@ -183,7 +185,7 @@ final class Transaction {
      * Reserves memory for queued data, with the same budget and timeout as a large command (HAZARDS A1). Returns null
      * on success, otherwise the error reply.
      */
-    private Reply reserveMemory(int addedBytes) {
+    private @Nullable Reply reserveMemory(int addedBytes) {
         if (bytes + addedBytes > RespReader.MAX_COMMAND_BYTES) {
             return abortWithError("ERR", "the commands of a transaction can have 8 MiB at most");
         }

@@ -22,6 +22,7 @@ import kvctl.sim.SimNetwork;
 import kvctl.sim.SimProcess;
 import kvctl.sim.Simulation;
 import kvctl.storage.MemoryDisk;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Injects cluster-level faults into a simulated cluster. It reconfigures the cluster and partitions clients at the
@@ -62,7 +63,8 @@ final class ClusterFaultInjector implements ChaosInjector.Target {
      *
      * @param replay the recorded fault schedule to replay, or null to generate random faults from the seed
      */
-    ClusterFaultInjector(SimKvCluster cluster, ClusterRunParameters swarm, ChaosInjector.ReplaySelection replay) {
+    ClusterFaultInjector(
+            SimKvCluster cluster, ClusterRunParameters swarm, ChaosInjector.@Nullable ReplaySelection replay) {
         this.cluster = cluster;
         this.simulation = cluster.simulation();
         this.swarm = swarm;
@@ -316,7 +318,7 @@ final class ClusterFaultInjector implements ChaosInjector.Target {
     }
 
     @Override
-    public Fault createRollbackFault(int nodeId, RandomGenerator rng) {
+    public @Nullable Fault createRollbackFault(int nodeId, RandomGenerator rng) {
         if (!canRollBackDisk(nodeId)) {
             return null;
         }

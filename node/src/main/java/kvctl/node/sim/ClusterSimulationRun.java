@@ -9,6 +9,7 @@ import kvctl.sim.ChaosInjector;
 import kvctl.sim.FaultSchedule;
 import kvctl.sim.SeedResult;
 import kvctl.sim.Simulation;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Runs the whole-cluster simulation for one seed, in two phases. In the first, faults and configuration changes are
@@ -34,7 +35,7 @@ public final class ClusterSimulationRun {
     private final SimWorkload load;
 
     /** The transactional workload, which runs instead of the plain one. Null in a run without transactions. */
-    private final SimTxnWorkload txnWorkload;
+    private final @Nullable SimTxnWorkload txnWorkload;
 
     private final ClusterFaultInjector chaos;
 
@@ -45,7 +46,11 @@ public final class ClusterSimulationRun {
      * @param faultNumbers the faults to inject, by their numbers in the seed's {@link FaultSchedule}, or null for all
      *     of them
      */
-    public record Options(long seed, ClusterSize size, boolean txn, Set<Integer> withOnlyFaults) {
+    public record Options(
+            long seed,
+            ClusterSize size,
+            boolean txn,
+            @Nullable Set<Integer> withOnlyFaults) {
         /** Returns options that run the seed with all of its faults and without transactions. */
         public static Options of(long seed, ClusterSize size) {
             return new Options(seed, size, false, null);
@@ -80,7 +85,7 @@ public final class ClusterSimulationRun {
      *
      * @param replay the recorded fault schedule to replay, or null to generate random faults from the seed
      */
-    private ClusterSimulationRun(Options options, FaultSchedule replay) {
+    private ClusterSimulationRun(Options options, @Nullable FaultSchedule replay) {
         this.options = options;
         this.simulation = new Simulation(options.seed());
         this.swarm = ClusterRunParameters.generate(simulation.newRandom("swarm"), options.size());

@@ -6,6 +6,7 @@ import kvctl.node.sim.FaultCoverage.Operation;
 import kvctl.raft.Message;
 import kvctl.sim.ChaosInjector;
 import kvctl.sim.Fault;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Tracks which operations are in progress and which faults are active during one simulation run, and records every pair
@@ -124,7 +125,7 @@ final class FaultCoverageTracker implements ChaosInjector.FaultListener {
      *
      * @param operation the new phase, or null if the shard is not migrating in this group
      */
-    void setMigrationPhase(int groupId, int shardId, Operation operation) {
+    void setMigrationPhase(int groupId, int shardId, @Nullable Operation operation) {
         long key = (long) groupId << 32 | shardId;
         Operation before = operation == null ? shardPhases.remove(key) : shardPhases.put(key, operation);
         if (before != operation) {

@@ -1,5 +1,7 @@
 package kvctl.node.sim;
 
+import org.jspecify.annotations.Nullable;
+
 /**
  * Thrown when a simulation violates a {@link ClusterRule}, which ends the run. The message names the rule and describes
  * the violation.
@@ -11,7 +13,7 @@ public final class RuleViolationException extends RuntimeException {
         this(rule, details, null);
     }
 
-    RuleViolationException(ClusterRule rule, String details, Throwable cause) {
+    RuleViolationException(ClusterRule rule, String details, @Nullable Throwable cause) {
         super(rule + " (" + rule.description() + "): " + details, cause);
         this.rule = rule;
     }

@@ -7,6 +7,7 @@ import java.util.function.BooleanSupplier;
 import kvctl.sim.DeltaDebugger;
 import kvctl.sim.FaultSchedule;
 import kvctl.sim.SeedResult;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Shrinks the fault schedule of a failing seed, and holds the result: the smallest set of faults found with which the
@@ -36,7 +37,8 @@ public record ScheduleShrinker(
      * @throws IllegalStateException if replaying the full schedule does not reproduce the failure, which indicates a
      *     bug in the simulator
      */
-    public static ScheduleShrinker shrink(ClusterSimulationRun.Options options, int maxRuns, BooleanSupplier stop) {
+    public static @Nullable ScheduleShrinker shrink(
+            ClusterSimulationRun.Options options, int maxRuns, BooleanSupplier stop) {
         SeedResult first = ClusterSimulationRun.run(options, new FaultCoverage());
         if (!(first.violation() instanceof RuleViolationException violation)) {
             return null;

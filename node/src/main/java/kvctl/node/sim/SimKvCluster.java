@@ -28,6 +28,7 @@ import kvctl.sim.Fault;
 import kvctl.sim.LinkFaults;
 import kvctl.sim.SimNetwork;
 import kvctl.sim.Simulation;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A simulated cluster: all nodes of a topology and any number of real clients, running on one virtual clock and
@@ -366,6 +367,7 @@ public final class SimKvCluster {
      * Returns the replica with the highest version of the shard among those that are up and serve it, or null if there
      * is none.
      */
+    @Nullable
     KvStateMachine mostAdvancedReplica(int shard) {
         KvStateMachine newest = null;
         for (SimServer server : servers.values()) {

@@ -31,6 +31,7 @@ import kvctl.storage.Storage;
 import kvctl.storage.StorageConfig;
 import kvctl.storage.StorageException;
 import kvctl.storage.StorageIdentity;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A simulated node process. It runs the real {@link NodeCore} in an event loop like the production one, with a simulated
@@ -92,8 +93,8 @@ public final class SimServer extends SimProcess {
     private final List<SimTransport.Connection> connections = new ArrayList<>();
     private final List<Runnable> outbox = new ArrayList<>();
 
-    private Storage storage;
-    private NodeCore core;
+    private @Nullable Storage storage;
+    private @Nullable NodeCore core;
 
     /** The faults injected by CLI commands. They are discarded when the process restarts. */
     private SimFaultInjector faults;
@@ -139,12 +140,12 @@ public final class SimServer extends SimProcess {
     }
 
     /** Returns the node's core, or null while the process is down. */
-    public NodeCore core() {
+    public @Nullable NodeCore core() {
         return core;
     }
 
     /** Returns the node's storage, or null while the process is down. */
-    public Storage storage() {
+    public @Nullable Storage storage() {
         return storage;
     }
 

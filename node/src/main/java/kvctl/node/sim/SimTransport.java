@@ -17,6 +17,7 @@ import kvctl.protocol.Response;
 import kvctl.sim.LinkFaults;
 import kvctl.sim.Simulation;
 import kvctl.sim.Trace;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The simulated {@link Transport} of one client, which provides its clock, random source and connections. Frames on a
@@ -144,9 +145,9 @@ final class SimTransport implements Transport {
          * The simulated link that applies the node's injected faults to requests. Null until the server has accepted
          * the connection, and for a client that is not co-located with a node.
          */
-        private SimFaultInjector.SimulatedLink requestPath;
+        private SimFaultInjector.@Nullable SimulatedLink requestPath;
 
-        private SimFaultInjector.SimulatedLink responsePath;
+        private SimFaultInjector.@Nullable SimulatedLink responsePath;
         private long toServerUs;
         private long toClientUs;
         private boolean closed;
@@ -195,7 +196,7 @@ final class SimTransport implements Transport {
             return true;
         }
 
-        private static void deliverThroughLink(SimFaultInjector.SimulatedLink path, Runnable delivery) {
+        private static void deliverThroughLink(SimFaultInjector.@Nullable SimulatedLink path, Runnable delivery) {
             if (path == null) {
                 delivery.run();
             } else {

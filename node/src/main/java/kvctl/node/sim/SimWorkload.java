@@ -18,6 +18,7 @@ import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.client.Result;
 import kvctl.sim.Simulation;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The key-value workload of a simulation. Each client sends one request at a time, and all requests and responses are
@@ -47,7 +48,7 @@ public final class SimWorkload {
     private final RandomGenerator random;
     private final Recorder recorder;
     /** Sends reads directly to individual nodes. Null if all reads go through the client library. */
-    private DirectReadChecker directReads;
+    private @Nullable DirectReadChecker directReads;
 
     private final List<SimKvCluster.Client> clients = new ArrayList<>();
     private final Map<String, Long> versions = new HashMap<>();
@@ -219,7 +220,7 @@ public final class SimWorkload {
     }
 
     /** Counts the outcome of a request, and returns true if the outcome is unknown. */
-    private boolean countOutcome(Throwable thrown) {
+    private boolean countOutcome(@Nullable Throwable thrown) {
         boolean isUnknown = thrown != null && KvClient.failure(thrown).outcome() == KvException.Outcome.UNKNOWN;
         completedCount += thrown == null ? 1 : 0;
         unknownCount += isUnknown ? 1 : 0;

@@ -16,6 +16,7 @@ import kvctl.protocol.KeyEvent;
 import kvctl.protocol.Shards;
 import kvctl.sim.SeedResult;
 import kvctl.sim.Simulation;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A simulated client that runs a watch for a whole run and records the events that it receives. It occasionally closes
@@ -51,7 +52,7 @@ final class WatchRecorder {
      * For each watched shard, the version since which the watch has delivered events without a gap. Null while no watch
      * is established.
      */
-    private long[] rangeStart;
+    private long @Nullable [] rangeStart;
 
     private boolean paused;
     private boolean finished;
@@ -217,6 +218,7 @@ final class WatchRecorder {
      * Returns the events of a shard version, which may be an empty list, or null if the version falls into a gap
      * between watches.
      */
+    @Nullable
     List<KeyEvent> eventsAtVersion(int shard, long version) {
         EventBatch found = received.get(shard).get(version);
         if (found != null) {

@@ -2,6 +2,7 @@ package kvctl.node.topology;
 
 import java.nio.file.Path;
 import java.util.Locale;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The configuration of an external program, supplied by the user, that every node of a cluster runs instead of kvctl's
@@ -66,7 +67,7 @@ public record Program(String command, String folder, Protocol speaks, int startM
      *
      * @param setting the text that precedes a protocol name where the user sets it, such as {@code "speaks: "}
      */
-    public String misfit(String setting) {
+    public @Nullable String misfit(String setting) {
         if (hasPort()) {
             return hasPlaceholder("port")
                     ? null

@@ -12,6 +12,7 @@ import kvctl.protocol.Freshness;
 import kvctl.protocol.ShardMap;
 import kvctl.text.FileErrorMessages;
 import kvctl.text.TextDecoder;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The validated, immutable description of a cluster: its nodes, Raft groups and settings. Node and group ids count from
@@ -64,7 +65,7 @@ public record Topology(
          * Returns a copy of this node at the address {@code HOST[:PORT]}, or null if the address is invalid. If the
          * port is omitted, the node keeps its current one.
          */
-        public Node at(String address) {
+        public @Nullable Node at(String address) {
             int colon = address.lastIndexOf(':');
             boolean hasPort =
                     colon >= 0 && (address.indexOf(':') == colon || address.startsWith("[")) && !address.endsWith("]");
@@ -141,7 +142,7 @@ public record Topology(
             String tls,
             String tokens,
             List<String> names,
-            Program program) {
+            @Nullable Program program) {
         public static final Service DEFAULT = new Service(
                 Freshness.Level.LINEARIZABLE,
                 Ack.QUORUM,
@@ -158,7 +159,7 @@ public record Topology(
             return new Service(read, ack, storage, redis, answerMs, newTls, newTokens, names, program);
         }
 
-        Service withProgram(Program newProgram) {
+        Service withProgram(@Nullable Program newProgram) {
             return new Service(read, ack, storage, redis, answerMs, tls, tokens, names, newProgram);
         }
 
@@ -352,7 +353,7 @@ public record Topology(
     }
 
     /** Returns the external program that the nodes run, or null if they run kvctl's built-in store. */
-    public Program program() {
+    public @Nullable Program program() {
         return service.program();
     }
 
@@ -407,7 +408,7 @@ public record Topology(
     }
 
     /** Returns the node with the given name, or null if there is none or it has been removed. */
-    public Node present(String name) {
+    public @Nullable Node present(String name) {
         return present().stream()
                 .filter(node -> node.name().equals(name))
                 .findFirst()

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 import org.yaml.snakeyaml.LoaderOptions;
 import org.yaml.snakeyaml.composer.Composer;
 import org.yaml.snakeyaml.error.Mark;
@@ -39,7 +40,7 @@ final class YamlTree {
     record Position(int line, int column) {}
 
     /** A YAML scalar. {@code text} is null for an empty value, {@code ~} or {@code null}. */
-    record Scalar(Position position, String text) implements YamlValue {}
+    record Scalar(Position position, @Nullable String text) implements YamlValue {}
 
     record Sequence(Position position, List<YamlValue> items) implements YamlValue {}
 
@@ -71,7 +72,7 @@ final class YamlTree {
     private YamlTree() {}
 
     /** Returns the only document of the text, or null if there is none. */
-    static YamlValue read(String yaml) throws SyntaxException {
+    static @Nullable YamlValue read(String yaml) throws SyntaxException {
         LoaderOptions options = new LoaderOptions();
         options.setMaxAliasesForCollections(MAX_VALUES);
         options.setNestingDepthLimit(MAX_DEPTH);

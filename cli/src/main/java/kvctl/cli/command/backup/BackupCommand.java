@@ -30,6 +30,7 @@ import kvctl.text.Durations;
 import kvctl.text.ExitCode;
 import kvctl.text.FileErrorMessages;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -71,7 +72,7 @@ public final class BackupCommand implements Callable<Integer> {
             names = {"--from", "--from-node"},
             paramLabel = "NODE",
             description = "Save the data of these nodes (n1,n5), even for groups that lost most of their disks.")
-    private String from;
+    private @Nullable String from;
 
     private Connection connection;
 

@@ -10,6 +10,7 @@ import kvctl.protocol.Limits;
 import kvctl.protocol.ProtocolException;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /** Reads a backup file block by block, and verifies the checksum of each block before decoding it. */
 final class BackupReader implements Closeable {
@@ -51,6 +52,7 @@ final class BackupReader implements Closeable {
      *
      * @throws UserException if the file is corrupt or truncated; the message gives the block and the byte offset
      */
+    @Nullable
     BackupBlock next() throws IOException {
         if (reachedEnd) {
             if (in.read() >= 0) {

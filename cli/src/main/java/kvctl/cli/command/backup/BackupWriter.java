@@ -5,6 +5,7 @@ import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Path;
 import kvctl.cli.core.output.AtomicOutputStream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Writes a backup to a stream or a file. A file is written under a temporary name and renamed atomically once it is
@@ -14,7 +15,7 @@ final class BackupWriter implements Closeable {
     private final OutputStream out;
 
     /** The target file, or null if the backup goes to the caller's stream, which is not closed. */
-    private final AtomicOutputStream file;
+    private final @Nullable AtomicOutputStream file;
 
     private long blockIndex;
     private long bytes;
@@ -24,7 +25,7 @@ final class BackupWriter implements Closeable {
         this(out, null);
     }
 
-    private BackupWriter(OutputStream out, AtomicOutputStream file) throws IOException {
+    private BackupWriter(OutputStream out, @Nullable AtomicOutputStream file) throws IOException {
         this.out = out;
         this.file = file;
         out.write(BackupBlock.MAGIC);

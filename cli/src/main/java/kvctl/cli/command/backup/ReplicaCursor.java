@@ -7,6 +7,7 @@ import kvctl.cli.core.shell.Connection;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.KvException;
 import kvctl.protocol.Response;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A cursor over one replica's rows of a shard, in key order. It reads a snapshot that the node opens on the first
@@ -51,17 +52,18 @@ final class ReplicaCursor {
     }
 
     /** Returns the error that made the replica unreadable, or null if there was none. */
+    @Nullable
     String errorMessage() {
         return errorMessage;
     }
 
     /** Returns the current row, or null after the last row. */
-    Response.Row currentRow() {
+    Response.@Nullable Row currentRow() {
         return rows.peek();
     }
 
     /** Returns the current row if it has the given key, and null otherwise. */
-    Response.Row currentRowIfKey(byte[] key) {
+    Response.@Nullable Row currentRowIfKey(byte[] key) {
         Response.Row row = rows.peek();
         return row != null && Arrays.equals(row.key(), key) ? row : null;
     }

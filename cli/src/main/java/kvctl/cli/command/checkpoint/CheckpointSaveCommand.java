@@ -43,6 +43,7 @@ import kvctl.protocol.ShardMap;
 import kvctl.text.Durations;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
@@ -155,7 +156,7 @@ final class CheckpointSaveCommand implements Callable<Integer> {
      *
      * @param map the newest shard map, or null if no node responds
      */
-    static void requireAllNodesLocal(ClusterDir dir, ShardMap map) {
+    static void requireAllNodesLocal(ClusterDir dir, @Nullable ShardMap map) {
         if (map == null) {
             if (dir.endpoints().nodes().stream().allMatch(node -> NodeAddCommand.isLoopback(node.host()))) {
                 return;
@@ -235,7 +236,7 @@ final class CheckpointSaveCommand implements Callable<Integer> {
         return leaders;
     }
 
-    private static boolean followsLeader(NodeStatus.Replica replica, NodeStatus leader) {
+    private static boolean followsLeader(NodeStatus.@Nullable Replica replica, NodeStatus leader) {
         return replica != null && replica.leaderId() == leader.nodeId();
     }
 

@@ -34,6 +34,7 @@ import kvctl.text.ExitCode;
 import kvctl.text.FileErrorMessages;
 import kvctl.text.TextDecoder;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -100,13 +101,13 @@ final class CertsCommand implements Callable<Integer> {
             names = "--out",
             paramLabel = "DIR",
             description = "The output directory (default: the one in use, or certs next to the topology file).")
-    private Path out;
+    private @Nullable Path out;
 
     @Option(
             names = "--days",
             paramLabel = "N",
             description = "How many days the certificates are valid (default 365). Existing ones are renewed.")
-    private Integer days;
+    private @Nullable Integer days;
 
     @Option(names = "--new-tokens", paramLabel = "STEP", description = "Rotate both tokens: add, switch or drop.")
     private String newTokens;
@@ -209,7 +210,7 @@ final class CertsCommand implements Callable<Integer> {
         return Stream.of(dirs).filter(each -> Files.exists(each.resolve(name))).findFirst();
     }
 
-    private static RotationStep parseStep(String option, String argument) {
+    private static @Nullable RotationStep parseStep(String option, @Nullable String argument) {
         for (RotationStep step : RotationStep.values()) {
             if (step.argumentName().equals(argument)) {
                 return step;
@@ -221,7 +222,7 @@ final class CertsCommand implements Callable<Integer> {
         return null;
     }
 
-    private void validateDays(RotationStep caStep) {
+    private void validateDays(@Nullable RotationStep caStep) {
         if (days != null && (days < 1 || days > MAX_VALIDITY_DAYS)) {
             String range = days < 1 ? "1 or more" : MAX_VALIDITY_DAYS + " or less";
             throw UserException.usage("--days must be " + range + ", not " + days + ".", null);
@@ -446,7 +447,7 @@ final class CertsCommand implements Callable<Integer> {
         return names;
     }
 
-    private void printNextRotationStep(String option, RotationStep done, String forNodes, String forClients) {
+    private void printNextRotationStep(String option, @Nullable RotationStep done, String forNodes, String forClients) {
         if (done != null) {
             shell.printInfo("next  copy " + forNodes + " to the nodes, and restart the nodes one by one");
             shell.printInfo("      give all clients " + forClients);

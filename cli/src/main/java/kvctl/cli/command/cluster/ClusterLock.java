@@ -15,6 +15,7 @@ import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * An exclusive file lock that prevents two commands from changing the same cluster concurrently. The operating system
@@ -118,7 +119,7 @@ public final class ClusterLock implements AutoCloseable {
     }
 
     /** Opens and locks the file. Returns null if another process holds the lock. */
-    private static FileChannel tryLockFile(Path file) throws IOException {
+    private static @Nullable FileChannel tryLockFile(Path file) throws IOException {
         FileChannel channel = null;
         boolean isLocked = false;
         try {

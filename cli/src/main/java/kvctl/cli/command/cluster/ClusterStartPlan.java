@@ -22,6 +22,7 @@ import kvctl.node.topology.Topology;
 import kvctl.node.topology.TopologyException;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Describes the cluster that {@code cluster up} would start. Creating a plan resolves and validates the request without
@@ -54,7 +55,13 @@ public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existi
      * @param name the cluster name, which overrides the one in the topology file
      * @param program the external program that the nodes run; only used without a topology file
      */
-    record ClusterUpOptions(Path file, String name, Integer nodes, Integer groups, Integer basePort, Program program) {
+    record ClusterUpOptions(
+            @Nullable Path file,
+            @Nullable String name,
+            @Nullable Integer nodes,
+            @Nullable Integer groups,
+            @Nullable Integer basePort,
+            @Nullable Program program) {
         boolean hasNoTopologyOptions() {
             return file == null && nodes == null && groups == null && basePort == null && program == null;
         }
@@ -130,7 +137,7 @@ public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existi
         }
     }
 
-    private static Topology topologyFromOptions(String name, ClusterUpOptions request, Topology stored) {
+    private static Topology topologyFromOptions(String name, ClusterUpOptions request, @Nullable Topology stored) {
         int basePort = request.basePort() != null
                 ? request.basePort()
                 : stored != null

@@ -18,6 +18,7 @@ import kvctl.cluster.process.NodeLauncher;
 import kvctl.cluster.process.ProcessManager;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -44,7 +45,7 @@ public final class DownCommand implements Callable<Integer> {
             paramLabel = "NAME",
             arity = "0..1",
             description = "The cluster (default: the current one). With --purge it must be named if there are several.")
-    private String name;
+    private @Nullable String name;
 
     @Option(names = "--all", description = "All your clusters on this machine.")
     private boolean all;

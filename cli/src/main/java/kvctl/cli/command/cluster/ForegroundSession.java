@@ -18,6 +18,7 @@ import kvctl.cluster.process.StartedProcess;
 import kvctl.node.external.ExternalProgramDiagnostic;
 import kvctl.node.topology.Topology;
 import kvctl.text.Durations;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Supervises a cluster that {@code cluster up} started without {@code --detach}. It runs the REPL or waits for a
@@ -50,7 +51,7 @@ final class ForegroundSession {
      *
      * @param commands runs the REPL until the user leaves it; if null, this method waits for a signal instead
      */
-    int run(CommandRunner commands) throws IOException {
+    int run(@Nullable CommandRunner commands) throws IOException {
         if (commands != null) {
             Settings base = shell.baseSettings();
             shell.setBaseSettings(base.withCluster(plan.dir().name()));

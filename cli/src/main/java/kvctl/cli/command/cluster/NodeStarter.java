@@ -14,6 +14,7 @@ import kvctl.cluster.process.NodeStartupCoordinator;
 import kvctl.cluster.process.ProcessManager;
 import kvctl.node.topology.Topology;
 import kvctl.text.Durations;
+import org.jspecify.annotations.Nullable;
 
 /** Starts, stops and restarts nodes of an existing local cluster, reusing their data directories and ports. */
 public record NodeStarter(Shell shell, ClusterDir dir, Topology topology) {
@@ -23,7 +24,7 @@ public record NodeStarter(Shell shell, ClusterDir dir, Topology topology) {
      * Returns how long to wait for nodes to start: the value of {@code --wait} if given, or else the larger of 30
      * seconds and the request timeout.
      */
-    public static long startTimeoutMs(Shell shell, String wait) {
+    public static long startTimeoutMs(Shell shell, @Nullable String wait) {
         return wait == null
                 ? Math.max(DEFAULT_START_TIMEOUT_MS, shell.settings().requestTimeoutMs())
                 : Durations.parseMs(wait);

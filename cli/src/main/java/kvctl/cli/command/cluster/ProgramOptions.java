@@ -4,6 +4,7 @@ import java.nio.file.Path;
 import kvctl.node.topology.Program;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
 /** The options of {@code cluster up} that run a user's external program on each node instead of kvctl's own store. */
@@ -13,7 +14,7 @@ final class ProgramOptions {
             paramLabel = "COMMAND",
             description = "Run your own program on each node; see --speaks. {name} in COMMAND is the node's name,"
                     + " {data} its data directory. The program runs with your privileges.")
-    private String command;
+    private @Nullable String command;
 
     @Option(
             names = "--speaks",
@@ -21,13 +22,14 @@ final class ProgramOptions {
             description =
                     "The protocol of the program: maelstrom (default), resp or http. With resp and http, {port} in "
                             + "COMMAND is where it must listen, and {peers} lists the addresses of the other nodes.")
-    private String protocolName;
+    private @Nullable String protocolName;
 
     /**
      * Returns the user's external program that the options describe, or null if {@code --program} was not given.
      *
      * @param waitMs the startup timeout from {@code --wait}, or 0 if it was not given
      */
+    @Nullable
     Program toProgram(long waitMs) {
         if (command != null && command.isBlank()) {
             throw UserException.usage("--program needs a command.", "kvctl cluster up --program ./my-raft");

@@ -24,6 +24,7 @@ import kvctl.protocol.QuorumHealth;
 import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The difference between a running cluster and its edited topology file, expressed as the kvctl commands that make the
@@ -50,7 +51,7 @@ record TopologyDiff(ClusterDir dir, Path file, Topology desired, List<List<Strin
      * @param force whether to compare with the live cluster even if the file's members have not changed since it was
      *     last used
      */
-    static TopologyDiff compute(Path home, Path file, String name, boolean force) {
+    static @Nullable TopologyDiff compute(Path home, Path file, @Nullable String name, boolean force) {
         try {
             Topology desired = Topology.read(file);
             ClusterDir dir = ClusterDir.of(home, name == null ? desired.cluster() : name);
@@ -76,7 +77,7 @@ record TopologyDiff(ClusterDir dir, Path file, Topology desired, List<List<Strin
      * Queries the cluster's current shard map and returns the commands that lead to the desired topology, or null if no
      * node reports a shard map.
      */
-    private static List<List<String>> planCommands(ClusterDir dir, Topology desired) {
+    private static @Nullable List<List<String>> planCommands(ClusterDir dir, Topology desired) {
         ShardMap current =
                 Survey.of(dir, dir.endpoints().nodes(), STATUS_TIMEOUT_MS).map();
         if (current == null) {

@@ -27,6 +27,7 @@ import kvctl.node.topology.Topology;
 import kvctl.text.Durations;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -68,19 +69,19 @@ final class UpCommand implements Callable<Integer> {
     private final CommandRunner commands;
 
     @Parameters(paramLabel = "NAME", arity = "0..1", description = "The name of an existing cluster.")
-    private String existingName;
+    private @Nullable String existingName;
 
     @Option(
             names = {"-f", "--file"},
             paramLabel = "FILE",
             description = "The topology file (YAML).")
-    private Path file;
+    private @Nullable Path file;
 
     @Option(
             names = "--name",
             paramLabel = "NAME",
             description = "The name for a new cluster; it overrides the one in " + "the file.")
-    private String name;
+    private @Nullable String name;
 
     @Option(
             names = {"-d", "--detach"},
@@ -91,7 +92,7 @@ final class UpCommand implements Callable<Integer> {
             names = "--wait",
             paramLabel = "TIME",
             description = "How long to wait until every group has a leader (default 30s); 0 does not wait at all.")
-    private String wait;
+    private @Nullable String wait;
 
     @Option(names = "--dry-run", description = "Only show what would be started.")
     private boolean dryRun;
@@ -121,7 +122,7 @@ final class UpCommand implements Callable<Integer> {
             names = "--jvm-arg",
             paramLabel = "ARG",
             description = "An extra argument for the JVM of each node; can be repeated.")
-    private List<String> jvmArgs;
+    private @Nullable List<String> jvmArgs;
 
     @Option(names = "--insecure", description = "Accept connections from other machines even without TLS and tokens.")
     private boolean insecure;
@@ -242,7 +243,7 @@ final class UpCommand implements Callable<Integer> {
      * Returns the name of the cluster to start, or null if none was named. The name then comes from the topology file,
      * or is that of the current cluster if no topology option was given, or else is the default.
      */
-    private String requestedClusterName(Path home) {
+    private @Nullable String requestedClusterName(Path home) {
         if (existingName != null && name != null) {
             throw UserException.usage("Name the cluster once: '" + existingName + "' or --name " + name + ".", null);
         }
@@ -264,7 +265,7 @@ final class UpCommand implements Callable<Integer> {
      *
      * @return null if a signal interrupted the startup or the cluster is already running as requested
      */
-    private NodeStartupCoordinator startNodes(
+    private @Nullable NodeStartupCoordinator startNodes(
             ClusterStartPlan requested, long waitMs, SignalHandler signals, StartupProgressPrinter progress)
             throws IOException {
         ProcessManager manager = new ProcessManager(requested.dir());

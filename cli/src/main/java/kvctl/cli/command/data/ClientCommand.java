@@ -6,6 +6,7 @@ import java.util.concurrent.Callable;
 import kvctl.cli.core.options.ReadOptions;
 import kvctl.cli.core.shell.Shell;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
@@ -42,7 +43,7 @@ public final class ClientCommand implements Callable<Integer> {
             arity = "0..1",
             paramLabel = "NODE",
             description = "A node: its name, leader:GROUP or leader-of:KEY.")
-    private String node;
+    private @Nullable String node;
 
     public ClientCommand(Shell shell) {
         this.shell = shell;

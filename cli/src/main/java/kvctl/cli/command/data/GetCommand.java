@@ -18,6 +18,7 @@ import kvctl.client.Reads;
 import kvctl.client.Result;
 import kvctl.text.Bytes;
 import kvctl.text.Durations;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
@@ -55,7 +56,7 @@ public final class GetCommand implements Callable<Integer> {
     private List<String> keys;
 
     @Mixin
-    private ReadOptions readOptions; // Null if the command was created without the picocli parser.
+    private @Nullable ReadOptions readOptions; // Null if the command was created without the picocli parser.
 
     public GetCommand(Shell shell) {
         this.shell = shell;

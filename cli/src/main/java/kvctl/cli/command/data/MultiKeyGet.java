@@ -15,6 +15,7 @@ import kvctl.cli.core.shell.Shell;
 import kvctl.client.Reads;
 import kvctl.client.Result;
 import kvctl.protocol.Limits;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Reads several keys for {@code kvctl get}. The requests are pipelined, and the results are printed in argument order,
@@ -32,7 +33,7 @@ final class MultiKeyGet {
     private final Connection connection;
     private final Format format;
     private final List<Column> columns = new ArrayList<>();
-    private RowWriter rows;
+    private @Nullable RowWriter rows;
     private int exitCode;
 
     private MultiKeyGet(Shell shell) {

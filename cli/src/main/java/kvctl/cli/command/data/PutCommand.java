@@ -8,6 +8,7 @@ import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.WriteRequest;
 import kvctl.protocol.Ack;
 import kvctl.protocol.Op;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -64,7 +65,7 @@ public final class PutCommand implements Callable<Integer> {
             names = "--if-version",
             paramLabel = "VERSION",
             description = "Store it only if the key has this version; 0: only if the key does not exist.")
-    private Long ifVersion;
+    private @Nullable Long ifVersion;
 
     @Mixin
     private final TtlOption ttl = new TtlOption();

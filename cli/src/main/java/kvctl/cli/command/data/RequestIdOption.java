@@ -1,6 +1,7 @@
 package kvctl.cli.command.data;
 
 import kvctl.client.RequestId;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
 /**
@@ -13,9 +14,10 @@ final class RequestIdOption {
             paramLabel = "ID",
             description = "Retry a write whose outcome was unknown, using the id from its error message. The write"
                     + " takes effect at most once.")
-    private String idText;
+    private @Nullable String idText;
 
     /** Returns the request id that the user gave, or null if this is a new request and not a retry. */
+    @Nullable
     RequestId id() {
         return idText == null ? null : RequestId.parse(idText);
     }

@@ -16,6 +16,7 @@ import kvctl.client.Result;
 import kvctl.protocol.Response;
 import kvctl.text.Bytes;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -49,10 +50,10 @@ public final class ScanCommand implements Callable<Integer> {
     private String prefix = "";
 
     @Option(names = "--from", paramLabel = "KEY", description = "Start at this key.")
-    private String from;
+    private @Nullable String from;
 
     @Option(names = "--limit", paramLabel = "N", description = "List at most N keys.")
-    private Integer limit;
+    private @Nullable Integer limit;
 
     @Option(names = "--keys-only", description = "Leave out the values.")
     private boolean keysOnly;
@@ -158,7 +159,7 @@ public final class ScanCommand implements Callable<Integer> {
      * Reports the read level and the staleness of the stalest page of a non-linearizable scan. Does nothing if
      * {@code oldest} is null, which means that all pages were linearizable.
      */
-    private void reportStaleness(Result oldest, RowWriter rows) {
+    private void reportStaleness(@Nullable Result oldest, RowWriter rows) {
         if (oldest != null) {
             rows.writeTrailingField(
                     "read", ConsistencyLevels.format(oldest.relaxed().level()));

@@ -13,6 +13,7 @@ import kvctl.client.Result;
 import kvctl.protocol.Txn;
 import kvctl.text.Durations;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
@@ -41,7 +42,7 @@ public final class TtlCommand implements Callable<Integer> {
             arity = "0..1",
             paramLabel = "TIME",
             description = "Expire the key after this time, such as 500ms, 30s, 2h or 7d.")
-    private String time;
+    private @Nullable String time;
 
     @Mixin
     private final RequestIdOption requestIdOption = new RequestIdOption();

@@ -12,13 +12,14 @@ import kvctl.protocol.Limits;
 import kvctl.text.Bytes;
 import kvctl.text.FileErrorMessages;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 
 /** Reads the value of a write command from a command-line argument, a file ({@code --from-file}) or standard input. */
 final class ValueArgument {
     @Option(names = "--from-file", paramLabel = "FILE", description = "Use the content of this file as the value.")
-    private Path file;
+    private @Nullable Path file;
 
     /**
      * Returns the value to write, after checking its size.
@@ -26,7 +27,7 @@ final class ValueArgument {
      * @param arg the VALUE argument, or null if there is none; {@code -} means standard input, unless the command line
      *     contains {@code --}
      */
-    byte[] read(Shell shell, CommandSpec spec, String arg) {
+    byte[] read(Shell shell, CommandSpec spec, @Nullable String arg) {
         if (arg != null && file != null) {
             throw UserException.usage("Give either a value or --from-file, not both.", null);
         }
@@ -46,7 +47,7 @@ final class ValueArgument {
      * which a shell script may have added by accident. Keys and values may contain any bytes, so they are still stored
      * unchanged.
      */
-    static void warnAboutInvisibleCharacters(Shell shell, String key, String value) {
+    static void warnAboutInvisibleCharacters(Shell shell, String key, @Nullable String value) {
         if (!shell.console().errIsTty() || shell.isRepl() || shell.scriptPosition() != null) {
             return;
         }

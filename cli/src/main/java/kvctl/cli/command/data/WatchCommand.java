@@ -22,6 +22,7 @@ import kvctl.client.Watch;
 import kvctl.protocol.KeyEvent;
 import kvctl.text.Bytes;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -71,14 +72,14 @@ public final class WatchCommand implements Callable<Integer> {
             names = "--count",
             paramLabel = "N",
             description = "Stop after N changes; the changes of one transaction are never split.")
-    private Long count;
+    private @Nullable Long count;
 
     @Option(
             names = "--for",
             paramLabel = "TIME",
             converter = DurationConverter.class,
             description = "Stop after this time.")
-    private Long durationMs;
+    private @Nullable Long durationMs;
 
     public WatchCommand(Shell shell) {
         this.shell = shell;
@@ -209,7 +210,7 @@ public final class WatchCommand implements Callable<Integer> {
      * resuming the watch, because a consumer that resumed from an earlier event would miss the remaining events of that
      * version.
      */
-    private void printEvents(List<KeyEvent> events, String position, RowWriter rows) {
+    private void printEvents(List<KeyEvent> events, String position, @Nullable RowWriter rows) {
         for (int i = 0; i < events.size(); i++) {
             KeyEvent event = events.get(i);
             byte[] value = event.kind() == KeyEvent.Kind.PUT ? event.value() : null;
@@ -227,7 +228,7 @@ public final class WatchCommand implements Callable<Integer> {
         shell.console().flush();
     }
 
-    private void printEventLine(KeyEvent event, byte[] value) {
+    private void printEventLine(KeyEvent event, byte @Nullable [] value) {
         Console console = shell.console();
         String head = "version " + event.version() + "  ";
         String kind = "%-6s  ".formatted(event.kind().word());

@@ -27,6 +27,7 @@ import kvctl.protocol.SymbolicLinks;
 import kvctl.text.ExitCode;
 import kvctl.text.FileErrorMessages;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -82,13 +83,13 @@ public final class TopologyExportCommand implements Callable<Integer> {
             names = {"-f", "--file"},
             paramLabel = "FILE",
             description = "The topology file (YAML); default: the topology of your cluster on this machine.")
-    private Path file;
+    private @Nullable Path file;
 
     @Option(
             names = "--out",
             paramLabel = "DIR",
             description = "The output directory (default: CLUSTER-FORMAT, such as demo-compose).")
-    private Path out;
+    private @Nullable Path out;
 
     @Option(
             names = "--hosts",

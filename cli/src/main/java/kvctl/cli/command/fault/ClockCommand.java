@@ -8,6 +8,7 @@ import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.shell.Shell;
 import kvctl.protocol.Fault;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
@@ -49,7 +50,7 @@ public final class ClockCommand implements Callable<Integer> {
             arity = "0..1",
             paramLabel = "AMOUNT",
             description = "For back: a time, such as 5s. For " + "rate: a factor from 0.01 to 100.")
-    private String amount;
+    private @Nullable String amount;
 
     @Mixin
     private final FaultOptions options = new FaultOptions();

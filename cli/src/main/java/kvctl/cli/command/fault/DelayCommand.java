@@ -7,6 +7,7 @@ import kvctl.cli.core.shell.Shell;
 import kvctl.protocol.Fault;
 import kvctl.text.Durations;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -32,7 +33,7 @@ public final class DelayCommand implements Callable<Integer> {
     private List<String> args;
 
     @Option(names = "--jitter", paramLabel = "TIME", description = "Vary the delay by up to this time (default 0).")
-    private String jitter;
+    private @Nullable String jitter;
 
     @Mixin
     private final FaultOptions options = new FaultOptions();

@@ -9,6 +9,7 @@ import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.FaultSpec;
 import kvctl.protocol.Fault;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
@@ -49,7 +50,7 @@ public final class DiskCommand implements Callable<Integer> {
             arity = "0..1",
             paramLabel = "TIME",
             description = "For slow: how much longer a sync " + "takes, such as 50ms.")
-    private String time;
+    private @Nullable String time;
 
     @Mixin
     private final FaultOptions options = new FaultOptions();

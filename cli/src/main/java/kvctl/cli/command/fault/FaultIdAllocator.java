@@ -10,6 +10,7 @@ import kvctl.cli.core.shell.Target;
 import kvctl.cluster.RunningFaults;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.KvctlHome;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Allocates short fault ids ({@code f1}, {@code f2} and so on), each higher than the ids of all active faults. A paused
@@ -58,7 +59,7 @@ final class FaultIdAllocator {
     }
 
     /** Returns the file that stores the last allocated id, or null if the cluster does not run on this machine. */
-    private static Path lastIdFile(Shell shell) {
+    private static @Nullable Path lastIdFile(Shell shell) {
         Target target = shell.connection().targetCluster();
         ClusterDir dir = target.dir() != null
                 ? target.dir()

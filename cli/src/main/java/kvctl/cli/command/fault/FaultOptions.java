@@ -3,6 +3,7 @@ package kvctl.cli.command.fault;
 import java.util.concurrent.ThreadLocalRandom;
 import kvctl.text.Durations;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
 /** The options shared by all fault injection commands: {@code --for}, {@code --seed} and {@code --follow}. */
@@ -10,10 +11,10 @@ final class FaultOptions {
     private static final int RANDOM_SEED_BOUND = 1_000_000;
 
     @Option(names = "--for", paramLabel = "TIME", description = "Heal the fault after this time (default: never).")
-    private String durationArg;
+    private @Nullable String durationArg;
 
     @Option(names = "--seed", paramLabel = "N", description = "Determines all random choices (default: random).")
-    private Long seed;
+    private @Nullable Long seed;
 
     @Option(
             names = "--follow",

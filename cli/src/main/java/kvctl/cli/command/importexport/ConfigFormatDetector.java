@@ -8,6 +8,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import kvctl.text.SourceReader;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /** Recognizes {@code .env} and {@code .properties} files by the options, the file name or the first lines. */
 final class ConfigFormatDetector {
@@ -35,8 +36,8 @@ final class ConfigFormatDetector {
     private ConfigFormatDetector() {}
 
     /** Returns a reader for the input if it is a {@code .env} or {@code .properties} file, and null otherwise. */
-    static EntryReader openReader(ImportLexer text, FormatDetector.FormatOptions options, Set<String> warnings)
-            throws IOException {
+    static @Nullable EntryReader openReader(
+            ImportLexer text, FormatDetector.FormatOptions options, Set<String> warnings) throws IOException {
         if (options.hasFormat("env")) {
             return new EnvEntryReader(text, false, warnings);
         } else if (options.isPropertiesFormat()) {

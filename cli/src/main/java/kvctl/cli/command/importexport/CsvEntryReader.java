@@ -6,6 +6,7 @@ import java.util.Base64;
 import java.util.List;
 import kvctl.text.Bytes;
 import kvctl.text.SourceReader;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Reads entries from a delimited table in which one column holds the keys and another the values. It supports CSV as
@@ -52,7 +53,7 @@ final class CsvEntryReader implements EntryReader {
     }
 
     @Override
-    public ImportEntry next() throws IOException {
+    public @Nullable ImportEntry next() throws IOException {
         while (true) {
             text.skipLineEnds();
             if (text.peek() == SourceReader.EOF) {

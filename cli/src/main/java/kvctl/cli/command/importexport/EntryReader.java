@@ -1,6 +1,7 @@
 package kvctl.cli.command.importexport;
 
 import java.io.IOException;
+import org.jspecify.annotations.Nullable;
 
 /** Reads the key-value entries of an import file one at a time. There is an implementation for each file format. */
 interface EntryReader {
@@ -9,5 +10,6 @@ interface EntryReader {
      *
      * @throws kvctl.text.UserException if the input is malformed or ambiguous; the message gives the line and column
      */
+    @Nullable
     ImportEntry next() throws IOException;
 }

@@ -5,6 +5,7 @@ import java.util.Set;
 import java.util.regex.Pattern;
 import kvctl.text.Bytes;
 import kvctl.text.SourceReader;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Reads a {@code .env} file: lines of {@code [export] NAME=value} with comments and quotes. The format has no specification, so this class
@@ -38,7 +39,7 @@ final class EnvEntryReader implements EntryReader {
     }
 
     @Override
-    public ImportEntry next() throws IOException {
+    public @Nullable ImportEntry next() throws IOException {
         while (true) {
             text.skipLineEnds();
             skipSpaces();

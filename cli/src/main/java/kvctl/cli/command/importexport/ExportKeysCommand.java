@@ -23,6 +23,7 @@ import kvctl.text.Bytes;
 import kvctl.text.ExitCode;
 import kvctl.text.FileErrorMessages;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -76,7 +77,7 @@ public final class ExportKeysCommand implements Callable<Integer> {
             names = "--out",
             paramLabel = "FILE",
             description = "Write to this file. An existing file is replaced when the new one is complete.")
-    private String out;
+    private @Nullable String out;
 
     @Option(names = "--read", paramLabel = "LEVEL", description = ReadOptions.LEVEL_DESCRIPTION)
     private String level;

@@ -8,6 +8,7 @@ import java.util.Locale;
 import java.util.Set;
 import kvctl.text.SourceReader;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Determines the format of an import file and creates the matching {@link EntryReader}. Command-line options take
@@ -32,13 +33,13 @@ final class FormatDetector {
      * @param separator the cell separator, or null if the option was not given
      * @param file the file name, whose extension may suggest a format
      */
-    record FormatOptions(String format, Character separator, String file) {
+    record FormatOptions(@Nullable String format, @Nullable Character separator, String file) {
         /**
          * Validates and normalizes the values of {@code --format} and {@code --separator}.
          *
          * @throws UserException if the format or the separator is invalid, or if they cannot be combined
          */
-        static FormatOptions parse(String format, String separator, String file) {
+        static FormatOptions parse(@Nullable String format, @Nullable String separator, String file) {
             String formatName = format == null ? null : format.toLowerCase(Locale.ROOT);
             formatName = "ndjson".equals(formatName) || "jsonl".equals(formatName) ? "json" : formatName;
             if (formatName != null && !FORMATS.contains(formatName)) {

@@ -26,6 +26,7 @@ import kvctl.protocol.Op;
 import kvctl.text.FileErrorMessages;
 import kvctl.text.TextDecoder;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -65,7 +66,7 @@ public final class ImportKeysCommand implements Callable<Integer> {
     private final Shell shell;
 
     @Parameters(arity = "0..1", paramLabel = "FILE", description = "The file to read; - is standard input.")
-    private String file;
+    private @Nullable String file;
 
     @Option(
             names = "--format",
@@ -184,7 +185,7 @@ public final class ImportKeysCommand implements Callable<Integer> {
                 .partlyDone(true);
     }
 
-    private String addProgressToHint(String hint) {
+    private String addProgressToHint(@Nullable String hint) {
         String done = "everything before that line was written; it is safe to import the file again";
         return written == 0 ? hint : hint == null ? done : hint + "\n" + done;
     }

@@ -9,6 +9,7 @@ import kvctl.protocol.Limits;
 import kvctl.text.Confusables;
 import kvctl.text.SourceReader;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /** The lexer that the readers of all import formats share. It reports errors as {@link UserException}. */
 final class ImportLexer extends SourceReader {
@@ -133,7 +134,7 @@ final class ImportLexer extends SourceReader {
         cell.append((char) c);
     }
 
-    UserException syntaxError(Position position, String message, String hint) {
+    UserException syntaxError(Position position, String message, @Nullable String hint) {
         return UserException.usage(fileName + ":" + position.line() + ":" + position.column() + ": " + message, hint);
     }
 
@@ -141,7 +142,7 @@ final class ImportLexer extends SourceReader {
      * Creates the error for a missing separator. If the text contains a character that only looks like a separator,
      * such as a fullwidth comma, the error reports that character instead.
      */
-    UserException missingSeparatorError(Position start, String cell, String message, String hint) {
+    UserException missingSeparatorError(Position start, String cell, String message, @Nullable String hint) {
         int index = indexOfSeparatorLookalike(cell);
         return index < 0 ? syntaxError(start, message, hint) : confusableCharacterError(start, cell, index, null);
     }
@@ -161,7 +162,7 @@ final class ImportLexer extends SourceReader {
     }
 
     /** Creates the error for a confusable character at {@code index} in the cell that starts at {@code start}. */
-    UserException confusableCharacterError(Position start, String cell, int index, String hint) {
+    UserException confusableCharacterError(Position start, String cell, int index, @Nullable String hint) {
         return syntaxError(
                 new Position(start.line(), start.column() + index),
                 Confusables.formatCorrectionHint(cell.charAt(index)) + ".",

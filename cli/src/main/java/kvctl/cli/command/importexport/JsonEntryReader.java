@@ -13,6 +13,7 @@ import java.util.regex.Pattern;
 import kvctl.text.Bytes;
 import kvctl.text.SourceReader;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Reads entries from JSON objects that have the fields {@code key} and {@code value}, or their base64 variants. The
@@ -51,10 +52,10 @@ final class JsonEntryReader implements EntryReader {
      * The fields that are base64-encoded although their names do not have the {@code _base64} suffix, as in Consul and
      * etcd exports. Null until the input has revealed the encoding.
      */
-    private Set<String> base64Fields;
+    private @Nullable Set<String> base64Fields;
 
     /** The position at which the currently open array starts, or null if no array is open. */
-    private SourceReader.Position arrayStart;
+    private SourceReader.@Nullable Position arrayStart;
 
     /** Whether the open array is a field of an enclosing object, whose remaining fields follow the array. */
     private boolean isInDocument;
@@ -68,7 +69,7 @@ final class JsonEntryReader implements EntryReader {
     }
 
     @Override
-    public ImportEntry next() throws IOException {
+    public @Nullable ImportEntry next() throws IOException {
         while (true) {
             text.skipLineEnds();
             int c = skipWhitespace();
@@ -107,7 +108,7 @@ final class JsonEntryReader implements EntryReader {
      * Reads a JSON object as an entry. Returns null if the object is a document with a {@code rows} or {@code kvs}
      * array, whose elements are read next.
      */
-    private ImportEntry readObject(SourceReader.Position start) throws IOException {
+    private @Nullable ImportEntry readObject(SourceReader.Position start) throws IOException {
         Map<String, byte[]> found = new LinkedHashMap<>();
         List<String> otherFields = new ArrayList<>();
         String ttl = "";

@@ -7,6 +7,7 @@ import java.util.regex.Pattern;
 import kvctl.cli.core.syntax.CommandTable;
 import kvctl.text.Confusables;
 import kvctl.text.SourceReader;
+import org.jspecify.annotations.Nullable;
 
 /** Reads entries from lines that consist of a key, whitespace and a value that extends to the end of the line. */
 final class LineEntryReader implements EntryReader {
@@ -38,7 +39,7 @@ final class LineEntryReader implements EntryReader {
     }
 
     @Override
-    public ImportEntry next() throws IOException {
+    public @Nullable ImportEntry next() throws IOException {
         while (true) {
             text.skipLineEnds();
             skipSpaces();

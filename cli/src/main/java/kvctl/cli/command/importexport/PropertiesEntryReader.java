@@ -6,6 +6,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.Properties;
 import kvctl.text.Bytes;
 import kvctl.text.SourceReader;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Reads a Java {@code .properties} file. This class only splits the file into logical lines, so that entries are streamed and errors have
@@ -19,7 +20,7 @@ final class PropertiesEntryReader implements EntryReader {
     }
 
     @Override
-    public ImportEntry next() throws IOException {
+    public @Nullable ImportEntry next() throws IOException {
         while (true) {
             text.skipLineEnds();
             skipWhitespace();

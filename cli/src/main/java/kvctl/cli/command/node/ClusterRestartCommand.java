@@ -7,6 +7,7 @@ import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CommandTable;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.KvctlHome;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -30,7 +31,7 @@ final class ClusterRestartCommand implements Callable<Integer> {
     private final Shell shell;
 
     @Parameters(paramLabel = "NAME", arity = "0..1", description = "The cluster (default: the current one).")
-    private String name;
+    private @Nullable String name;
 
     @Mixin
     private final RestartOptions restartOptions = new RestartOptions();

@@ -19,6 +19,7 @@ import kvctl.cluster.view.WipedNodeDetector;
 import kvctl.node.NodeMain;
 import kvctl.protocol.NodeStatus;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -51,7 +52,7 @@ final class ClusterStatusCommand implements Callable<Integer> {
     private final Shell shell;
 
     @Parameters(paramLabel = "NAME", arity = "0..1", description = "The cluster (default: the current one).")
-    private String name;
+    private @Nullable String name;
 
     @Option(names = "--all", description = "All your clusters on this machine.")
     private boolean all;

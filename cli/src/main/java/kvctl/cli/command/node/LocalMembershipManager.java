@@ -23,6 +23,7 @@ import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Supports membership changes in a local cluster by keeping the topology stored on this machine consistent with the
@@ -59,7 +60,7 @@ final class LocalMembershipManager {
      * Returns the local cluster that runs a node at one of the addresses given with {@code -c}, or null if there is
      * none.
      */
-    private static ClusterDir findLocalClusterByAddress(Shell shell) {
+    private static @Nullable ClusterDir findLocalClusterByAddress(Shell shell) {
         String cluster = shell.settings().cluster();
         String[] addresses = cluster == null || cluster.indexOf(':') < 0 ? new String[0] : cluster.split(",");
         return Arrays.stream(addresses)
@@ -105,7 +106,7 @@ final class LocalMembershipManager {
     }
 
     /** Returns the named node from the stored topology, or null if it does not exist or has been removed. */
-    Topology.Node findNode(String name) {
+    Topology.@Nullable Node findNode(String name) {
         return topology.present(name);
     }
 

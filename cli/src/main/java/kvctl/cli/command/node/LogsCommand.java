@@ -19,6 +19,7 @@ import kvctl.cluster.local.KvctlHome;
 import kvctl.cluster.process.LogTail;
 import kvctl.cluster.process.NodeLauncher;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -44,7 +45,7 @@ final class LogsCommand implements Callable<Integer> {
             paramLabel = "NODE",
             arity = "0..1",
             description = "The node: its name, leader:GROUP or leader-of:KEY (default: all nodes).")
-    private String node;
+    private @Nullable String node;
 
     @Option(
             names = "-n",

@@ -22,6 +22,7 @@ import kvctl.node.topology.Topology;
 import kvctl.text.Durations;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -47,7 +48,8 @@ public final class MendCommand implements Callable<Integer> {
     private String wait;
 
     /** One row of the output: the affected node or fault id, the action taken and, for a fault, its description. */
-    private record RepairAction(String target, String action, String fault) {}
+    private record RepairAction(
+            String target, String action, @Nullable String fault) {}
 
     public MendCommand(Shell shell) {
         this.shell = shell;
@@ -126,7 +128,7 @@ public final class MendCommand implements Callable<Integer> {
     }
 
     /** Returns a description of the first reason why the cluster is unhealthy, or null if it is healthy. */
-    private String findHealthProblem() {
+    private @Nullable String findHealthProblem() {
         try {
             return shell.connection().fetchClusterView(null).unhealthyReason();
         } catch (KvException | UserException e) {

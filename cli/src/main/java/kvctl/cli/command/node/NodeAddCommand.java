@@ -19,6 +19,7 @@ import kvctl.protocol.Change;
 import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -52,7 +53,7 @@ public final class NodeAddCommand implements Callable<Integer> {
             names = "--port",
             paramLabel = "PORT",
             description = "The port of the node (default: one above the " + "highest port in use).")
-    private Integer port;
+    private @Nullable Integer port;
 
     @Option(
             names = "--host",
@@ -60,7 +61,7 @@ public final class NodeAddCommand implements Callable<Integer> {
             description =
                     "The node runs on another machine, which the other nodes reach at this address. The command shows "
                             + "how to start it there.")
-    private String host;
+    private @Nullable String host;
 
     @Option(
             names = "--empty",

@@ -14,6 +14,7 @@ import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Decides whether a cluster can safely continue without a given node, based on two consecutive status polls of all
@@ -121,7 +122,7 @@ record NodeRemovalSafetyCheck(ClusterView before, ClusterView now) {
      * Returns a group that would have no majority, or no replica to copy data from, without the given node. Returns
      * null if there is no such group.
      */
-    ShardMap.Group findGroupDependingOnNode(int nodeId) {
+    ShardMap.@Nullable Group findGroupDependingOnNode(int nodeId) {
         return now.groups().stream()
                 .filter(group ->
                         group.nodeIds().contains(nodeId) || currentVoters(group).contains(nodeId))
@@ -177,6 +178,7 @@ record NodeRemovalSafetyCheck(ClusterView before, ClusterView now) {
      * @param losesDataOnStop whether a node loses its data when it stops, so that a majority must hold the data without this
      *     node and those that are down
      */
+    @Nullable
     BlockingNode findRestartBlocker(int nodeId, Set<Integer> down, boolean losesDataOnStop) {
         for (ShardMap.Group group : now.groups()) {
             List<Integer> downMembers =
@@ -211,7 +213,7 @@ record NodeRemovalSafetyCheck(ClusterView before, ClusterView now) {
      * Returns the reason why the node does not count toward the group's majority, or null if it is a voter and has
      * caught up.
      */
-    private String notReadyReason(ShardMap.Group group, int nodeId) {
+    private @Nullable String notReadyReason(ShardMap.Group group, int nodeId) {
         ClusterView.Node leader = now.leader(group.groupId());
         if (leader == null) {
             return now.upCount() == 0 ? "no node responds" : group.name() + " has no leader";
@@ -265,7 +267,7 @@ record NodeRemovalSafetyCheck(ClusterView before, ClusterView now) {
                 .orElse(-1);
     }
 
-    private static NodeStatus.Replica findReplica(ClusterView view, int groupId, int nodeId) {
+    private static NodeStatus.@Nullable Replica findReplica(ClusterView view, int groupId, int nodeId) {
         ClusterView.Node node = view.node(nodeId);
         return node == null ? null : node.replica(groupId);
     }

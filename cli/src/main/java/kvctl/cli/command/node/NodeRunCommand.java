@@ -6,6 +6,7 @@ import kvctl.cli.core.shell.Shell;
 import kvctl.node.NodeArguments;
 import kvctl.node.NodeMain;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -87,7 +88,7 @@ public final class NodeRunCommand implements Callable<Integer> {
      * @param args the complete command line
      * @return the command, or null if the arguments need the full parser
      */
-    public static Callable<Integer> tryFastParse(Shell shell, String[] args) {
+    public static @Nullable Callable<Integer> tryFastParse(Shell shell, String[] args) {
         NodeRunCommand run = new NodeRunCommand(shell);
         for (int i = 2; i < args.length; i += 2) {
             String value = i + 1 < args.length && args[i + 1].matches("[\\w/][ -~]*") ? args[i + 1] : null;
@@ -129,7 +130,7 @@ public final class NodeRunCommand implements Callable<Integer> {
      * Returns the option's value if it was given, or else the value of the environment variable, or null if that is
      * unset or empty.
      */
-    private String optionOrEnv(String optionValue, String variable) {
+    private @Nullable String optionOrEnv(@Nullable String optionValue, String variable) {
         String value = shell.console().env().getOrDefault(variable, "");
         return optionValue != null ? optionValue : value.isEmpty() ? null : value;
     }
@@ -138,7 +139,7 @@ public final class NodeRunCommand implements Callable<Integer> {
         return shell.console().env().getOrDefault(variable, "").strip();
     }
 
-    private Path pathOptionOrEnv(String optionValue, String variable) {
+    private @Nullable Path pathOptionOrEnv(String optionValue, String variable) {
         String value = optionOrEnv(optionValue, variable);
         return value == null ? null : Path.of(value);
     }

@@ -3,6 +3,7 @@ package kvctl.cli.command.node;
 import java.util.ArrayList;
 import java.util.List;
 import kvctl.cluster.local.NodeRun;
+import org.jspecify.annotations.Nullable;
 
 /**
  * An action that a command can perform on a node's process, such as kill, start or pause. Each constant's name in lower
@@ -76,6 +77,7 @@ enum ProcessAction {
     }
 
     /** Returns the action that undoes this one, or null if there is none. */
+    @Nullable
     ProcessAction inverse() {
         return switch (this) {
             case KILL, STOP -> START;

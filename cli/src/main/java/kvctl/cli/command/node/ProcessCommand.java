@@ -34,6 +34,7 @@ import kvctl.node.topology.Topology;
 import kvctl.node.topology.TopologyException;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
@@ -263,7 +264,7 @@ public final class ProcessCommand implements Callable<Integer> {
         return state == State.NEW ? "never started" : state.text();
     }
 
-    private String hintForState(State state, String node) {
+    private @Nullable String hintForState(State state, String node) {
         return switch (state) {
             case RUNNING -> action == ProcessAction.START ? "kvctl restart " + node : null;
             case PAUSED -> "kvctl resume " + node;

@@ -21,6 +21,7 @@ import kvctl.protocol.ShardMap;
 import kvctl.text.Durations;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Performs a rolling restart: restarts nodes one at a time with minimal impact on clients. Each node transfers its
@@ -230,7 +231,7 @@ final class RollingRestart implements AutoCloseable {
      * node that has already been restarted, so that leadership need not move again, and then the node that leads the
      * most groups, because nodes that share a machine perform best with co-located leaders.
      */
-    private ClusterView.Node chooseSuccessor(ClusterView view, ShardMap.Group group, int nodeId) {
+    private ClusterView.@Nullable Node chooseSuccessor(ClusterView view, ShardMap.Group group, int nodeId) {
         return group.nodeIds().stream()
                 .filter(id -> id != nodeId)
                 .map(view::node)

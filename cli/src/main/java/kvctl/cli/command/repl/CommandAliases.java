@@ -5,6 +5,7 @@ import java.util.Locale;
 import java.util.Map;
 import kvctl.cli.core.syntax.PastedPromptDetector;
 import kvctl.cli.core.syntax.Tokenizer;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 
 /**
@@ -48,7 +49,7 @@ final class CommandAliases {
      * Returns the subcommand of {@code parent} that the token names, directly or through an alias, or null if there is
      * none.
      */
-    static CommandLine findSubcommand(CommandLine parent, String token) {
+    static @Nullable CommandLine findSubcommand(CommandLine parent, String token) {
         String name = canonicalCommandName(parent, token);
         return name == null ? null : parent.getSubcommands().get(name);
     }
@@ -57,7 +58,7 @@ final class CommandAliases {
      * Returns the canonical name for a token in the position of a subcommand of {@code parent}, or null if the token is
      * neither a subcommand nor an alias.
      */
-    static String canonicalCommandName(CommandLine parent, String token) {
+    static @Nullable String canonicalCommandName(CommandLine parent, String token) {
         // A command with positional arguments, as in "check FILE", accepts only exact subcommand names.
         boolean hasPositionals = !parent.getCommandSpec().positionalParameters().isEmpty();
         if (hasPositionals || parent.getSubcommands().containsKey(token)) {

@@ -2,6 +2,7 @@ package kvctl.cli.command.repl;
 
 import org.jline.reader.History;
 import org.jline.reader.LineReader;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Implements prefix search in the REPL's history: the Up and Down keys step through the entries that start with the
@@ -10,7 +11,7 @@ import org.jline.reader.LineReader;
 final class HistorySearch {
     private final LineReader reader;
     private String prefix;
-    private String shownEntry;
+    private @Nullable String shownEntry;
     private int historyIndex;
 
     HistorySearch(LineReader reader) {

@@ -27,6 +27,7 @@ import kvctl.text.FileErrorMessages;
 import kvctl.text.UserException;
 import org.jline.reader.History;
 import org.jline.utils.InfoCmp.Capability;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Implements the REPL's own commands, such as {@code \set} and {@code \watch}. Their names start with a backslash so
@@ -56,7 +57,7 @@ public final class MetaCommands {
     private final Shell shell;
     private final Repl repl;
     private final CommandRunner commands;
-    private Console.OutputDestination terminalTarget;
+    private Console.@Nullable OutputDestination terminalTarget;
     private int exitCode;
 
     MetaCommands(Shell shell, Repl repl, CommandRunner commands) {
@@ -132,14 +133,14 @@ public final class MetaCommands {
                 + description);
     }
 
-    private void toggleSetting(String setting, String value) {
+    private void toggleSetting(String setting, @Nullable String value) {
         String next = value != null ? value : repl.settings().isOn(setting) ? "off" : "on";
         repl.settings().set(setting, next);
         applySetting(setting);
         shell.printInfo(setting + " is " + repl.settings().get(setting));
     }
 
-    private void showOrSetFormat(String value) {
+    private void showOrSetFormat(@Nullable String value) {
         if (value != null) {
             repl.settings().set("format", value);
             applySetting("format");
@@ -191,7 +192,7 @@ public final class MetaCommands {
         }
     }
 
-    private void printHistory(String count) {
+    private void printHistory(@Nullable String count) {
         int limit = count == null ? 50 : count.matches("[0-9]{1,6}") ? Integer.parseInt(count) : -1;
         if (limit < 0) {
             throw UserException.usage("'" + count + "' is not a number.", null);
@@ -210,7 +211,7 @@ public final class MetaCommands {
         repl.terminal().flush();
     }
 
-    private void redirectOutput(String fileArgument) {
+    private void redirectOutput(@Nullable String fileArgument) {
         String file = fileArgument == null ? null : TildeExpansion.expandPath(shell, fileArgument);
         Console console = shell.console();
         if (terminalTarget != null) {

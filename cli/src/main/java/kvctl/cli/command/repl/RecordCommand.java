@@ -5,6 +5,7 @@ import java.util.concurrent.Callable;
 import kvctl.cli.core.shell.Shell;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
@@ -39,14 +40,14 @@ public final class RecordCommand implements Callable<Integer> {
             paramLabel = "on|off",
             completionCandidates = OnOffCompletions.class,
             description = "Start or stop recording. If omitted, show whether recording is on.")
-    private String action;
+    private @Nullable String action;
 
     @Parameters(
             index = "1",
             arity = "0..1",
             paramLabel = "FILE",
             description = "A new file. Default: session.kv, or the next free name.")
-    private String file;
+    private @Nullable String file;
 
     /** The tab completion candidates for the {@code on|off} argument. */
     static final class OnOffCompletions implements Iterable<String> {

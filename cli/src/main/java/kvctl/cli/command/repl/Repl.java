@@ -44,6 +44,7 @@ import org.jline.terminal.Terminal;
 import org.jline.utils.InfoCmp.Capability;
 import org.jline.utils.Signals;
 import org.jline.widget.AutosuggestionWidgets;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 
 /**
@@ -66,12 +67,12 @@ public final class Repl {
     private final LineReaderImpl reader;
     private final MetaCommands metaCommands;
     private final ArrayDeque<String> pendingNotices = new ArrayDeque<>();
-    private AutosuggestionWidgets suggestions;
-    private HistorySearch historySearch;
+    private @Nullable AutosuggestionWidgets suggestions;
+    private @Nullable HistorySearch historySearch;
     private long noticeWindowStartNs;
     private int noticesShown;
     private volatile boolean stopRequested;
-    private volatile Thread replThread;
+    private volatile @Nullable Thread replThread;
     private volatile boolean commandRunning;
     private volatile String shownPrompt;
 
@@ -201,7 +202,7 @@ public final class Repl {
      * Returns the history file, creating it with owner-only permissions before JLine can create it readable by others.
      * Returns null if that fails, in which case the history is not saved.
      */
-    private Path createHistoryFile() {
+    private @Nullable Path createHistoryFile() {
         Path home = KvctlHome.resolve(shell.console().env());
         Path file = home.resolve("history");
         try {
@@ -291,7 +292,7 @@ public final class Repl {
      * Shows the prompt and reads the next input. Returns an empty string after Ctrl-C, and null at the end of input or
      * when the REPL is stopped.
      */
-    private String readInput() {
+    private @Nullable String readInput() {
         try {
             shownPrompt = renderPrompt();
             if (historySearch != null) {

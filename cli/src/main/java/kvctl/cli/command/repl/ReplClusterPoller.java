@@ -23,6 +23,7 @@ import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
 import kvctl.text.Bytes;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Polls the cluster on a background thread, so that the REPL's prompt, completion and notices never block on the
@@ -49,7 +50,7 @@ final class ReplClusterPoller implements AutoCloseable {
      * @param view the state of the cluster, or null if no node responded
      * @param atNs the time of the poll, from {@link System#nanoTime}
      */
-    record PollResult(String name, ClusterView view, long atNs) {
+    record PollResult(@Nullable String name, @Nullable ClusterView view, long atNs) {
         long ageMs() {
             return (System.nanoTime() - atNs) / 1_000_000;
         }
@@ -167,7 +168,7 @@ final class ReplClusterPoller implements AutoCloseable {
         changeListener.accept(describeChanges(before, view));
     }
 
-    private ClusterView fetchClusterView(ShardMap knownMap) {
+    private @Nullable ClusterView fetchClusterView(@Nullable ShardMap knownMap) {
         try {
             CompletableFuture<ClusterView> future = ClusterView.fetch(connection.client(), knownMap);
             return future.get(3 * REQUEST_TIMEOUT_MS, TimeUnit.MILLISECONDS);
@@ -179,7 +180,7 @@ final class ReplClusterPoller implements AutoCloseable {
         }
     }
 
-    private List<String> describeChanges(ClusterView before, ClusterView now) {
+    private List<String> describeChanges(@Nullable ClusterView before, @Nullable ClusterView now) {
         List<String> notices = new ArrayList<>();
         boolean isReachable = now != null && now.upCount() > 0;
         if (before != null && before.upCount() > 0 && !isReachable && !connectionLost) {

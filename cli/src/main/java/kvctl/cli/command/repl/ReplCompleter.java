@@ -24,6 +24,7 @@ import org.jline.reader.Candidate;
 import org.jline.reader.Completer;
 import org.jline.reader.LineReader;
 import org.jline.reader.ParsedLine;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Model.ArgSpec;
 import picocli.CommandLine.Model.CommandSpec;
@@ -352,7 +353,7 @@ final class ReplCompleter implements Completer {
         }
     }
 
-    private static Candidate createCandidate(String value, String group, String description) {
+    private static Candidate createCandidate(String value, @Nullable String group, @Nullable String description) {
         String text = description == null ? null : shortenDescription(description);
         return new Candidate(value, value, group, text, null, null, true);
     }

@@ -9,6 +9,7 @@ import org.jline.reader.CompletingParsedLine;
 import org.jline.reader.EOFError;
 import org.jline.reader.ParsedLine;
 import org.jline.reader.Parser;
+import org.jspecify.annotations.Nullable;
 
 /** Adapts kvctl's {@link Tokenizer} to JLine's parser interface, for tab completion and multi-line input. */
 final class ReplParser implements Parser {
@@ -40,7 +41,7 @@ final class ReplParser implements Parser {
         private final String line;
         private final int cursor;
         private final List<String> words = new ArrayList<>();
-        private final Tokenizer.Token cursorToken;
+        private final Tokenizer.@Nullable Token cursorToken;
         private final int cursorTokenLength;
 
         CompletionLine(String line, int cursor) {

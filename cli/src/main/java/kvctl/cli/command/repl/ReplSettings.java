@@ -13,6 +13,7 @@ import kvctl.client.Reads;
 import kvctl.protocol.Ack;
 import kvctl.text.Durations;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /** Holds and validates the settings of a REPL session, which {@code \set} shows and changes. */
 final class ReplSettings {
@@ -100,11 +101,11 @@ final class ReplSettings {
         }
     }
 
-    static Reads parseReadLevel(String text) {
+    static @Nullable Reads parseReadLevel(String text) {
         return text.equals(TOPOLOGY_DEFAULT) ? null : ConsistencyLevels.parseReadLevel(text);
     }
 
-    static Ack parseAckLevel(String text) {
+    static @Nullable Ack parseAckLevel(String text) {
         return text.equals(TOPOLOGY_DEFAULT) ? null : ConsistencyLevels.parseAck(text);
     }
 

@@ -32,6 +32,7 @@ import kvctl.text.ExitCode;
 import kvctl.text.FileErrorMessages;
 import kvctl.text.TextDecoder;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Records the commands typed in the REPL as a script that reproduces the session.
@@ -62,11 +63,11 @@ final class SessionRecorder implements ReplListener {
      * The effect of the last recorded command on nodes or groups, or null if the recorded script needs no {@code wait}
      * before its next command.
      */
-    private Effect pendingChange;
+    private @Nullable Effect pendingChange;
 
     private long lastChangeNs;
     private long pauseMs;
-    private CompletableFuture<ClusterView> viewFuture;
+    private @Nullable CompletableFuture<ClusterView> viewFuture;
 
     /**
      * Creates the script file, which must not exist yet, and writes its header.
@@ -74,7 +75,7 @@ final class SessionRecorder implements ReplListener {
      * @param name the file name, or null to use the first unused one of {@code session.kv}, {@code session-2.kv} and so
      *     on
      */
-    SessionRecorder(Shell shell, String name) {
+    SessionRecorder(Shell shell, @Nullable String name) {
         this.shell = shell;
         Path path = Path.of(name == null ? "session.kv" : name);
         for (int i = 2; name == null && Files.exists(path); i++) {
@@ -176,7 +177,7 @@ final class SessionRecorder implements ReplListener {
     }
 
     /** Returns the command table entry for the command in the arguments, or null if the command is unknown. */
-    private static CommandTable.CommandInfo findCommand(String... args) {
+    private static CommandTable.@Nullable CommandInfo findCommand(String... args) {
         return CommandTable.lookup(Arrays.copyOfRange(args, commandNameIndex(args), args.length));
     }
 
@@ -269,7 +270,7 @@ final class SessionRecorder implements ReplListener {
         return waits;
     }
 
-    private ClusterView awaitClusterView() {
+    private @Nullable ClusterView awaitClusterView() {
         try {
             return viewFuture.get(VIEW_TIMEOUT_MS, TimeUnit.MILLISECONDS);
         } catch (ExecutionException | TimeoutException e) {

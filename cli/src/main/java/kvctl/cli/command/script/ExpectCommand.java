@@ -13,6 +13,7 @@ import kvctl.cli.core.syntax.CliText;
 import kvctl.text.Bytes;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
@@ -84,7 +85,7 @@ public final class ExpectCommand implements Callable<Integer> {
     }
 
     private static UserException createAssertionFailure(
-            byte[] expected, String[] command, String detail, UserException cause) {
+            byte[] expected, String[] command, String detail, @Nullable UserException cause) {
         String commandText =
                 String.join(" ", Arrays.stream(command).map(CliText::quote).toList());
         return new UserException(

@@ -3,6 +3,7 @@ package kvctl.cli.command.script;
 import java.util.List;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.shell.Shell;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
@@ -15,7 +16,7 @@ public final class ScriptEchoCommand implements Callable<Integer> {
     private final Shell shell;
 
     @Parameters(paramLabel = "WORD", arity = "0..*", description = "The words to print, separated by single spaces.")
-    private List<String> args;
+    private @Nullable List<String> args;
 
     public ScriptEchoCommand(Shell shell) {
         this.shell = shell;

@@ -16,6 +16,7 @@ import kvctl.protocol.ShardMap;
 import kvctl.text.Durations;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
@@ -51,7 +52,7 @@ public final class WaitCommand implements Callable<Integer> {
     private String state;
 
     /** The shard map from the latest poll, or null before the first poll. */
-    private ShardMap knownMap;
+    private @Nullable ShardMap knownMap;
 
     public WaitCommand(Shell shell) {
         this.shell = shell;
@@ -80,7 +81,7 @@ public final class WaitCommand implements Callable<Integer> {
      *
      * @throws UserException if further waiting cannot help
      */
-    private String findUnmetCondition() {
+    private @Nullable String findUnmetCondition() {
         try {
             if (state.equals(MIGRATED)) {
                 return describePendingMigrations();
@@ -107,7 +108,7 @@ public final class WaitCommand implements Callable<Integer> {
      * Returns the reason why the named node is not ready, or null if it is ready. Queries only that node, because the
      * others may be down.
      */
-    private String describeNodeNotReady(String name) {
+    private @Nullable String describeNodeNotReady(String name) {
         int nodeId = NodeSelector.requireNode(shell.connection().fetchShardMap(), name)
                 .nodeId();
         return ClusterView.notReadyReason(shell.connection().sendAndAwait(client -> client.statusAsync(nodeId)));
@@ -159,7 +160,7 @@ public final class WaitCommand implements Callable<Integer> {
      * Describes the unfinished migrations, or returns null if there are none. Queries the controller directly, because
      * a node's shard map may not include the latest change yet.
      */
-    private String describePendingMigrations() {
+    private @Nullable String describePendingMigrations() {
         var response = shell.connection().fetchConfiguration(0);
         int remaining = response.movesLeft();
         return remaining == 0
@@ -168,7 +169,7 @@ public final class WaitCommand implements Callable<Integer> {
                         + response.configuration().number() + (remaining == 1 ? " is" : " are") + " not finished";
     }
 
-    private static String describeMissingLeader(ClusterView view, String leader) {
+    private static @Nullable String describeMissingLeader(ClusterView view, String leader) {
         ShardMap.Group group = NodeSelector.resolveGroup(view.map(), leader);
         return view.leader(group.groupId()) == null ? group.name() + " has no leader" : null;
     }

@@ -14,6 +14,7 @@ import kvctl.protocol.Configuration;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardStatus;
 import kvctl.text.Durations;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
@@ -46,8 +47,8 @@ final class ExplainJoinCommand implements Callable<Integer> {
     private static final class MigrationTiming {
         private Long keys;
         private Long bytes;
-        private Long startedMs;
-        private Long servedMs;
+        private @Nullable Long startedMs;
+        private @Nullable Long servedMs;
     }
 
     ExplainJoinCommand(Shell shell) {
@@ -156,7 +157,7 @@ final class ExplainJoinCommand implements Callable<Integer> {
         }
     }
 
-    private static String groupName(Response.Reconfigured change, int groupId) {
+    private static @Nullable String groupName(Response.Reconfigured change, int groupId) {
         Configuration.Group group = change.after().group(groupId);
         return group == null ? null : group.name();
     }

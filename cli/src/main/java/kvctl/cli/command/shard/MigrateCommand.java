@@ -8,6 +8,7 @@ import kvctl.cli.core.output.Format;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.protocol.ByteSizeFormat;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
@@ -29,7 +30,7 @@ public final class MigrateCommand {
      * Confirms that migrations were paused, resumed or throttled. There is no other result, so the default output is
      * only an "ok" line on a terminal.
      */
-    private static int printConfirmation(Shell shell, Boolean paused, Long bytesPerS, String text) {
+    private static int printConfirmation(Shell shell, @Nullable Boolean paused, @Nullable Long bytesPerS, String text) {
         Format format = shell.settings().format();
         if (format == Format.AUTO || format == Format.RAW) {
             if (shell.console().outIsTty() && !shell.settings().isQuiet()) {

@@ -12,6 +12,7 @@ import kvctl.protocol.Configuration;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
@@ -37,7 +38,7 @@ public final class QueryCommand implements Callable<Integer> {
     private final Shell shell;
 
     @Parameters(arity = "0..1", paramLabel = "N", description = "The number of a configuration (default: the newest).")
-    private Long number;
+    private @Nullable Long number;
 
     public QueryCommand(Shell shell) {
         this.shell = shell;

@@ -14,6 +14,7 @@ import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Checks, before a configuration change is submitted, that the source and target groups of its migrations have a
@@ -63,7 +64,7 @@ final class QuorumPrecheck {
      * Returns the controller's plan for the change, or null if the controller rejects it. Submitting the change then
      * reports the reason, or an authorization error, which takes precedence.
      */
-    private static Response.Reconfigured tryPlanChange(Shell shell, Change change, long expected) {
+    private static Response.@Nullable Reconfigured tryPlanChange(Shell shell, Change change, long expected) {
         try {
             return shell.connection().planReconfiguration(change, expected);
         } catch (UserException e) {

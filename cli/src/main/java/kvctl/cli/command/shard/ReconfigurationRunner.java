@@ -20,6 +20,7 @@ import kvctl.protocol.ShardStatus;
 import kvctl.text.Durations;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
 /**
@@ -36,7 +37,7 @@ final class ReconfigurationRunner {
             paramLabel = "NUMBER",
             description = "Make the change only if this is the number of the newest configuration; otherwise exit "
                     + "with 7.")
-    private Long expectedNumber;
+    private @Nullable Long expectedNumber;
 
     @Option(names = "--wait", description = "Wait until everything has moved, even if the output is piped.")
     private boolean wait;
@@ -285,7 +286,7 @@ final class ReconfigurationRunner {
         }
     }
 
-    private static String groupName(Response.Reconfigured plan, int groupId) {
+    private static @Nullable String groupName(Response.Reconfigured plan, int groupId) {
         Configuration.Group group = plan.after().group(groupId);
         group = group == null ? plan.before().group(groupId) : group;
         return group == null ? null : group.name();

@@ -20,6 +20,7 @@ import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Tls;
 import kvctl.protocol.Vitals;
 import kvctl.text.Durations;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The health checks of the {@code doctor} command. They evaluate information that has already been gathered and send no
@@ -74,7 +75,7 @@ final class DoctorChecks {
             Map<String, List<FileFlaw>> dataDirProblems,
             List<String> wiped,
             List<FileFlaw> exposedSecrets,
-            Tls.Ends certificateExpiry) {}
+            Tls.@Nullable Ends certificateExpiry) {}
 
     private final LocalInfo local;
     private final Map<String, HealthSample> samples;
@@ -121,7 +122,7 @@ final class DoctorChecks {
         return checks.findings;
     }
 
-    private void addFinding(Finding.Level level, String node, String text, String advice) {
+    private void addFinding(Finding.Level level, @Nullable String node, String text, @Nullable String advice) {
         findings.add(new Finding(level, currentCheck, node, text, advice));
     }
 
@@ -298,7 +299,7 @@ final class DoctorChecks {
         }
     }
 
-    private void reportPermissionProblem(String node, FileFlaw problem) {
+    private void reportPermissionProblem(@Nullable String node, FileFlaw problem) {
         String path = CliText.quote(problem.path());
         String runPrompt = node == null || local.isLocal() ? "Run:\n" : "Run on the machine of " + node + ":\n";
         if (problem.isOpen()) {
@@ -427,7 +428,7 @@ final class DoctorChecks {
      *
      * @param node the node that uses the certificate, or null for the client
      */
-    private void checkCertificateExpiry(String node, Tls.Ends certificateExpiry) {
+    private void checkCertificateExpiry(@Nullable String node, Tls.Ends certificateExpiry) {
         if (!certificateExpiry.isSoon(local.nowMs())) {
             return;
         }

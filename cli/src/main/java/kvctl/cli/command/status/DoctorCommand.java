@@ -31,6 +31,7 @@ import kvctl.protocol.Tls;
 import kvctl.text.Bytes;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 
 /**
@@ -118,7 +119,7 @@ public final class DoctorCommand implements Callable<Integer> {
                 + formatOption("--token-file", settings.auth().tokenFile());
     }
 
-    private static String formatOption(String name, String value) {
+    private static String formatOption(String name, @Nullable String value) {
         return value == null ? "" : " " + name + " " + CliText.quote(value);
     }
 
@@ -168,7 +169,7 @@ public final class DoctorCommand implements Callable<Integer> {
         }
     }
 
-    private static Tls.Ends readClientCertificateExpiry(Path directory) {
+    private static Tls.@Nullable Ends readClientCertificateExpiry(Path directory) {
         try {
             return Tls.ends(directory, "client");
         } catch (IOException e) {

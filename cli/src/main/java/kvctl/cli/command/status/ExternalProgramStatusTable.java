@@ -11,6 +11,7 @@ import kvctl.cluster.view.ClusterView;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Prints the {@code status} table for a cluster that runs a user's external program. Such a cluster has a single group,
@@ -45,7 +46,7 @@ final class ExternalProgramStatusTable {
     }
 
     private static void printNodeRow(
-            RowWriter rows, ClusterView view, ClusterView.Node node, NodeStatus.Replica replica) {
+            RowWriter rows, ClusterView view, ClusterView.Node node, NodeStatus.@Nullable Replica replica) {
         String name = node.info().name();
         String address = node.info().host() + ":" + node.info().port();
         if (replica == null) {

@@ -1,6 +1,7 @@
 package kvctl.cli.command.status;
 
 import java.util.Locale;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One result of a {@code doctor} health check.
@@ -9,7 +10,12 @@ import java.util.Locale;
  * @param node the node concerned, or null if the finding is not about a single node
  * @param advice the recommended action, or null if there is none
  */
-record Finding(Level level, String check, String node, String text, String advice) {
+record Finding(
+        Level level,
+        String check,
+        @Nullable String node,
+        String text,
+        @Nullable String advice) {
     enum Level {
         OK,
         /** The cluster is serving requests but needs an operator's attention. */

@@ -10,6 +10,7 @@ import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.view.ClusterView;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Shards;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
@@ -68,7 +69,7 @@ public final class LocateCommand implements Callable<Integer> {
         return 0;
     }
 
-    private static String leaderName(ShardMap map, ShardMap.Group group, ClusterView view) {
+    private static @Nullable String leaderName(ShardMap map, ShardMap.Group group, ClusterView view) {
         if (group.leaderId() != 0) {
             return nodeName(map, group.leaderId());
         }
@@ -82,7 +83,7 @@ public final class LocateCommand implements Callable<Integer> {
                 .toList();
     }
 
-    private static String nodeName(ShardMap map, int nodeId) {
+    private static @Nullable String nodeName(ShardMap map, int nodeId) {
         return map.nodes().stream()
                 .filter(node -> node.nodeId() == nodeId)
                 .map(ShardMap.Node::name)

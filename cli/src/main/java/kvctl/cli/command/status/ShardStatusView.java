@@ -10,6 +10,7 @@ import kvctl.client.KvClient;
 import kvctl.cluster.view.ClusterView;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.ShardStatus;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A snapshot of the state of all shards, as reported by the leaders of their groups.
@@ -59,14 +60,14 @@ public record ShardStatusView(ClusterView cluster, Map<Integer, Map<Integer, Sha
     /**
      * Returns the shard's status as reported by the leader of the given group, or null if that leader reported none.
      */
-    public ShardStatus statusInGroup(int shardId, int groupId) {
+    public @Nullable ShardStatus statusInGroup(int shardId, int groupId) {
         return statusByGroup.getOrDefault(groupId, Map.of()).get(shardId);
     }
 
     /**
      * Returns the shard's status as reported by the leader of the group that owns it, or null if there is no report.
      */
-    public ShardStatus statusInOwningGroup(int shardId) {
+    public @Nullable ShardStatus statusInOwningGroup(int shardId) {
         return statusInGroup(shardId, shardMap().shardGroups()[shardId]);
     }
 
@@ -74,12 +75,12 @@ public record ShardStatusView(ClusterView cluster, Map<Integer, Map<Integer, Sha
      * Returns the shard's status as reported by the leader of the migration's target group, or null if there is no
      * report.
      */
-    public ShardStatus statusInTargetGroup(int shardId) {
+    public @Nullable ShardStatus statusInTargetGroup(int shardId) {
         return statusInGroup(shardId, shardMap().movingTo()[shardId]);
     }
 
     /** Returns the name of the group, or null for {@code ShardMap.NO_GROUP}. */
-    public String groupName(int groupId) {
+    public @Nullable String groupName(int groupId) {
         if (groupId == ShardMap.NO_GROUP) {
             return null;
         }
@@ -111,7 +112,7 @@ public record ShardStatusView(ClusterView cluster, Map<Integer, Map<Integer, Sha
     }
 
     /** Returns a short description of what the shard's migration is waiting for, or null if it is making progress. */
-    public String migrationWaitReason(int shardId) {
+    public @Nullable String migrationWaitReason(int shardId) {
         String blockedBy = migrationBlockReason(shardId);
         if (blockedBy != null) {
             return blockedBy;
@@ -132,7 +133,7 @@ public record ShardStatusView(ClusterView cluster, Map<Integer, Map<Integer, Sha
      * Returns what blocks the shard's migration and may need an operator's action, namely a pause or a missing leader,
      * or null if it is not blocked.
      */
-    public String migrationBlockReason(int shardId) {
+    public @Nullable String migrationBlockReason(int shardId) {
         if (shardMap().steering().paused()) {
             return "moves are paused";
         }

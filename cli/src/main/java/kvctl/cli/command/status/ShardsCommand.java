@@ -10,6 +10,7 @@ import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.ShardStatus;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 
 /** The {@code shards} command, which lists each shard with its owning group, state, size and request counts. */
@@ -69,14 +70,14 @@ public final class ShardsCommand implements Callable<Integer> {
         return 0;
     }
 
-    private static String stateLabel(ShardStatusView view, int shard, ShardStatus status) {
+    private static String stateLabel(ShardStatusView view, int shard, @Nullable ShardStatus status) {
         if (status != null) {
             return status.state();
         }
         return view.shardMap().shardGroups()[shard] == ShardMap.NO_GROUP ? "unowned" : "silent";
     }
 
-    private static Color stateColor(ShardStatusView view, int shard, ShardStatus status) {
+    private static Color stateColor(ShardStatusView view, int shard, @Nullable ShardStatus status) {
         if (view.shardMap().movingTo()[shard] != ShardMap.NO_GROUP) {
             return Color.YELLOW;
         }

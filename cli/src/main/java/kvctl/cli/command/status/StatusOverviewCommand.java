@@ -27,6 +27,7 @@ import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Tls;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 
 /** The {@code status} command, which prints the state of a cluster's nodes and groups as the nodes report it. */
@@ -155,7 +156,7 @@ public final class StatusOverviewCommand implements Callable<Integer> {
     /**
      * Returns the version number without the build suffix, which is what scripts expect in the {@code version} field.
      */
-    private static String versionNumber(String build) {
+    private static @Nullable String versionNumber(@Nullable String build) {
         return build == null ? null : Build.parse(build).version();
     }
 
@@ -268,16 +269,16 @@ public final class StatusOverviewCommand implements Callable<Integer> {
     private record NodeRow(
             String mark,
             NodeState state,
-            Long pid,
+            @Nullable Long pid,
             String address,
             int groupsLed,
             int groupsHeld,
-            Long term,
-            Long commit,
-            Long applied,
-            Long lag,
-            Long dataBytes,
-            Integer livePercent) {
+            @Nullable Long term,
+            @Nullable Long commit,
+            @Nullable Long applied,
+            @Nullable Long lag,
+            @Nullable Long dataBytes,
+            @Nullable Integer livePercent) {
         static NodeRow forNode(ClusterView view, ClusterView.Node node) {
             ShardMap.Node place = node.info();
             String address = place.host() + ":" + place.port();
@@ -420,7 +421,8 @@ public final class StatusOverviewCommand implements Callable<Integer> {
      * Returns a sentence that describes a replica that does not follow its group's leader, or null if the replica
      * follows the leader or cannot do so because its disk is empty.
      */
-    private static String describeStaleReplica(ClusterView view, ShardMap.Group group, ClusterView.Node node) {
+    private static @Nullable String describeStaleReplica(
+            ClusterView view, ShardMap.Group group, ClusterView.@Nullable Node node) {
         ClusterView.Node leader = view.leader(group.groupId());
         if (leader == null
                 || node == null
@@ -452,7 +454,7 @@ public final class StatusOverviewCommand implements Callable<Integer> {
     }
 
     /** Returns the number of shards that the group owns, or null for the controller group, which owns none. */
-    private static Long countShards(ClusterView view, ShardMap.Group group) {
+    private static @Nullable Long countShards(ClusterView view, ShardMap.Group group) {
         if (group.groupId() == ShardMap.CONTROLLER) {
             return null;
         }

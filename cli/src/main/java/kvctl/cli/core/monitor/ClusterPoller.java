@@ -19,6 +19,7 @@ import kvctl.cluster.local.ProgramHostDir;
 import kvctl.protocol.NodeSight;
 import kvctl.protocol.ShardMap;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Polls all nodes of a cluster ten times a second and merges their responses into snapshots for the open web UIs and
@@ -44,9 +45,9 @@ public final class ClusterPoller implements AutoCloseable {
     private final Map<Integer, NodeState> states = new ConcurrentHashMap<>();
     private final ConcurrentLinkedQueue<NodeEvent> pendingEvents = new ConcurrentLinkedQueue<>();
     private final ArrayDeque<NodeEvent> recentEvents = new ArrayDeque<>();
-    private MessageLogSummarizer trafficMonitor;
-    private volatile ShardMap map;
-    private volatile Consumer<ClusterSnapshot> listener;
+    private @Nullable MessageLogSummarizer trafficMonitor;
+    private volatile @Nullable ShardMap map;
+    private volatile @Nullable Consumer<ClusterSnapshot> listener;
     private long ticks;
 
     /** An event together with the id of the node on which it occurred. */
@@ -69,7 +70,7 @@ public final class ClusterPoller implements AutoCloseable {
     }
 
     /** Returns the cluster's local directory, or null if the cluster does not run on this machine. */
-    public ClusterDir clusterDir() {
+    public @Nullable ClusterDir clusterDir() {
         return connection.target().dir();
     }
 
@@ -168,7 +169,7 @@ public final class ClusterPoller implements AutoCloseable {
         }
     }
 
-    private MessageTrafficSummary pollTraffic(ShardMap currentMap) {
+    private @Nullable MessageTrafficSummary pollTraffic(ShardMap currentMap) {
         if (viewers.isEmpty() || !currentMap.isOfPrograms() || clusterDir() == null) {
             return null;
         }

@@ -16,6 +16,7 @@ import kvctl.protocol.QuorumHealth;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.ShardStatus;
 import kvctl.protocol.Voice;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The observed state of a cluster at one point in time.
@@ -30,7 +31,7 @@ public record ClusterSnapshot(
         ShardMap map,
         Map<Integer, ObservedNode> nodes,
         List<NodeEvent> recentEvents,
-        MessageTrafficSummary traffic) {
+        @Nullable MessageTrafficSummary traffic) {
     private static final ObservedNode NOT_YET_POLLED = new ObservedNode(NodeState.UP, null, List.of());
 
     /**
@@ -43,11 +44,11 @@ public record ClusterSnapshot(
      */
     public record ObservedNode(
             NodeState state,
-            NodeSight diagnostics,
+            @Nullable NodeSight diagnostics,
             List<FaultStatus> faults,
             List<ShardStatus> shards,
             List<EntryText> entries) {
-        public ObservedNode(NodeState state, NodeSight diagnostics, List<FaultStatus> faults) {
+        public ObservedNode(NodeState state, @Nullable NodeSight diagnostics, List<FaultStatus> faults) {
             this(state, diagnostics, faults, List.of(), List.of());
         }
 
@@ -56,7 +57,7 @@ public record ClusterSnapshot(
         }
 
         /** Returns the node's replica of the group, or null if the node has none or does not respond. */
-        public NodeSight.Replica replica(int groupId) {
+        public NodeSight.@Nullable Replica replica(int groupId) {
             return diagnostics == null || !isResponsive() ? null : diagnostics.replica(groupId);
         }
     }

@@ -9,6 +9,7 @@ import kvctl.client.KvClient;
 import kvctl.client.Replicas;
 import kvctl.protocol.EntryText;
 import kvctl.protocol.NodeSight;
+import org.jspecify.annotations.Nullable;
 
 /** An index of the text form of Raft log entries by group, index and term, merged from the reports of all nodes. */
 public final class LogEntryTextIndex {
@@ -37,7 +38,7 @@ public final class LogEntryTextIndex {
     }
 
     /** Returns the text of the replica's log entry at the index, or null if no node reported that entry. */
-    public String textAt(NodeSight.Replica replica, long index) {
+    public @Nullable String textAt(NodeSight.Replica replica, long index) {
         return texts.get(new EntryKey(replica.groupId(), index, replica.termAt(index)));
     }
 }

@@ -14,6 +14,7 @@ import java.util.Set;
 import java.util.function.Predicate;
 import kvctl.node.external.LoggedMessage;
 import kvctl.node.external.MaelstromMessageLog;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Reads a {@link MaelstromMessageLog} forwards or backwards from any position, even while the log is being written. The lines
@@ -49,6 +50,7 @@ public record MessageLogReader(Path directory) {
         }
 
         /** Parses a log line, or returns null if the line is corrupt or does not match the filter. */
+        @Nullable
         LoggedMessage parseIfSelected(byte[] bytes, int start, int end) {
             int from = skipFields(bytes, start, end, FIELDS_BEFORE_SENDER);
             String filterKey =
@@ -183,14 +185,14 @@ public record MessageLogReader(Path directory) {
     }
 
     /** Returns the oldest retained message, or null if the log is empty. */
-    public LoggedMessage firstMessage() {
+    public @Nullable LoggedMessage firstMessage() {
         LoggedMessage[] found = {null};
         readForward(0, message -> (found[0] = message) == null);
         return found[0];
     }
 
     /** Returns the newest message, or null if the log is empty. */
-    public LoggedMessage lastMessage() {
+    public @Nullable LoggedMessage lastMessage() {
         LoggedMessage[] found = {null};
         readBackward(END, message -> (found[0] = message) == null);
         return found[0];
@@ -241,7 +243,7 @@ public record MessageLogReader(Path directory) {
         return start;
     }
 
-    private static LoggedMessage parse(byte[] bytes, int start, int end) {
+    private static @Nullable LoggedMessage parse(byte[] bytes, int start, int end) {
         return LoggedMessage.parse(new String(bytes, start, end - start, StandardCharsets.UTF_8));
     }
 }

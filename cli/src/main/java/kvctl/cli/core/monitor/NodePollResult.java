@@ -12,6 +12,7 @@ import kvctl.client.KvException;
 import kvctl.protocol.NodeSight;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.ShardMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The result of requesting one node's diagnostics.
@@ -21,7 +22,10 @@ import kvctl.protocol.ShardMap;
  *     its status and contain no log entries.
  * @param failure the reason why the node did not respond, or null if it did
  */
-public record NodePollResult(NodeSight diagnostics, boolean isOlderRelease, KvException failure) {
+public record NodePollResult(
+        @Nullable NodeSight diagnostics,
+        boolean isOlderRelease,
+        @Nullable KvException failure) {
     /** A short request timeout for polls, since a healthy node responds immediately. */
     public static final long SHORT_TIMEOUT_MS = 500;
 
@@ -85,7 +89,7 @@ public record NodePollResult(NodeSight diagnostics, boolean isOlderRelease, KvEx
      *
      * @param status the node's status, or null if it did not respond
      */
-    public static NodePollResult fromStatus(NodeStatus status, KvException failure) {
+    public static NodePollResult fromStatus(@Nullable NodeStatus status, KvException failure) {
         return new NodePollResult(status == null ? null : toDiagnostics(status), status != null, failure);
     }
 
@@ -94,11 +98,11 @@ public record NodePollResult(NodeSight diagnostics, boolean isOlderRelease, KvEx
         return failure != null && failure.code() == KvException.Code.TIMED_OUT;
     }
 
-    public NodeSight.Replica replica(int groupId) {
+    public NodeSight.@Nullable Replica replica(int groupId) {
         return diagnostics == null ? null : diagnostics.replica(groupId);
     }
 
-    private static KvException toKvException(Throwable error) {
+    private static @Nullable KvException toKvException(@Nullable Throwable error) {
         return error == null ? null : KvClient.failure(error);
     }
 

@@ -10,6 +10,7 @@ import kvctl.protocol.NodeSight;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardStatus;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Polls one node and caches its latest responses. A new poll starts only after the previous one has completed. Polls
@@ -30,7 +31,7 @@ final class NodePoller {
     private final KvClient client;
     private final int nodeId;
     private final AtomicBoolean pollInFlight = new AtomicBoolean();
-    private volatile NodePollResult lastResult;
+    private volatile @Nullable NodePollResult lastResult;
     private volatile NodeSight diagnostics;
     private volatile List<FaultStatus> faults = List.of();
     private volatile List<ShardStatus> shards = List.of();
@@ -92,7 +93,7 @@ final class NodePoller {
         }
     }
 
-    private void handleResult(NodePollResult result, Consumer<List<NodeSight.Event>> eventConsumer) {
+    private void handleResult(@Nullable NodePollResult result, Consumer<List<NodeSight.Event>> eventConsumer) {
         if (result == null) {
             return;
         }
@@ -113,6 +114,7 @@ final class NodePoller {
     }
 
     /** Returns the result of the last poll, or null if no poll has completed yet. */
+    @Nullable
     NodePollResult lastResult() {
         return lastResult;
     }

@@ -3,6 +3,7 @@ package kvctl.cli.core.monitor;
 import java.util.Locale;
 import kvctl.client.KvException;
 import kvctl.cluster.local.NodeRun;
+import org.jspecify.annotations.Nullable;
 
 /** The state of a node as the CLI and the web UI report it. Scripts depend on the {@linkplain #text names}. */
 public enum NodeState {
@@ -47,7 +48,7 @@ public enum NodeState {
     }
 
     /** Returns the state with the given {@linkplain #text name}, or null if there is none. */
-    public static NodeState fromText(String text) {
+    public static @Nullable NodeState fromText(String text) {
         for (NodeState state : values()) {
             if (state.text().equals(text)) {
                 return state;

@@ -2,6 +2,7 @@ package kvctl.cli.core.monitor;
 
 import kvctl.cli.core.shell.Target;
 import kvctl.client.KvClient;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The client of a poller, which is replaced when the poller switches to another cluster. Thread-safe: the polling
@@ -9,8 +10,8 @@ import kvctl.client.KvClient;
  */
 public final class PollingConnection implements AutoCloseable {
     private final long requestTimeoutMs;
-    private volatile Target target;
-    private volatile KvClient client;
+    private volatile @Nullable Target target;
+    private volatile @Nullable KvClient client;
     private boolean isClosed;
 
     public PollingConnection(long requestTimeoutMs) {
@@ -18,12 +19,12 @@ public final class PollingConnection implements AutoCloseable {
     }
 
     /** Returns the selected cluster, or null if there is none. */
-    public Target target() {
+    public @Nullable Target target() {
         return target;
     }
 
     /** Returns the current client, or null if there is none. */
-    public KvClient client() {
+    public @Nullable KvClient client() {
         return client;
     }
 

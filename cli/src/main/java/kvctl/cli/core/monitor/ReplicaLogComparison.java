@@ -6,6 +6,7 @@ import java.util.stream.Stream;
 import kvctl.protocol.NodeSight.Replica;
 import kvctl.protocol.NodeSight.Stretch;
 import kvctl.protocol.Role;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Compares the logs of a Raft group's replicas to determine which entries are committed and which will be overwritten.
@@ -15,7 +16,8 @@ import kvctl.protocol.Role;
  * @param leader the replica with the highest term among those that claim to be leader; null if there is none
  * @param mostCommitted the replica with the highest commit index; null if no replica has reported its state
  */
-public record ReplicaLogComparison(Replica leader, Replica mostCommitted) {
+public record ReplicaLogComparison(
+        @Nullable Replica leader, @Nullable Replica mostCommitted) {
     /**
      * Compares the logs of a group's replicas.
      *

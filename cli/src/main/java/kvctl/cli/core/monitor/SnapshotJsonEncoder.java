@@ -16,6 +16,7 @@ import kvctl.protocol.ShardMap;
 import kvctl.protocol.ShardStatus;
 import kvctl.protocol.Shards;
 import kvctl.text.Bytes;
+import org.jspecify.annotations.Nullable;
 
 /** Serializes cluster state as single-line JSON for the web UI. Nodes and groups are referenced by id. */
 public final class SnapshotJsonEncoder {
@@ -63,7 +64,7 @@ public final class SnapshotJsonEncoder {
     }
 
     /** Returns an example key that the group owns, for trying out the group, or null if none is found. */
-    private static String findSampleKey(ShardMap map, int groupId) {
+    private static @Nullable String findSampleKey(ShardMap map, int groupId) {
         for (int i = 1; i < MAX_SAMPLE_KEY_ATTEMPTS && groupId != ShardMap.CONTROLLER; i++) {
             String key = "key" + i;
             if (map.shardGroups()[Shards.forKey(Bytes.of(key), map.shardGroups().length)] == groupId) {
@@ -217,7 +218,7 @@ public final class SnapshotJsonEncoder {
      * @param logs the logs of the replica's group; null if the group is no longer in the shard map, in which case
      *     nothing is written
      */
-    private static void writeReplica(JsonWriter json, NodeSight.Replica replica, ReplicaLogComparison logs) {
+    private static void writeReplica(JsonWriter json, NodeSight.Replica replica, @Nullable ReplicaLogComparison logs) {
         if (logs == null || logs.mostCommitted() == null) {
             return;
         }

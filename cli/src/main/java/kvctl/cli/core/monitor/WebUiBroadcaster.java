@@ -11,6 +11,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import kvctl.cli.core.monitor.ClusterPoller.NodeEvent;
 import kvctl.protocol.ShardMap;
+import org.jspecify.annotations.Nullable;
 
 /** Broadcasts server-sent events to the open web UIs, with a bounded queue for each. */
 public final class WebUiBroadcaster {
@@ -19,7 +20,7 @@ public final class WebUiBroadcaster {
     /** The latest event of each kind that must be replayed to every newly opened web UI. */
     private final Map<String, String> retainedEvents = new HashMap<>();
 
-    private ShardMap publishedMap;
+    private @Nullable ShardMap publishedMap;
 
     /** The subscription of one open web UI. */
     public static final class Subscriber {
@@ -35,7 +36,7 @@ public final class WebUiBroadcaster {
         }
 
         /** Waits for the next event and returns it, or null if none arrives within the timeout. */
-        public String pollEvent(long timeoutMs) throws InterruptedException {
+        public @Nullable String pollEvent(long timeoutMs) throws InterruptedException {
             return queue.poll(timeoutMs, TimeUnit.MILLISECONDS);
         }
 

@@ -5,6 +5,7 @@ import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.protocol.Ack;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
 /** The {@code --ack} option, which selects when a write is acknowledged. It defaults to the shell's settings. */
@@ -14,7 +15,7 @@ public final class AckOption {
             paramLabel = "MODE",
             description = "When to acknowledge the write. quorum: once a majority has it on disk. leader: once"
                     + " the leader has it, so it may still be lost (KVCTL_ACK).")
-    private String mode;
+    private @Nullable String mode;
 
     public Ack requireQuorumAck(String operation) {
         return requireQuorumAck(mode, operation);
@@ -24,7 +25,7 @@ public final class AckOption {
      * Returns the acknowledgement mode from the option or the shell's settings, or null for the default of the
      * cluster's topology.
      */
-    public Ack resolve(Shell shell) {
+    public @Nullable Ack resolve(Shell shell) {
         return mode == null ? shell.settings().ack() : ConsistencyLevels.parseAck(mode);
     }
 
@@ -38,7 +39,7 @@ public final class AckOption {
      *
      * @throws UserException with the usage exit code, if the user requested acknowledgement by the leader alone
      */
-    public static Ack requireQuorumAck(String mode, String operation) {
+    public static Ack requireQuorumAck(@Nullable String mode, String operation) {
         if (mode != null && ConsistencyLevels.parseAck(mode) == Ack.LEADER) {
             throw UserException.usage(
                     operation + " needs --ack quorum: the leader alone can't know yet whether it applies.",

@@ -11,6 +11,7 @@ import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.view.ClusterView;
 import kvctl.protocol.ShardMap;
+import org.jspecify.annotations.Nullable;
 
 /** Queries the nodes of the connected cluster for their leaders and active faults. */
 public final class LiveClusterInfo implements NodeSelector.ClusterInfo {
@@ -20,7 +21,7 @@ public final class LiveClusterInfo implements NodeSelector.ClusterInfo {
     private final Shell shell;
     private final Connection connection;
     private final ShardMap map;
-    private ClusterView view;
+    private @Nullable ClusterView view;
 
     public LiveClusterInfo(Shell shell) {
         this.shell = shell;
@@ -52,7 +53,7 @@ public final class LiveClusterInfo implements NodeSelector.ClusterInfo {
      * election, because the previous leader may just have been partitioned away.
      */
     @Override
-    public String leader(ShardMap.Group group) {
+    public @Nullable String leader(ShardMap.Group group) {
         ClusterView.Node leader = clusterView().leader(group.groupId());
         if (leader == null) {
             leader = connection.awaitLeader(

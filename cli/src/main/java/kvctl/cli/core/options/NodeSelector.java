@@ -15,6 +15,7 @@ import kvctl.protocol.ShardMap;
 import kvctl.protocol.Shards;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Resolves node selector expressions to node names. A selector is one of:
@@ -49,6 +50,7 @@ public final class NodeSelector {
         ShardMap shardMap();
 
         /** Returns the name of the node that leads the group, or null if the group has no leader. */
+        @Nullable
         String leader(ShardMap.Group group);
 
         boolean isResponsive(String node);
@@ -76,7 +78,7 @@ public final class NodeSelector {
             }
 
             @Override
-            public String leader(ShardMap.Group group) {
+            public @Nullable String leader(ShardMap.Group group) {
                 return survey.leader(group.name());
             }
 
@@ -157,7 +159,7 @@ public final class NodeSelector {
      *
      * @throws UserException if there is no such group
      */
-    public static List<ShardMap.Group> resolveGroups(ShardMap map, String name) {
+    public static List<ShardMap.Group> resolveGroups(ShardMap map, @Nullable String name) {
         return name == null ? map.dataGroups() : List.of(resolveGroup(map, "leader:" + name));
     }
 

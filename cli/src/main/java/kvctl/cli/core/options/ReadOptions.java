@@ -7,6 +7,7 @@ import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.client.Reads;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
 /**
@@ -24,19 +25,19 @@ public final class ReadOptions {
                     + " leader-of:KEY or follower-of:KEY. each: rotate through the replicas.";
 
     @Option(names = "--read", paramLabel = "LEVEL", description = LEVEL_DESCRIPTION)
-    private String level;
+    private @Nullable String level;
 
     @Option(
             names = {"--from", "--from-node"},
             paramLabel = "NODE",
             description = NODE_DESCRIPTION)
-    private String from;
+    private @Nullable String from;
 
     /**
      * Returns the read mode from the options or the shell's settings, or null for the default of the cluster's
      * topology.
      */
-    public Reads resolve(Shell shell) {
+    public @Nullable Reads resolve(Shell shell) {
         return resolve(shell, level, from);
     }
 
@@ -46,7 +47,7 @@ public final class ReadOptions {
                 + (from == null ? "" : " --from " + CliText.quote(from));
     }
 
-    public static Reads resolve(Shell shell, String level, String from) {
+    public static Reads resolve(Shell shell, @Nullable String level, @Nullable String from) {
         Reads reads = level == null ? shell.settings().reads() : ConsistencyLevels.parseReadLevel(level);
         if (from == null) {
             return reads;

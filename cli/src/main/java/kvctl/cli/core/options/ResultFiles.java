@@ -10,6 +10,7 @@ import kvctl.cli.core.syntax.CliText;
 import kvctl.protocol.SymbolicLinks;
 import kvctl.text.FileErrorMessages;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Helpers for files that a command writes when it finishes, such as reports. The command may run for a long time, so it
@@ -28,7 +29,7 @@ public final class ResultFiles {
      *
      * @param file the file, or null if none was requested
      */
-    public static void checkWritable(Path file) {
+    public static void checkWritable(@Nullable Path file) {
         if (file == null) {
             return;
         }
@@ -54,7 +55,7 @@ public final class ResultFiles {
      * @param file the file, or null if none was requested
      * @return false if the file could not be written
      */
-    public static boolean write(Shell shell, String description, Path file, ContentWriter content) {
+    public static boolean write(Shell shell, String description, @Nullable Path file, ContentWriter content) {
         if (file == null) {
             return true;
         }

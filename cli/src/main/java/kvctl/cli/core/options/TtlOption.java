@@ -4,6 +4,7 @@ import kvctl.cli.core.shell.Shell;
 import kvctl.protocol.DurationFormat;
 import kvctl.protocol.Limits;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
 /** The {@code --ttl} option, which sets a key's time to live. */
@@ -13,7 +14,7 @@ public final class TtlOption {
             paramLabel = "TIME",
             description = "Expire the key after this time, such as 500ms, 30s, 2h or 7d. By default, the key"
                     + " never expires.")
-    private String text;
+    private @Nullable String text;
 
     /** Returns the TTL in milliseconds, or 0 if the key should not expire. */
     public long ttlMs(Shell shell) {

@@ -9,6 +9,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import kvctl.protocol.SymbolicLinks;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Replaces a file atomically. The data is written to a temporary file that is renamed on {@link #commit}, so an
@@ -16,11 +17,12 @@ import kvctl.protocol.SymbolicLinks;
  */
 public final class AtomicOutputStream extends OutputStream {
     private final OutputStream out;
-    private final Path file;
-    private final Path tempFile;
-    private final FileChannel channel;
+    private final @Nullable Path file;
+    private final @Nullable Path tempFile;
+    private final @Nullable FileChannel channel;
 
-    private AtomicOutputStream(OutputStream out, Path file, Path tempFile, FileChannel channel) {
+    private AtomicOutputStream(
+            OutputStream out, @Nullable Path file, @Nullable Path tempFile, @Nullable FileChannel channel) {
         this.out = out;
         this.file = file;
         this.tempFile = tempFile;

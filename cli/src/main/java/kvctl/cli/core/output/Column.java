@@ -4,6 +4,7 @@ import java.util.Locale;
 import kvctl.protocol.ByteSizeFormat;
 import kvctl.text.Bytes;
 import kvctl.text.Durations;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Describes one column of a command's result.
@@ -80,7 +81,7 @@ public record Column(String name, String heading, Kind kind, boolean isOptional)
      * Returns the cell value for the {@link #TTL} column: null if {@code ms} is 0, which means that the key does not
      * expire.
      */
-    public static Long ttlCellValue(long ms) {
+    public static @Nullable Long ttlCellValue(long ms) {
         return ms == 0 ? null : ms;
     }
 
@@ -93,7 +94,7 @@ public record Column(String name, String heading, Kind kind, boolean isOptional)
     }
 
     /** Formats a value of this column for display in a table. */
-    String formatCell(Object cell) {
+    String formatCell(@Nullable Object cell) {
         if (cell == null) {
             return "";
         }

@@ -4,6 +4,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.Locale;
+import org.jspecify.annotations.Nullable;
 
 /** Asks the user to confirm a destructive operation. */
 public final class ConfirmPrompt {
@@ -32,7 +33,7 @@ public final class ConfirmPrompt {
     }
 
     /** Reads one line from standard input, or returns null at the end of the input. */
-    public static String readLine(Console console) throws IOException {
+    public static @Nullable String readLine(Console console) throws IOException {
         ByteArrayOutputStream line = new ByteArrayOutputStream();
         int c = console.in().read();
         if (c < 0) {

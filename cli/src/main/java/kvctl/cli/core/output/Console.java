@@ -16,6 +16,7 @@ import java.util.Map;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import org.jline.terminal.Terminal;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The standard streams of a command. Standard output carries only the result; notices, progress, timing and errors go
@@ -83,7 +84,7 @@ public final class Console {
     private boolean ownsProcess;
     private int width;
     private int height;
-    private Terminal terminal;
+    private @Nullable Terminal terminal;
     private String impliedOption = "";
 
     /** Indicates which of standard input, output and error are terminals. */
@@ -324,11 +325,11 @@ public final class Console {
      * Returns the REPL's JLine terminal, or null outside the REPL. Commands must reuse it, because two terminal
      * instances would compete for keystrokes.
      */
-    public Terminal terminal() {
+    public @Nullable Terminal terminal() {
         return terminal;
     }
 
-    public void setTerminal(Terminal replTerminal) {
+    public void setTerminal(@Nullable Terminal replTerminal) {
         terminal = replTerminal;
     }
 

@@ -2,6 +2,7 @@ package kvctl.cli.core.output;
 
 import java.nio.charset.StandardCharsets;
 import kvctl.text.Bytes;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A minimal JSON writer. It exists so that a one-shot {@code get} does not have to load a JSON library to print one
@@ -17,19 +18,19 @@ public final class JsonWriter {
     private boolean needsComma;
 
     /** The name of the field whose value is written next, or null inside an array. */
-    private String currentField;
+    private @Nullable String currentField;
 
     /**
      * The console to which the buffered text is flushed when a long string makes it large, or null to keep all text in
      * memory.
      */
-    private final Console overflow;
+    private final @Nullable Console overflow;
 
     public JsonWriter() {
         this(null);
     }
 
-    JsonWriter(Console overflow) {
+    JsonWriter(@Nullable Console overflow) {
         this.overflow = overflow;
     }
 
@@ -57,7 +58,7 @@ public final class JsonWriter {
     }
 
     /** Writes a string value, or {@code null}. */
-    public JsonWriter stringValue(String value) {
+    public JsonWriter stringValue(@Nullable String value) {
         appendSeparator();
         if (value == null) {
             buffer.append("null");

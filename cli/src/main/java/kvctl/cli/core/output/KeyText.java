@@ -5,6 +5,7 @@ import kvctl.cli.core.syntax.InvisibleCharacters;
 import kvctl.protocol.Limits;
 import kvctl.text.Bytes;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /** Converts between keys and their text form in commands and messages. */
 public final class KeyText {
@@ -41,7 +42,7 @@ public final class KeyText {
      * Returns a hint about why a key may not have been found: it contains an invisible character, or it looks like a
      * glob pattern. Returns null if the key looks normal.
      */
-    public static String notFoundHint(byte[] key) {
+    public static @Nullable String notFoundHint(byte[] key) {
         String text = Bytes.toText(key);
         String invisibleHint = InvisibleCharacters.describe(text);
         if (invisibleHint != null) {
@@ -59,7 +60,7 @@ public final class KeyText {
     }
 
     /** Returns the text before the first {@code *} or {@code ?}, or null if the key contains neither. */
-    public static String prefixBeforeWildcard(String key) {
+    public static @Nullable String prefixBeforeWildcard(String key) {
         for (int i = 0; i < key.length(); i++) {
             if (key.charAt(i) == '*' || key.charAt(i) == '?') {
                 return key.substring(0, i);

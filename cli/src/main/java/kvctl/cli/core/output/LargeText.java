@@ -3,6 +3,7 @@ package kvctl.cli.core.output;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** Helpers for printing values of several megabytes, whose escaped form is too large to build in memory. */
 public final class LargeText {
@@ -50,7 +51,7 @@ public final class LargeText {
     }
 
     /** Replaces the middle of a very long message, such as one that quotes a value, with an ellipsis. */
-    public static String abbreviate(String message) {
+    public static String abbreviate(@Nullable String message) {
         return message == null || message.length() <= MAX_MESSAGE_CHARS
                 ? message
                 : message.substring(0, ABBREVIATED_CHARS) + "..."

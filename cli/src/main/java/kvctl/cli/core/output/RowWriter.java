@@ -8,6 +8,7 @@ import java.util.Map;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.text.Bytes;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Writes a tabular result in the output format that the user selected. Rows are streamed, except that a table buffers
@@ -24,7 +25,7 @@ public final class RowWriter implements AutoCloseable {
     private final String kind;
     private final boolean isSingleRow;
     private final List<Column> columns;
-    private final Table table;
+    private final @Nullable Table table;
     private final JsonWriter json;
     private boolean started;
     private boolean ended;
@@ -258,7 +259,7 @@ public final class RowWriter implements AutoCloseable {
         return out.toString();
     }
 
-    private static String toPlainText(Object cell) {
+    private static String toPlainText(@Nullable Object cell) {
         if (cell instanceof List<?> list) {
             return String.join(" ", list.stream().map(Object::toString).toList());
         } else if (cell instanceof Map<?, ?> map) {
@@ -281,7 +282,7 @@ public final class RowWriter implements AutoCloseable {
      *
      * @param value a number, a boolean, a byte array or a string
      */
-    public void writeTrailingField(String name, Object value) {
+    public void writeTrailingField(String name, @Nullable Object value) {
         if (format != Format.JSON) {
             return;
         }

@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
 import kvctl.text.Bytes;
+import org.jspecify.annotations.Nullable;
 
 /** Renders a human-readable table whose columns are aligned and separated by two spaces, without borders. */
 final class Table {
@@ -23,7 +24,7 @@ final class Table {
     private final StringBuilder out = new StringBuilder();
     private long pageBytes;
     private boolean hasPrinted;
-    private int[] widths;
+    private int @Nullable [] widths;
     private boolean[] hidden;
     private long rowsWritten;
 
@@ -34,7 +35,7 @@ final class Table {
      * @param largeValues for each column, a value that is escaped only while it is printed, or null. Its cell is empty,
      *     so it does not widen the column.
      */
-    private record Row(List<Color> colors, String[] cells, byte[][] largeValues) {}
+    private record Row(@Nullable List<Color> colors, String[] cells, byte @Nullable [] @Nullable [] largeValues) {}
 
     /**
      * Creates an empty table.

@@ -10,6 +10,7 @@ import org.jline.terminal.Size;
 import org.jline.terminal.Terminal;
 import org.jline.terminal.TerminalBuilder;
 import org.jline.utils.InfoCmp;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Saves and restores the settings of this process's terminal with the system's {@code stty}. JLine restores everything
@@ -71,7 +72,7 @@ public final class TerminalSettings implements AutoCloseable {
      * Returns the terminal type to use for a {@code TERM} value. A type that is missing from the terminfo database is
      * assumed to be a recent, xterm-compatible terminal.
      */
-    private static String resolveTerminalType(String name) {
+    private static String resolveTerminalType(@Nullable String name) {
         if (name == null || name.isEmpty() || name.equals("unknown")) {
             return Terminal.TYPE_DUMB;
         }

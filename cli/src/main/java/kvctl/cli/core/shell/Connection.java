@@ -36,6 +36,7 @@ import kvctl.protocol.Txn;
 import kvctl.text.Bytes;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The cluster client that commands use. It wraps {@link KvClient} in blocking calls that Ctrl-C can cancel, and
@@ -69,7 +70,7 @@ public final class Connection implements AutoCloseable {
     private final Target target;
     private final KvClient client;
     private final long restoredMs;
-    private ShardMap map;
+    private @Nullable ShardMap map;
     private boolean stale;
     private boolean isExplaining;
 
@@ -116,7 +117,7 @@ public final class Connection implements AutoCloseable {
      *
      * @param reads the read mode, or null for the default of the cluster's topology
      */
-    public Result get(byte[] key, Reads reads) {
+    public Result get(byte[] key, @Nullable Reads reads) {
         return awaitResult(key, getAsync(key, reads));
     }
 
@@ -145,13 +146,13 @@ public final class Connection implements AutoCloseable {
      *
      * @param id the request id of an earlier transaction to retry, or null for a new request
      */
-    public Result transact(String verb, Txn txn, RequestId id) {
+    public Result transact(String verb, Txn txn, @Nullable RequestId id) {
         shell.setInFlightWrite(verb + " " + KeyText.formatForMessage(txn.firstKey()));
         return awaitWrite(verb, txn.firstKey(), client().txnAsync(txn, id));
     }
 
     /** Starts a watch. Use {@link #await} to wait for its events. */
-    public Watch watch(KeyEvent.Scope scope, byte[] watched, String after) {
+    public Watch watch(KeyEvent.Scope scope, byte[] watched, @Nullable String after) {
         return client().watch(scope, watched, after);
     }
 
@@ -169,7 +170,7 @@ public final class Connection implements AutoCloseable {
     }
 
     /** Starts a scan that returns rows in key order. Use {@link #await} to wait for its pages. */
-    public Scan scan(byte[] prefix, byte[] from, long limit, Reads reads) {
+    public Scan scan(byte[] prefix, byte[] from, long limit, @Nullable Reads reads) {
         return client(reads).scan(prefix, from, limit);
     }
 
@@ -183,7 +184,7 @@ public final class Connection implements AutoCloseable {
      *
      * @param groupOf finds the group that has to serve the request; null if that is unknown
      */
-    private <T> T await(CompletableFuture<T> future, Function<ShardMap, ShardMap.Group> groupOf) {
+    private <T> T await(CompletableFuture<T> future, @Nullable Function<ShardMap, ShardMap.Group> groupOf) {
         try {
             return shell.await(future);
         } catch (KvException e) {
@@ -192,7 +193,7 @@ public final class Connection implements AutoCloseable {
     }
 
     /** Queries the status of all nodes and returns the combined view. */
-    public ClusterView fetchClusterView(ShardMap known) {
+    public ClusterView fetchClusterView(@Nullable ShardMap known) {
         return await(ClusterView.fetch(client(), known));
     }
 
@@ -230,7 +231,7 @@ public final class Connection implements AutoCloseable {
     }
 
     /** Waits until a node accepted by {@code isWanted} leads the group, and returns that node, or null on timeout. */
-    public ClusterView.Node awaitLeader(ShardMap known, int groupId, IntPredicate isWanted, long timeoutMs) {
+    public ClusterView.@Nullable Node awaitLeader(ShardMap known, int groupId, IntPredicate isWanted, long timeoutMs) {
         return shell.pollUntil(
                 timeoutMs,
                 POLL_INTERVAL_MS,
@@ -331,7 +332,7 @@ public final class Connection implements AutoCloseable {
      *
      * @param bytesPerS the rate limit; 0 removes the limit, and a negative value leaves it unchanged
      */
-    public void setMigrationPauseAndRate(String description, Boolean paused, long bytesPerS) {
+    public void setMigrationPauseAndRate(String description, @Nullable Boolean paused, long bytesPerS) {
         runTrackingInFlightWrite(
                 description, "kvctl migrations", () -> await(client().steerMovesAsync(paused, bytesPerS), CONTROLLER));
     }
@@ -388,7 +389,7 @@ public final class Connection implements AutoCloseable {
         return client;
     }
 
-    private KvClient client(Reads reads) {
+    private KvClient client(@Nullable Reads reads) {
         return reads == null ? client() : client().with(reads);
     }
 
@@ -426,7 +427,8 @@ public final class Connection implements AutoCloseable {
     }
 
     /** Creates the "outcome unknown" error for a write that the user cancelled while it was in flight. */
-    public static UserException cancelledWriteError(String description, String hint, Shell.CancelledException cause) {
+    public static UserException cancelledWriteError(
+            String description, @Nullable String hint, Shell.CancelledException cause) {
         return new UserException(
                 ExitCode.UNKNOWN_OUTCOME,
                 description + " was cancelled: outcome unknown, it may still be applied.",
@@ -481,7 +483,7 @@ public final class Connection implements AutoCloseable {
      *
      * @param includeDelays whether to include faults that only slow the cluster down
      */
-    private String describeBlockingFaults(Function<ShardMap, ShardMap.Group> groupOf, boolean includeDelays) {
+    private String describeBlockingFaults(@Nullable Function<ShardMap, ShardMap.Group> groupOf, boolean includeDelays) {
         isExplaining = true;
         try {
             ClusterView view = fetchClusterView(map);
@@ -528,7 +530,7 @@ public final class Connection implements AutoCloseable {
         }
     }
 
-    private String suggestSimilarKeys(byte[] key) {
+    private @Nullable String suggestSimilarKeys(byte[] key) {
         try {
             List<Response.Row> rows = await(scan(similarKeyPrefix(key), new byte[0], MAX_SIMILAR_KEYS, null)
                     .rest());

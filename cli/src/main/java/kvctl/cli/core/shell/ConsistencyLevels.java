@@ -10,6 +10,7 @@ import kvctl.protocol.Freshness;
 import kvctl.protocol.Response;
 import kvctl.text.Durations;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Parses the read consistency levels and write acknowledgement modes that users request, and describes responses that
@@ -55,14 +56,14 @@ public final class ConsistencyLevels {
     /**
      * Formats a read mode in the syntax that {@link #parseReadLevel(String)} accepts. Returns null if the mode is null.
      */
-    public static String format(Reads reads) {
+    public static @Nullable String format(@Nullable Reads reads) {
         return reads == null
                 ? null
                 : format(reads.level()) + (reads.maxAgeMs() == 0 ? "" : ":" + reads.maxAgeMs() + "ms");
     }
 
     /** Returns the name of the level in lower case, or null if the level is null. */
-    public static String format(Enum<?> level) {
+    public static @Nullable String format(@Nullable Enum<?> level) {
         return level == null ? null : level.name().toLowerCase(Locale.ROOT);
     }
 
@@ -85,7 +86,7 @@ public final class ConsistencyLevels {
      * Prints the freshness of a stale or lease read if standard error is a terminal. Prints nothing for a linearizable
      * read.
      */
-    public static void printFreshness(Shell shell, Result result) {
+    public static void printFreshness(Shell shell, @Nullable Result result) {
         if (result != null && result.relaxed() != null && shell.console().errIsTty()) {
             shell.printInfo(describeFreshness(result));
         }

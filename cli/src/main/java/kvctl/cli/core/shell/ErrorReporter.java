@@ -19,6 +19,7 @@ import kvctl.text.Bytes;
 import kvctl.text.ExitCode;
 import kvctl.text.FileErrorMessages;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Converts exceptions to a one-line message, a hint and an exit code, as specified under "Exit codes" in
@@ -26,7 +27,7 @@ import kvctl.text.UserException;
  */
 public final class ErrorReporter {
     private final Shell shell;
-    private UserException lastError;
+    private @Nullable UserException lastError;
     private boolean muted;
 
     ErrorReporter(Shell shell) {
@@ -34,7 +35,7 @@ public final class ErrorReporter {
     }
 
     /** Returns and clears the last reported error, or returns null if there is none. Used by {@code expect-error}. */
-    public UserException takeLastError() {
+    public @Nullable UserException takeLastError() {
         UserException taken = lastError;
         lastError = null;
         return taken;

@@ -10,6 +10,7 @@ import kvctl.cli.core.output.Console;
 import kvctl.cli.core.syntax.PastedPromptDetector;
 import kvctl.cli.core.syntax.Tokenizer;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /** Executes a tokenized command line. */
 public final class LineExecutor {
@@ -40,7 +41,7 @@ public final class LineExecutor {
      * Returns a range of the command line's tokens as a separate command line, without the semicolon that ends the
      * range.
      */
-    private static Tokenizer.Line sliceTokens(Tokenizer.Line line, int from, int to, String pipe) {
+    private static Tokenizer.Line sliceTokens(Tokenizer.Line line, int from, int to, @Nullable String pipe) {
         List<Tokenizer.Token> tokens = new ArrayList<>(line.tokens().subList(from, to));
         Tokenizer.Token last = tokens.get(tokens.size() - 1);
         if (to < line.tokens().size()) {

@@ -10,6 +10,7 @@ import java.util.function.Supplier;
 import kvctl.client.KvException;
 import kvctl.client.Result;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Pipelines requests: sends new ones while earlier ones are in flight, and processes the responses in request order.
@@ -28,7 +29,7 @@ public final class RequestPipeline<T> {
     private final Set<ByteBuffer> inFlightKeys = new HashSet<>();
     private long bytes;
     private T failedLabel;
-    private RuntimeException failure;
+    private @Nullable RuntimeException failure;
 
     private record PendingRequest<T>(T label, ByteBuffer key, long bytes, CompletableFuture<Result> response) {}
 
@@ -88,7 +89,7 @@ public final class RequestPipeline<T> {
     }
 
     /** Returns the exception of the first failed request, or null if no request has failed. */
-    public RuntimeException failure() {
+    public @Nullable RuntimeException failure() {
         return failure;
     }
 

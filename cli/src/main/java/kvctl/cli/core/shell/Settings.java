@@ -8,6 +8,7 @@ import kvctl.client.Reads;
 import kvctl.protocol.Ack;
 import kvctl.text.Durations;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The effective global options of one command. In increasing order of precedence, they come from the built-in defaults,
@@ -18,7 +19,13 @@ import kvctl.text.UserException;
  * @param reads the read mode; null if not specified
  * @param ack the write acknowledgement mode; null if not specified
  */
-public record Settings(String cluster, AuthOptions auth, OutputOptions output, Long timeoutMs, Reads reads, Ack ack) {
+public record Settings(
+        @Nullable String cluster,
+        AuthOptions auth,
+        OutputOptions output,
+        @Nullable Long timeoutMs,
+        @Nullable Reads reads,
+        @Nullable Ack ack) {
     /**
      * The options that determine which credentials are presented to the cluster.
      *
@@ -26,7 +33,8 @@ public record Settings(String cluster, AuthOptions auth, OutputOptions output, L
      * @param tls the certificate directory for nodes that are specified by address; null to look it up automatically
      * @param isDataOnly whether the command only reads and writes keys, in which case the admin token is not used
      */
-    public record AuthOptions(String tokenFile, String tls, boolean isDataOnly) {}
+    public record AuthOptions(
+            @Nullable String tokenFile, @Nullable String tls, boolean isDataOnly) {}
 
     private static final long DEFAULT_REQUEST_TIMEOUT_MS = 2_000;
 

@@ -21,6 +21,7 @@ import kvctl.cluster.view.Poll;
 import kvctl.cluster.view.Time;
 import kvctl.text.Bytes;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The state that the commands of one invocation, script or REPL session share: the streams, the settings and the
@@ -28,23 +29,23 @@ import kvctl.text.UserException;
  */
 public final class Shell implements AutoCloseable {
     private final Console console;
-    private final Cluster injectedCluster;
+    private final @Nullable Cluster injectedCluster;
     private final ErrorReporter errors = new ErrorReporter(this);
     private Settings baseSettings;
     private Settings settings;
-    private ScriptPosition position;
-    private Connection connection;
-    private Connection colocatedConnection;
+    private @Nullable ScriptPosition position;
+    private @Nullable Connection connection;
+    private @Nullable Connection colocatedConnection;
     private boolean isStdinReserved;
     private boolean isRepl;
     private boolean outputClosed;
-    private TimedResult lastResult;
-    private ReplListener replListener;
+    private @Nullable TimedResult lastResult;
+    private @Nullable ReplListener replListener;
     private int colocatedNodeId;
 
-    private volatile CompletableFuture<?> currentWait;
+    private volatile @Nullable CompletableFuture<?> currentWait;
     private volatile boolean cancelled;
-    private volatile String inFlightWrite;
+    private volatile @Nullable String inFlightWrite;
 
     /** The result and latency of a request, for the timing line that the REPL prints. */
     public record TimedResult(Result result, double latencyMs) {}
@@ -64,7 +65,7 @@ public final class Shell implements AutoCloseable {
      * @param injectedCluster the cluster that provides the commands' clients and clock; null to use this machine's
      *     network and clock
      */
-    public Shell(Console console, Settings baseSettings, Cluster injectedCluster) {
+    public Shell(Console console, Settings baseSettings, @Nullable Cluster injectedCluster) {
         this.injectedCluster = injectedCluster;
         this.console = console;
         this.baseSettings = baseSettings;
@@ -143,20 +144,20 @@ public final class Shell implements AutoCloseable {
     }
 
     /** Returns the listener for the lines entered in the REPL, or null if there is none. */
-    public ReplListener replListener() {
+    public @Nullable ReplListener replListener() {
         return replListener;
     }
 
-    public void setReplListener(ReplListener listener) {
+    public void setReplListener(@Nullable ReplListener listener) {
         replListener = listener;
     }
 
     /** Returns the position of the running command in its script, or null outside a script. */
-    public ScriptPosition scriptPosition() {
+    public @Nullable ScriptPosition scriptPosition() {
         return position;
     }
 
-    public void setScriptPosition(ScriptPosition newPosition) {
+    public void setScriptPosition(@Nullable ScriptPosition newPosition) {
         position = newPosition;
     }
 
@@ -273,7 +274,7 @@ public final class Shell implements AutoCloseable {
         return colocatedConnection;
     }
 
-    private Connection reuseOrReconnect(Connection existing, int nodeId) {
+    private Connection reuseOrReconnect(@Nullable Connection existing, int nodeId) {
         if (existing != null && existing.isReusableFor(settings.cluster())) {
             return existing;
         }
@@ -443,16 +444,16 @@ public final class Shell implements AutoCloseable {
      * Returns a description of the write that is in flight, or null if there is none. A terminating process uses it to
      * report that the outcome is unknown.
      */
-    public String inFlightWrite() {
+    public @Nullable String inFlightWrite() {
         return inFlightWrite;
     }
 
-    public void setInFlightWrite(String description) {
+    public void setInFlightWrite(@Nullable String description) {
         inFlightWrite = description;
     }
 
     /** Returns and clears the result of the last request, or returns null if there was none since the previous call. */
-    public TimedResult takeLastResult() {
+    public @Nullable TimedResult takeLastResult() {
         TimedResult taken = lastResult;
         lastResult = null;
         return taken;

@@ -17,6 +17,7 @@ import kvctl.text.ExitCode;
 import kvctl.text.FileErrorMessages;
 import kvctl.text.TextDecoder;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The addresses and credentials of a cluster that commands can connect to.
@@ -27,7 +28,12 @@ import kvctl.text.UserException;
  * @param dir the cluster's directory on this machine; null if the user specified addresses
  * @param credentials the credentials to present to the nodes
  */
-public record Target(String name, String clusterId, List<String> addresses, ClusterDir dir, Credentials credentials) {
+public record Target(
+        String name,
+        String clusterId,
+        List<String> addresses,
+        @Nullable ClusterDir dir,
+        Credentials credentials) {
     /**
      * Resolves the cluster that the settings specify by name or as {@code host:port[,host:port...]}. Defaults to the
      * local cluster.

@@ -17,6 +17,7 @@ import kvctl.protocol.Op;
 import kvctl.protocol.Response;
 import kvctl.protocol.Txn;
 import kvctl.text.Bytes;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A write to a single key, shared by all commands that write, together with the code that prints its result.
@@ -27,9 +28,16 @@ import kvctl.text.Bytes;
  * @param ack the acknowledgement mode, or null for the default of the cluster's topology
  * @param ttlMs the TTL for a put or CAS, or 0 if the key does not expire
  */
-public record WriteRequest(Op op, byte[] key, long version, byte[] value, RequestId id, Ack ack, long ttlMs) {
+public record WriteRequest(
+        Op op,
+        byte[] key,
+        long version,
+        byte @Nullable [] value,
+        @Nullable RequestId id,
+        @Nullable Ack ack,
+        long ttlMs) {
     /** Creates a write request without a TTL. */
-    public WriteRequest(Op op, byte[] key, long version, byte[] value, RequestId id, Ack ack) {
+    public WriteRequest(Op op, byte[] key, long version, byte @Nullable [] value, @Nullable RequestId id, Ack ack) {
         this(op, key, version, value, id, ack, 0);
     }
 
@@ -39,7 +47,7 @@ public record WriteRequest(Op op, byte[] key, long version, byte[] value, Reques
      *
      * @return the write, or null if the arguments are another command or need the full command's validation
      */
-    public static WriteRequest tryParseSimpleWrite(Shell shell, String... args) {
+    public static @Nullable WriteRequest tryParseSimpleWrite(Shell shell, String... args) {
         Op op = args.length == 3 ? Op.PUT : Op.DELETE;
         op = args.length == 3 && args[0].equals("append") ? Op.APPEND : op;
         if (args.length < 2 || args.length > 3 || !args[0].equals(op.word())) {

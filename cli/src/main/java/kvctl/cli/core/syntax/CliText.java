@@ -2,6 +2,7 @@ package kvctl.cli.core.syntax;
 
 import java.util.Collection;
 import kvctl.text.Bytes;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Text utilities for the CLI: quotes arguments so that the tokenizer reads them back unchanged, and suggests
@@ -100,7 +101,7 @@ public final class CliText {
      * Returns the known name with the smallest edit distance to the input, or null if none is close enough to be a
      * likely typo.
      */
-    public static String findClosest(String input, Collection<String> known) {
+    public static @Nullable String findClosest(String input, Collection<String> known) {
         String best = null;
         int bestDistance = Math.max(1, input.length() / 3) + 1;
         for (String candidate : known) {

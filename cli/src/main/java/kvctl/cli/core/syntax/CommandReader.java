@@ -7,6 +7,7 @@ import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.List;
 import kvctl.protocol.ByteSizeFormat;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Reads commands from a stream of lines. Each line is one command, unless a trailing backslash or an open quote
@@ -81,7 +82,7 @@ public final class CommandReader {
      * Returns the next command, or null at the end of the input. The command is incomplete if the input ends in the
      * middle of it.
      */
-    public Command next() throws IOException {
+    public @Nullable Command next() throws IOException {
         int first = line + 1;
         commandBytes = 0;
         Command command = null;

@@ -5,6 +5,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The registry of all commands and their metadata. Every new command needs a row here. The command tree, help,
@@ -352,7 +353,7 @@ public final class CommandTable {
     }
 
     /** Returns the metadata of the command or subcommand that the arguments start with, or null if there is none. */
-    public static CommandInfo lookup(String... args) {
+    public static @Nullable CommandInfo lookup(String... args) {
         CommandInfo subcommand = args.length < 2 ? null : COMMANDS.get(args[0] + " " + args[1]);
         return subcommand != null || args.length == 0 ? subcommand : COMMANDS.get(args[0]);
     }

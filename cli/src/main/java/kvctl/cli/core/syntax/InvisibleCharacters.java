@@ -1,6 +1,7 @@
 package kvctl.cli.core.syntax;
 
 import kvctl.text.Confusables;
+import org.jspecify.annotations.Nullable;
 
 /** Detects invisible characters, which make an argument differ from what the user sees. Stateless. */
 public final class InvisibleCharacters {
@@ -10,7 +11,7 @@ public final class InvisibleCharacters {
      * Describes an invisible character in the text as a clause such as "it contains an invisible ...", or returns null
      * if there is none.
      */
-    public static String describe(String text) {
+    public static @Nullable String describe(String text) {
         if (text.endsWith("\r")) {
             return "it ends with a carriage return (U+000D), as in a script with Windows line endings (tr -d"
                     + " '\\r' removes them)";

@@ -6,6 +6,7 @@ import kvctl.protocol.ByteSizeFormat;
 import kvctl.protocol.Limits;
 import kvctl.text.Bytes;
 import kvctl.text.Confusables;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Splits command lines into tokens. The same grammar applies in the REPL, to {@code -e}, in scripts and on standard
@@ -74,7 +75,13 @@ public final class Tokenizer {
      * @param commentOffset the offset at which a comment starts, or -1 if there is none
      * @param pipe the system shell command after {@code \|}, or null if there is none
      */
-    public record Line(State state, List<Token> tokens, String error, int errorOffset, int commentOffset, String pipe) {
+    public record Line(
+            State state,
+            List<Token> tokens,
+            @Nullable String error,
+            int errorOffset,
+            int commentOffset,
+            @Nullable String pipe) {
         /** Returns the values of the tokens as an argument array. */
         public String[] args() {
             String[] args = new String[tokens.size()];
@@ -264,7 +271,7 @@ public final class Tokenizer {
      * Returns an error message if an argument from the system shell looks like an option but starts with a typographic
      * dash, and null otherwise. An argument that contains whitespace must have been quoted, so it is accepted.
      */
-    public static String typographicDashError(String arg) {
+    public static @Nullable String typographicDashError(String arg) {
         int dashIndex = findTypographicDash(arg, 0);
         boolean hadQuotes = arg.chars().anyMatch(Tokenizer::isWhitespace);
         return dashIndex < 0 || hadQuotes
@@ -422,7 +429,7 @@ public final class Tokenizer {
      * Returns the name of the first typographic quote after the unclosed quote at index {@code open}, or null if there
      * is none. The user probably meant it as the closing quote.
      */
-    public static String findTypographicQuote(String text, int open) {
+    public static @Nullable String findTypographicQuote(String text, int open) {
         for (int i = open; i < text.length(); i++) {
             if (TYPOGRAPHIC_QUOTES.indexOf(text.charAt(i)) >= 0) {
                 return Confusables.formatCodePoint(text.charAt(i));

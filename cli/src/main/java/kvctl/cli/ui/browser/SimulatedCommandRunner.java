@@ -25,6 +25,7 @@ import kvctl.text.Bytes;
 import kvctl.text.Durations;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Interprets the commands of the web UI and its lessons against a {@link SimulatedRaftGroup}. The syntax is that of the CLI,
@@ -198,6 +199,7 @@ final class SimulatedCommandRunner {
      * Returns a description of the problem unless all nodes follow one leader, in which case it returns null. See
      * {@link kvctl.cli.ui.lesson.LessonCluster#findHealthProblem}.
      */
+    @Nullable
     String findHealthProblem() {
         ClusterSnapshot snapshot = group.captureState();
         boolean isHealthy =
@@ -311,7 +313,7 @@ final class SimulatedCommandRunner {
      *
      * @return the value, or null if the option is absent
      */
-    private static String takeOption(List<String> args, String name) {
+    private static @Nullable String takeOption(List<String> args, String name) {
         int at = args.indexOf(name);
         if (at < 0) {
             return null;

@@ -16,6 +16,7 @@ import kvctl.sim.SimNode;
 import kvctl.text.Bytes;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A key-value client for a {@link SimulatedRaftGroup}. Each log entry that it writes holds a unique number, by which the
@@ -37,6 +38,7 @@ final class SimulatedGroupClient {
          *
          * @return the result, or null if the command has not completed yet
          */
+        @Nullable
         CommandResult poll();
     }
 
@@ -126,7 +128,7 @@ final class SimulatedGroupClient {
         private final long deadlineMs;
         private final Function<SimNode, CommandResult> onSuccess;
         private int contactedNodeId;
-        private CommandResult result;
+        private @Nullable CommandResult result;
 
         /** True if the write may have been appended to a Raft log, in which case it must not be retried. */
         boolean mayHaveTakenEffect;
@@ -160,7 +162,7 @@ final class SimulatedGroupClient {
             contactedNodeId = node.nodeId();
             send(node, new CompletionCallback() {
                 @Override
-                public void onSuccess(long index, Object reply) {
+                public void onSuccess(long index, @Nullable Object reply) {
                     result = result == null ? onSuccess.apply(node) : result;
                 }
 

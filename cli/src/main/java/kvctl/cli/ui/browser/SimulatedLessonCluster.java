@@ -8,6 +8,7 @@ import kvctl.cli.ui.lesson.LessonCluster;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Adapts a {@link ReplayableSimulation} to {@link LessonCluster}, so that the interactive Raft lessons can run in the
@@ -69,7 +70,7 @@ final class SimulatedLessonCluster implements LessonCluster {
     }
 
     @Override
-    public String findHealthProblem() {
+    public @Nullable String findHealthProblem() {
         return simulation.commandRunner().findHealthProblem();
     }
 

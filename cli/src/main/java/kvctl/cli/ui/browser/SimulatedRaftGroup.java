@@ -22,6 +22,7 @@ import kvctl.sim.LinkFaults;
 import kvctl.sim.SimCluster;
 import kvctl.sim.SimNode;
 import kvctl.sim.Simulation;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A Raft group of five simulated nodes, which reports its state to the web UI in the same form as a real cluster.
@@ -56,7 +57,10 @@ final class SimulatedRaftGroup {
         final SimNode node;
         final NodeEventLog eventLog = new NodeEventLog(SimulatedRaftGroup.this::nowMs);
         long lastEventNumber;
+
+        @Nullable
         RaftStatus status;
+
         NodeSight diagnostics;
         List<EntryText> entries = List.of();
         NodeState state = NodeState.UP;

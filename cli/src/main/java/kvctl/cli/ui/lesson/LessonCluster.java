@@ -6,6 +6,7 @@ import kvctl.cli.core.monitor.ClusterSnapshot;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.ShardMap;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The cluster that a lesson runs on: either real nodes controlled through CLI commands, or simulated nodes in a
@@ -33,8 +34,10 @@ public interface LessonCluster extends AutoCloseable {
      *
      * @param error the error, or null if there was none
      */
-    record CommandResult(int exitCode, String output, UserException error) {
+    record CommandResult(
+            int exitCode, String output, @Nullable UserException error) {
         /** Returns the first line of the error message, or null if there was no error. */
+        @Nullable
         String errorSummary() {
             return error == null ? null : error.getMessage().split("\n")[0];
         }
@@ -43,6 +46,7 @@ public interface LessonCluster extends AutoCloseable {
     CommandResult run(String command, RunMode mode);
 
     /** Returns the latest shard map, or null if no node provides one. */
+    @Nullable
     ShardMap shardMap();
 
     /**
@@ -53,6 +57,7 @@ public interface LessonCluster extends AutoCloseable {
     List<FaultStatus> faults();
 
     /** Describes the first health check that the cluster fails, or returns null if the cluster is healthy. */
+    @Nullable
     String findHealthProblem();
 
     /**

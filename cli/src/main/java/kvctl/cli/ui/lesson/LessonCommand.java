@@ -11,6 +11,7 @@ import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.StopSignalHandler;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -42,7 +43,7 @@ public final class LessonCommand implements Callable<Integer> {
             paramLabel = "NAME",
             completionCandidates = LessonNameCandidates.class,
             description = "Name of a lesson.")
-    private String name;
+    private @Nullable String name;
 
     @Option(names = "--auto", description = "Run to the end without asking or waiting.")
     private boolean auto;

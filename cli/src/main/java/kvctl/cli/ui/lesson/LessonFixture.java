@@ -6,6 +6,7 @@ import kvctl.cli.core.syntax.CliText;
 import kvctl.cli.ui.lesson.LessonCluster.RunMode;
 import kvctl.cluster.SlowMotion;
 import kvctl.protocol.FaultStatus;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Handles the setup and cleanup of a lesson: controls the cluster's slow-motion factor and restores the cluster to a
@@ -45,6 +46,7 @@ final class LessonFixture {
     }
 
     /** Briefly describes the first health problem or the active faults, or returns null if the cluster has neither. */
+    @Nullable
     String findClusterProblem() {
         String healthProblem = cluster.findHealthProblem();
         int faultCount = healthProblem == null ? activeFaultIds().size() : 0;

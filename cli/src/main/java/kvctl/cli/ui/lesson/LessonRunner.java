@@ -12,6 +12,7 @@ import kvctl.cluster.SlowMotion;
 import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Runs one lesson. For each step it shows the text, asks the question, performs the actions on the cluster and explains
@@ -52,7 +53,7 @@ public final class LessonRunner {
      * @return a sentence with the number of correct guesses, or null if no guess was made
      * @throws UserException if the cluster is unsuitable for the lesson or does not behave as the lesson expects
      */
-    public String run() {
+    public @Nullable String run() {
         Navigation navigation;
         do {
             guessCount = 0;

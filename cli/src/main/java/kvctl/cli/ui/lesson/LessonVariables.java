@@ -17,6 +17,7 @@ import kvctl.protocol.Shards;
 import kvctl.text.Bytes;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The variables of a lesson, such as the leader's name. Most are bound when the lesson starts. The header of
@@ -34,7 +35,7 @@ final class LessonVariables {
 
     private final LessonCluster cluster;
     private final LessonFixture fixture;
-    private final ShardMap.Group group;
+    private final ShardMap.@Nullable Group group;
     private final Map<String, List<String>> bindings = new HashMap<>();
 
     /**
@@ -142,7 +143,7 @@ final class LessonVariables {
     }
 
     /** Waits until the group has a leader and returns its name, or null if none is elected in time. */
-    private String awaitLeader() {
+    private @Nullable String awaitLeader() {
         String[] found = new String[1];
         cluster.await(() -> {
             ClusterSnapshot snapshot = cluster.captureState();

@@ -1,6 +1,7 @@
 package kvctl.cli.ui.lesson;
 
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Presents a lesson to the user and collects input, in a terminal or in the web UI. Line breaks in the texts passed to
@@ -22,7 +23,7 @@ public interface LessonView {
      * @param guess the 1-based number of the selected choice, 0 if the input was not a choice, or null if the user did
      *     not guess
      */
-    record QuestionReply(Navigation navigation, Integer guess) {}
+    record QuestionReply(Navigation navigation, @Nullable Integer guess) {}
 
     /**
      * Asks the user for permission to repair the cluster before the lesson starts.
@@ -58,7 +59,7 @@ public interface LessonView {
      *
      * @param error the first line of the error message, or null if there was no error
      */
-    void showCommandResult(String output, String error);
+    void showCommandResult(String output, @Nullable String error);
 
     /**
      * Reveals the correct answer to the last question.
@@ -80,7 +81,7 @@ public interface LessonView {
      *
      * @param condition the condition that the nodes must confirm, or null once they have confirmed it
      */
-    default void showWaitingFor(String condition) {}
+    default void showWaitingFor(@Nullable String condition) {}
 
     /** Freezes the visualization until the next command, so that a transient state can be discussed. */
     default void freezeVisualization() {}

@@ -26,6 +26,7 @@ import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import org.jline.utils.Signals;
+import org.jspecify.annotations.Nullable;
 
 /** A {@link LessonCluster} of real nodes, which it controls by running CLI commands in a shell. */
 public final class ShellLessonCluster implements LessonCluster {
@@ -100,7 +101,7 @@ public final class ShellLessonCluster implements LessonCluster {
     }
 
     @Override
-    public ShardMap shardMap() {
+    public @Nullable ShardMap shardMap() {
         try {
             return shell.connection().fetchShardMapOrCached();
         } catch (KvException e) {

@@ -11,6 +11,7 @@ import kvctl.cli.core.output.ConfirmPrompt;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.TextWidth;
 import kvctl.cli.core.shell.Shell;
+import org.jspecify.annotations.Nullable;
 
 /** Presents a lesson as text in a terminal, and reads guesses from the keyboard or from a pipe. */
 final class TerminalLessonView implements LessonView {
@@ -110,7 +111,7 @@ final class TerminalLessonView implements LessonView {
 
     /** Prints only the command's output, because the command has already reported its own error. */
     @Override
-    public void showCommandResult(String output, String error) {
+    public void showCommandResult(String output, @Nullable String error) {
         output.lines().forEach(each -> printAndRecord("  " + each));
     }
 
@@ -136,7 +137,7 @@ final class TerminalLessonView implements LessonView {
      * Prompts for a line of input. Returns null if the lesson is unattended or the input has ended, and "q" if the
      * lesson was stopped.
      */
-    private String promptForInput(String question) {
+    private @Nullable String promptForInput(String question) {
         if (isStopped.getAsBoolean()) {
             return "q";
         }

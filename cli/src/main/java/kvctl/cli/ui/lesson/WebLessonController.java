@@ -5,13 +5,14 @@ import java.util.function.BiConsumer;
 import java.util.function.Supplier;
 import kvctl.cli.core.output.JsonWriter;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /** Starts and stops lessons for the web UI. At most one lesson runs at a time, on a dedicated thread. */
 public final class WebLessonController {
     private final List<Lesson> lessons;
     private final Supplier<LessonCluster> clusterFactory;
     private final BiConsumer<String, String> eventSink;
-    private volatile ActiveLesson activeLesson;
+    private volatile @Nullable ActiveLesson activeLesson;
 
     private record ActiveLesson(WebLessonView view, LessonCluster cluster, Thread thread) {}
 

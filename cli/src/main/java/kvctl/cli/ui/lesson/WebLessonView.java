@@ -5,6 +5,7 @@ import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
 import java.util.function.Consumer;
 import kvctl.cli.core.output.JsonWriter;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Presents one lesson in the web UI. Every change is published as a complete slide, so a browser that connects later
@@ -24,7 +25,7 @@ final class WebLessonView implements LessonView {
     private String verdict = "";
     private String command = "";
     private String result = "";
-    private String awaitedCondition;
+    private @Nullable String awaitedCondition;
     private boolean isFrozen;
 
     /**
@@ -159,7 +160,7 @@ final class WebLessonView implements LessonView {
      * visualization already shows the same information.
      */
     @Override
-    public void showCommandResult(String output, String error) {
+    public void showCommandResult(String output, @Nullable String error) {
         boolean isValue = command.startsWith("get ");
         result = error != null ? error : isValue ? output : "done";
         publishSlide();
@@ -187,7 +188,7 @@ final class WebLessonView implements LessonView {
     }
 
     @Override
-    public void showWaitingFor(String condition) {
+    public void showWaitingFor(@Nullable String condition) {
         awaitedCondition = condition;
         publishSlide();
     }

@@ -24,6 +24,7 @@ import kvctl.protocol.Way;
 import kvctl.text.Bytes;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Parameters;
@@ -66,7 +67,7 @@ public final class ExplainCommand {
     private String keyArg;
 
     /** The value argument as typed, or null for a read. */
-    private String valueArg;
+    private @Nullable String valueArg;
 
     public ExplainCommand(Shell shell) {
         this.shell = shell;
@@ -114,7 +115,7 @@ public final class ExplainCommand {
         }
     }
 
-    private int explain(String operationName, String keyText, String valueText) {
+    private int explain(String operationName, String keyText, @Nullable String valueText) {
         operation = operationName;
         keyArg = keyText;
         valueArg = valueText;

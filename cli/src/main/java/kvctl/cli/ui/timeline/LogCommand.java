@@ -21,6 +21,7 @@ import kvctl.protocol.Limits;
 import kvctl.protocol.NodeSight;
 import kvctl.protocol.ShardMap;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -64,13 +65,13 @@ public final class LogCommand implements Callable<Integer> {
             arity = "0..1",
             paramLabel = "NODE",
             description = "Names separated by commas, or leader:GROUP (default: all nodes).")
-    private String node;
+    private @Nullable String node;
 
     @Option(
             names = "-n",
             paramLabel = "ENTRIES",
             description = "Number of entries, counted from the end (default: as many as fit; in a pipe, 20).")
-    private Integer count;
+    private @Nullable Integer count;
 
     @Option(names = "--follow", description = "Keep the display up to date, until Ctrl-C.")
     private boolean follow;
@@ -152,7 +153,7 @@ public final class LogCommand implements Callable<Integer> {
     private void writeRows(
             List<ShardMap.Group> groups,
             Map<ShardMap.Node, NodePollResult> pollResults,
-            LogEntryTextIndex texts,
+            @Nullable LogEntryTextIndex texts,
             List<String> selectedNodes) {
         List<Column> columns = new ArrayList<>(List.of(
                 Column.ofText("group"),

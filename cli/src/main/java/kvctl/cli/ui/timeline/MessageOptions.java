@@ -4,6 +4,7 @@ import java.util.List;
 import java.util.Set;
 import kvctl.cli.core.monitor.MessageFilter;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
 /** The options of {@code timeline} that select messages exchanged by external programs. */
@@ -18,15 +19,18 @@ final class MessageOptions {
             paramLabel = "NODE",
             split = ",",
             description = "Only messages from or to these nodes; also 'clients' and 'services'.")
+    @Nullable
     List<String> lanes;
 
     @Option(names = "--type", paramLabel = "TYPE", split = ",", description = "Only messages of these types.")
+    @Nullable
     List<String> types;
 
     @Option(
             names = "--until",
             paramLabel = "TIME",
             description = "Only messages up to this time of day, such as 14:03:07.215.")
+    @Nullable
     String until;
 
     /**

@@ -20,6 +20,7 @@ import kvctl.cluster.local.ProgramHostDir;
 import kvctl.node.external.ExternalProgramDiagnostic;
 import kvctl.node.external.LoggedMessage;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Executes one invocation of {@code timeline --messages}. It only reads the cluster's files and does not contact any
@@ -46,7 +47,7 @@ final class MessageTimeline {
      *
      * @param sinceMs how far back from now to start, or null to start at the beginning of the log
      */
-    MessageTimeline(Shell shell, MessageOptions options, Long sinceMs, boolean follow) {
+    MessageTimeline(Shell shell, MessageOptions options, @Nullable Long sinceMs, boolean follow) {
         ClusterDir dir = Target.resolve(shell.console().env(), shell.settings()).dir();
         if (!ProgramHostDir.existsIn(dir)) {
             throw UserException.usage(
@@ -72,7 +73,7 @@ final class MessageTimeline {
      *
      * @param count how many of the most recent messages to print, or null for all
      */
-    void printMessages(Integer count) {
+    void printMessages(@Nullable Integer count) {
         position = files.findPosition(fromUs);
         if (count != null) {
             seekToLastMessages(count);

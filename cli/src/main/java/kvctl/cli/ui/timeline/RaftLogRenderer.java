@@ -16,6 +16,7 @@ import kvctl.protocol.NodeSight.Replica;
 import kvctl.protocol.QuorumHealth;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
+import org.jspecify.annotations.Nullable;
 
 /** Renders the Raft logs of one group for a terminal, with a row for each node and a cell for each entry. */
 final class RaftLogRenderer {
@@ -25,7 +26,7 @@ final class RaftLogRenderer {
     private final Console console;
     private final ShardMap map;
     private final ShardMap.Group group;
-    private final Integer count;
+    private final @Nullable Integer count;
     private final LogEntryTextIndex texts;
 
     /** Maps each symbol used in the rendered logs to its explanation. */
@@ -36,7 +37,8 @@ final class RaftLogRenderer {
      *
      * @param count the number of entries to show, or null for as many as fit the terminal width
      */
-    RaftLogRenderer(Console console, ShardMap map, ShardMap.Group group, Integer count, LogEntryTextIndex texts) {
+    RaftLogRenderer(
+            Console console, ShardMap map, ShardMap.Group group, @Nullable Integer count, LogEntryTextIndex texts) {
         this.console = console;
         this.map = map;
         this.group = group;

@@ -22,6 +22,7 @@ import kvctl.node.topology.Program;
 import kvctl.protocol.NodeSight;
 import kvctl.protocol.ShardMap;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -70,21 +71,21 @@ public final class TimelineCommand implements Callable<Integer> {
             arity = "0..1",
             paramLabel = "GROUP",
             description = "Name of a group (default: all groups that own shards).")
-    private String name;
+    private @Nullable String name;
 
     @Option(
             names = "--since",
             paramLabel = "TIME",
             converter = DurationConverter.class,
             description = "Show only the last TIME, such as 5m.")
-    private Long sinceMs;
+    private @Nullable Long sinceMs;
 
     @Option(
             names = "-n",
             paramLabel = "EVENTS",
             description =
                     "Number of events or messages, counted from the end (default: 40 on a terminal without --since, else all).")
-    private Integer count;
+    private @Nullable Integer count;
 
     @Option(names = "--follow", description = "Keep showing new events, until Ctrl-C.")
     private boolean follow;

@@ -20,6 +20,7 @@ import org.jline.utils.Display;
 import org.jline.utils.InfoCmp.Capability;
 import org.jline.utils.NonBlockingReader;
 import org.jline.utils.ShutdownHooks;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Puts the terminal into raw mode and switches to the alternate screen, for a full-screen command such as {@code top}.
@@ -43,7 +44,7 @@ final class FullScreenTerminal implements AutoCloseable {
     /**
      * The terminal modes to restore on close, or null if the terminal belongs to the REPL, which continues to use it.
      */
-    private final TerminalSettings modes;
+    private final @Nullable TerminalSettings modes;
 
     private final Display display;
     private final Attributes originalAttributes;
@@ -56,7 +57,7 @@ final class FullScreenTerminal implements AutoCloseable {
     private boolean restored;
     private volatile boolean shuttingDown;
 
-    private FullScreenTerminal(Console console, Terminal terminal, TerminalSettings modes) {
+    private FullScreenTerminal(Console console, Terminal terminal, @Nullable TerminalSettings modes) {
         this.console = console;
         this.terminal = terminal;
         this.modes = modes;
@@ -77,7 +78,7 @@ final class FullScreenTerminal implements AutoCloseable {
     }
 
     /** Enters full-screen mode. Returns null if the terminal is a dumb terminal, which can only print line by line. */
-    static FullScreenTerminal open(Console console) {
+    static @Nullable FullScreenTerminal open(Console console) {
         if (console.terminal() != null) {
             return isDumb(console.terminal()) ? null : new FullScreenTerminal(console, console.terminal(), null);
         }

@@ -11,6 +11,7 @@ import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.shell.Settings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Runs the commands triggered by key presses in {@code top}. They run one at a time on a background thread, so that the
@@ -26,7 +27,7 @@ final class HotkeyCommandRunner implements AutoCloseable {
     private final String commandPrefix;
     private final ExecutorService executor = Executors.newSingleThreadExecutor(HotkeyCommandRunner::newDaemonThread);
     private final List<CommandStatus> recentCommands = new ArrayList<>();
-    private volatile Shell runningShell;
+    private volatile @Nullable Shell runningShell;
 
     /**
      * The status of a command that was triggered by a key press.
@@ -34,7 +35,8 @@ final class HotkeyCommandRunner implements AutoCloseable {
      * @param command the command as it would be typed in a shell
      * @param error the error message, or null if the command has not failed
      */
-    record CommandStatus(String command, boolean isDone, String error) {}
+    record CommandStatus(
+            String command, boolean isDone, @Nullable String error) {}
 
     /**
      * Creates a runner for the commands of one cluster.
@@ -82,7 +84,7 @@ final class HotkeyCommandRunner implements AutoCloseable {
         }
     }
 
-    private String runAndCaptureError(String... args) {
+    private @Nullable String runAndCaptureError(String... args) {
         ByteArrayOutputStream discarded = new ByteArrayOutputStream();
         Console console = Console.withCapturedOutput(
                 discarded, discarded, parentShell.console().env());

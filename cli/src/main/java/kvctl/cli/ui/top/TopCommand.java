@@ -17,6 +17,7 @@ import kvctl.cli.core.syntax.CliText;
 import kvctl.protocol.ShardMap;
 import kvctl.text.UserException;
 import org.jline.terminal.Size;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 
 /**
@@ -44,7 +45,7 @@ public final class TopCommand implements Callable<Integer> {
     private final CommandRunner commands;
 
     /** The latest cluster snapshot and the time at which it was received. */
-    private volatile ReceivedSnapshot latest;
+    private volatile @Nullable ReceivedSnapshot latest;
 
     /**
      * The id of the selected node. It is reset to 0 when that node is removed, so that a key press does not affect the

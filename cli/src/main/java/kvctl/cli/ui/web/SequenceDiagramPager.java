@@ -25,6 +25,7 @@ import kvctl.cluster.local.ProgramHostDir;
 import kvctl.node.external.ExternalProgramDiagnostic;
 import kvctl.node.external.LoggedMessage;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Paginates the message log for the web UI's sequence diagram. Each request returns only the rows that fit on the
@@ -46,7 +47,10 @@ final class SequenceDiagramPager {
      * A row of the sequence diagram: either a message or a marker (a warning or a node state change). Exactly one of
      * the two is null.
      */
-    private record DiagramRow(long atUs, LoggedMessage message, TimelineMarker mark) {}
+    private record DiagramRow(
+            long atUs,
+            @Nullable LoggedMessage message,
+            @Nullable TimelineMarker mark) {}
 
     /**
      * Creates a pager for the message log of a cluster.

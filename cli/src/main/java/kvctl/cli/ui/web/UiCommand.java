@@ -15,6 +15,7 @@ import kvctl.cli.core.shell.Target;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -45,7 +46,7 @@ public final class UiCommand implements Callable<Integer> {
 
     private final Shell shell;
     private final CommandRunner commands;
-    private WebUi webUi;
+    private @Nullable WebUi webUi;
     private String servedClusterName;
 
     @Option(
@@ -60,7 +61,7 @@ public final class UiCommand implements Callable<Integer> {
             paramLabel = "HOST[:PORT]",
             description = "Also serve a read-only web UI for others at this address of your machine. It shows"
                     + " no keys or values except those written by lessons.")
-    private String share;
+    private @Nullable String share;
 
     @Option(
             names = "--simulated",
@@ -119,7 +120,7 @@ public final class UiCommand implements Callable<Integer> {
      * Serves the in-browser simulation until interrupted. Each browser simulates its own cluster, so spectators get the
      * same UI as the owner.
      */
-    private int serveSimulation(InetSocketAddress shareAddress) {
+    private int serveSimulation(@Nullable InetSocketAddress shareAddress) {
         InetSocketAddress address = shareAddress == null ? new InetSocketAddress("127.0.0.1", port) : shareAddress;
         try (WebUiServer server = WebUiServer.startForSimulation(address)) {
             printUrls(server.url(), null);
@@ -153,7 +154,7 @@ public final class UiCommand implements Callable<Integer> {
      *
      * @param spectatorUrl the read-only URL, or null if the UI is not shared
      */
-    private void printUrls(String url, String spectatorUrl) {
+    private void printUrls(String url, @Nullable String spectatorUrl) {
         if (shell.settings().format() == Format.AUTO) {
             shell.console().println(url);
             if (spectatorUrl != null) {

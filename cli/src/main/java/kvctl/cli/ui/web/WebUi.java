@@ -18,6 +18,7 @@ import kvctl.cluster.local.StoredTopology;
 import kvctl.node.topology.TopologyException;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The web UI of one cluster. Combines the cluster monitor, the lessons and up to two HTTP servers: one with full
@@ -31,8 +32,8 @@ final class WebUi implements AutoCloseable {
     /** Ends a running lesson when the JVM exits, so that Ctrl-C during a lesson also leaves the cluster healthy. */
     private final Thread shutdownHook;
 
-    private WebUiServer ownerServer;
-    private WebUiServer spectatorServer;
+    private @Nullable WebUiServer ownerServer;
+    private @Nullable WebUiServer spectatorServer;
 
     /**
      * Starts monitoring the cluster and serving the owner's web UI.
@@ -83,6 +84,7 @@ final class WebUi implements AutoCloseable {
         }
     }
 
+    @Nullable
     WebUiServer ownerServer() {
         return ownerServer;
     }

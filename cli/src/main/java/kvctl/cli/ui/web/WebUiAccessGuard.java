@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Set;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Access control for the web UI. The UI acts with its owner's rights, so every URL must contain a random secret, which
@@ -49,6 +50,7 @@ final class WebUiAccessGuard {
     }
 
     /** Returns the reason to reject the request, or null if the request is allowed. */
+    @Nullable
     String rejectionReason(HttpExchange exchange) {
         Headers headers = exchange.getRequestHeaders();
         String host = String.valueOf(headers.getFirst("Host"));

@@ -22,6 +22,7 @@ import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import kvctl.cli.core.monitor.WebUiBroadcaster;
 import kvctl.node.http.StaticAsset;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The HTTP server of the web UI. Serves the static files, streams cluster updates as server-sent events and, unless it
@@ -76,7 +77,7 @@ final class WebUiServer implements AutoCloseable {
     private final String host;
     private final WebUiAccessGuard guard;
     private final Semaphore streamPermits;
-    private final WebUiBroadcaster viewers;
+    private final @Nullable WebUiBroadcaster viewers;
     private final Map<String, UnaryOperator<String>> postHandlers;
 
     /**
@@ -91,7 +92,7 @@ final class WebUiServer implements AutoCloseable {
      */
     WebUiServer(
             InetSocketAddress address,
-            WebUiBroadcaster viewers,
+            @Nullable WebUiBroadcaster viewers,
             Map<String, UnaryOperator<String>> postHandlers,
             Supplier<List<String>> proxyHostNames)
             throws IOException {
@@ -179,7 +180,7 @@ final class WebUiServer implements AutoCloseable {
      * Returns the static file for a path, or null if there is none. A read-only server substitutes the display-only
      * script {@code feed.js} for {@code ui.js}.
      */
-    private StaticAsset findStaticFile(String path) throws IOException {
+    private @Nullable StaticAsset findStaticFile(String path) throws IOException {
         String name = path.isEmpty() ? "picture.html" : path.equals("ui.js") && isReadOnly() ? "feed.js" : path;
         if (!UI_FILES.contains(name)) {
             return StaticAsset.find(name);

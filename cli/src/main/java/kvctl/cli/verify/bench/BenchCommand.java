@@ -22,6 +22,7 @@ import kvctl.protocol.ShardMap;
 import kvctl.text.Durations;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 
@@ -170,7 +171,7 @@ public final class BenchCommand implements Callable<Integer> {
     }
 
     /** Returns the status of the first node that responds, or null if none does. */
-    private NodeStatus fetchAnyNodeStatus(KvClient client, ShardMap map) {
+    private @Nullable NodeStatus fetchAnyNodeStatus(KvClient client, ShardMap map) {
         for (ShardMap.Node node : map.nodes()) {
             try {
                 CompletableFuture<NodeStatus> status = client.statusAsync(node.nodeId(), STATUS_TIMEOUT_MS);
@@ -210,7 +211,7 @@ public final class BenchCommand implements Callable<Integer> {
         load.await(shell.settings().requestTimeoutMs() + DRAIN_TIMEOUT_MS);
     }
 
-    private void printProgress(long second, BenchResult previous, BenchResult current) {
+    private void printProgress(long second, @Nullable BenchResult previous, BenchResult current) {
         if (!shell.console().errIsTty()) {
             return;
         }

@@ -8,6 +8,7 @@ import java.util.OptionalLong;
 import java.util.Set;
 import java.util.function.IntPredicate;
 import kvctl.cli.verify.workload.Timeline;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A fault, leader election or shard migration that happened during a benchmark.
@@ -18,7 +19,7 @@ import kvctl.cli.verify.workload.Timeline;
  * @param slowestWrite the slowest write to the affected shards that was in flight during the incident, or null if there
  *     was none
  */
-record BenchIncident(Kind kind, String text, long fromNs, long toNs, TimeSeries.RequestSample slowestWrite) {
+record BenchIncident(Kind kind, String text, long fromNs, long toNs, TimeSeries.@Nullable RequestSample slowestWrite) {
     /** The type of a cluster event during a benchmark. */
     enum Kind {
         /** A fault that was injected deliberately. */

@@ -4,6 +4,7 @@ import java.nio.file.Path;
 import java.util.List;
 import kvctl.text.Durations;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
 /** The command-line options of {@code kvctl bench}, which are validated and converted to a {@link BenchPlan}. */
@@ -26,24 +27,24 @@ final class BenchOptions {
             names = "--clients",
             paramLabel = "N",
             description = "The number of concurrent requests (default 16; with --rate at most 1000).")
-    private Integer clients;
+    private @Nullable Integer clients;
 
     @Option(
             names = "--connections",
             paramLabel = "N",
             description = "The number of connections to each node, shared by the clients (default 1 per 1024"
                     + " clients, as in a typical application).")
-    private Integer connections;
+    private @Nullable Integer connections;
 
     @Option(
             names = "--rate",
             paramLabel = "N",
             description = "Send N requests per second, even if earlier ones are still waiting. Latency is measured from"
                     + " the scheduled time, so a pause shows in every request that it delayed.")
-    private Long rate;
+    private @Nullable Long rate;
 
     @Option(names = "--mix", paramLabel = "R/W", description = "Percentages of reads and writes (default 50/50).")
-    private String mix;
+    private @Nullable String mix;
 
     @Option(
             names = "--ycsb",
@@ -53,7 +54,7 @@ final class BenchOptions {
                     + "to 100 keys, 5 %% inserts. F: half reads, half read-modify-writes. All --keys are "
                     + "stored first. Unlike in YCSB, a record is one value of 1000 bytes instead of ten "
                     + "fields, and an update replaces all of it.")
-    private String ycsb;
+    private @Nullable String ycsb;
 
     @Option(
             names = "--dist",
@@ -61,14 +62,14 @@ final class BenchOptions {
             description = "Which keys are requested most: uniform (all equally; the default), latest (the newest; the "
                     + "default of --ycsb D), or zipf (a few random ones: zipfian 0.99, scrambled; the "
                     + "default of the other --ycsb workloads).")
-    private String distribution;
+    private @Nullable String distribution;
 
     @Option(
             names = "--keys",
             paramLabel = "N|random",
             description = "The number of keys (default 1000); or random: each write stores a new random key, and reads "
                     + "request one of those.")
-    private String keys;
+    private @Nullable String keys;
 
     @Option(
             names = "--key-size",
@@ -81,10 +82,10 @@ final class BenchOptions {
             names = "--value-size",
             paramLabel = "BYTES",
             description = "The length of a value (default 100; with --ycsb 1000).")
-    private Integer valueBytes;
+    private @Nullable Integer valueBytes;
 
     @Option(names = "--ops", paramLabel = "N", description = "Stop after N requests, instead of after --duration.")
-    private Long requests;
+    private @Nullable Long requests;
 
     @Option(
             names = "--fill",
@@ -93,13 +94,13 @@ final class BenchOptions {
     private boolean fill;
 
     @Option(names = "--duration", paramLabel = "TIME", description = "How long to send requests (default 10s).")
-    private String duration;
+    private @Nullable String duration;
 
     @Option(
             names = "--warmup",
             paramLabel = "TIME",
             description = "Send requests for this time before the measurement begins (default 1s; 0 for none).")
-    private String warmup;
+    private @Nullable String warmup;
 
     @Option(
             names = "--seed",
@@ -116,13 +117,14 @@ final class BenchOptions {
     private String prefix;
 
     @Option(names = "--shards", paramLabel = "N,N", description = "Use only keys of these shards (default: all).")
-    private String shards;
+    private @Nullable String shards;
 
     @Option(
             names = "--report",
             paramLabel = "FILE",
             description = "Write an HTML report: throughput and latency over time, with faults, elections and"
                     + " shard moves, and how long each delayed writes.")
+    @Nullable
     Path report;
 
     /**

@@ -9,6 +9,7 @@ import java.util.stream.Collectors;
 import kvctl.cli.core.output.HtmlTemplate;
 import kvctl.cli.core.output.HtmlText;
 import kvctl.cli.core.output.JsonWriter;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Renders benchmark results as a self-contained HTML report with summary metrics, charts annotated with cluster events,
@@ -82,7 +83,7 @@ final class BenchPage {
     }
 
     /** Formats a duration given in microseconds as milliseconds or seconds, with up to three significant digits. */
-    private static String formatDuration(Long us) {
+    private static String formatDuration(@Nullable Long us) {
         if (us == null) {
             return "–";
         }

@@ -2,6 +2,7 @@ package kvctl.cli.verify.bench;
 
 import java.util.Map;
 import org.HdrHistogram.Histogram;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The measurements of a benchmark run.
@@ -29,7 +30,13 @@ public record BenchResult(
      * A request count and latency percentiles in microseconds, accurate to 0.1%. The percentiles are null if no request
      * succeeded.
      */
-    record LatencySummary(long count, Long p50Us, Long p90Us, Long p99Us, Long p999Us, Long maxUs) {
+    record LatencySummary(
+            long count,
+            @Nullable Long p50Us,
+            @Nullable Long p90Us,
+            @Nullable Long p99Us,
+            @Nullable Long p999Us,
+            @Nullable Long maxUs) {
         static LatencySummary fromHistogram(Histogram histogram) {
             long count = histogram.getTotalCount();
             if (count == 0) {

@@ -15,6 +15,7 @@ import kvctl.protocol.Ack;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.ShardMap;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Prints benchmark results, either as human-readable tables or, in all other output formats, as one flat row with every
@@ -24,8 +25,8 @@ final class BenchResultWriter {
     private static final String OUTPUT_KIND = "bench";
 
     private final Shell shell;
-    private final String read;
-    private final String ack;
+    private final @Nullable String read;
+    private final @Nullable String ack;
     private final List<Column> columns = new ArrayList<>();
     private final List<Object> cells = new ArrayList<>();
 
@@ -36,7 +37,7 @@ final class BenchResultWriter {
      * @param ack when writes are acknowledged, or null for the topology's default
      * @throws UserException a usage error, if the results cannot be written in the selected output format
      */
-    BenchResultWriter(Shell shell, Reads reads, Ack ack) {
+    BenchResultWriter(Shell shell, @Nullable Reads reads, @Nullable Ack ack) {
         this.shell = shell;
         this.read = ConsistencyLevels.format(reads);
         this.ack = ConsistencyLevels.format(ack);
@@ -52,7 +53,7 @@ final class BenchResultWriter {
      * @param map the cluster's shard map
      * @param node the status of any one node, or null if no node responded
      */
-    void write(BenchPlan plan, BenchResult result, ShardMap map, NodeStatus node) {
+    void write(BenchPlan plan, BenchResult result, ShardMap map, @Nullable NodeStatus node) {
         if (shell.isTableOutput()) {
             printLatencyTable(result);
             shell.console().println("");
@@ -75,7 +76,7 @@ final class BenchResultWriter {
     }
 
     /** Returns short descriptions of the workload and the cluster for the HTML report. */
-    List<String> describeSettings(BenchPlan plan, ShardMap map, NodeStatus node) {
+    List<String> describeSettings(BenchPlan plan, ShardMap map, @Nullable NodeStatus node) {
         BenchPlan.Dataset dataset = plan.dataset();
         Workload workload = plan.workload();
         List<String> descriptions = new ArrayList<>();
@@ -219,11 +220,11 @@ final class BenchResultWriter {
         addNumberColumn(prefix + "max_us", latency.maxUs());
     }
 
-    private void addNumberColumn(String name, Number value) {
+    private void addNumberColumn(String name, @Nullable Number value) {
         addColumn(Column.ofInteger(name), value);
     }
 
-    private void addColumn(Column column, Object cell) {
+    private void addColumn(Column column, @Nullable Object cell) {
         columns.add(column);
         cells.add(cell);
     }

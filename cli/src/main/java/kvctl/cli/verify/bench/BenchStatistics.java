@@ -6,6 +6,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import kvctl.client.KvException;
 import org.HdrHistogram.Histogram;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Collects the latencies and failure counts of a benchmark run. The caller supplies all timestamps, in nanoseconds from
@@ -20,7 +21,7 @@ final class BenchStatistics {
     private final Map<Workload.OperationType, Histogram> latencies = new EnumMap<>(Workload.OperationType.class);
     private final Map<KvException.Code, Long> failureCounts = new EnumMap<>(KvException.Code.class);
     private final long startNs;
-    private KvException lastFailure;
+    private @Nullable KvException lastFailure;
     private boolean hasResponse;
     private boolean ended;
     private long endNs;
@@ -104,7 +105,7 @@ final class BenchStatistics {
     }
 
     /** Returns the failure counts by error code and the message of the last failure, or null if no request failed. */
-    synchronized String summarizeFailures() {
+    synchronized @Nullable String summarizeFailures() {
         if (lastFailure == null) {
             return null;
         }
@@ -115,7 +116,7 @@ final class BenchStatistics {
     }
 
     /** Returns the most recent request failure, or null if no request failed. */
-    synchronized KvException lastFailure() {
+    synchronized @Nullable KvException lastFailure() {
         return lastFailure;
     }
 }

@@ -12,6 +12,7 @@ import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
@@ -53,7 +54,7 @@ final class CompareCommand implements Callable<Integer> {
     private final Shell shell;
 
     @Parameters(paramLabel = "FILE", arity = "0..*", description = "Two or more saved results.")
-    private List<Path> files;
+    private @Nullable List<Path> files;
 
     CompareCommand(Shell shell) {
         this.shell = shell;
@@ -96,7 +97,7 @@ final class CompareCommand implements Callable<Integer> {
      * Returns true if a metric's value deserves a row in the comparison. Zero is omitted (for example, no scans),
      * except for the counts of errors and unknown outcomes.
      */
-    private static boolean shouldShowMetric(Object value, String name) {
+    private static boolean shouldShowMetric(@Nullable Object value, String name) {
         return value != null && (!value.equals(0L) || name.equals("errors") || name.equals("unknown"));
     }
 
@@ -182,7 +183,7 @@ final class CompareCommand implements Callable<Integer> {
         return cells.toArray();
     }
 
-    private static Double computeRatio(Object reference, Object value) {
+    private static @Nullable Double computeRatio(Object reference, Object value) {
         return reference instanceof Long from && value instanceof Long to && from != 0
                 ? Math.round(1_000.0 * to / from) / 1_000.0
                 : null;

@@ -11,6 +11,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import kvctl.client.KvClient;
 import kvctl.client.Result;
 import kvctl.cluster.view.Time;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Generates benchmark load from concurrent clients until it is stopped or all requests have been sent. In a closed-loop
@@ -34,7 +35,7 @@ public final class LoadGenerator {
     private final Time time;
     private final long startNs;
     private final BenchStatistics statistics;
-    private final TimeSeries timeSeries;
+    private final @Nullable TimeSeries timeSeries;
     private final AtomicInteger activeClients;
     private final CompletableFuture<Void> done = new CompletableFuture<>();
     private final AtomicReference<Throwable> fatalError = new AtomicReference<>();
@@ -46,7 +47,7 @@ public final class LoadGenerator {
     private long requestLimit;
     private boolean dispatchScheduled;
 
-    private LoadGenerator(BenchPlan plan, KeySpace keys, Time time, TimeSeries timeSeries) {
+    private LoadGenerator(BenchPlan plan, KeySpace keys, Time time, @Nullable TimeSeries timeSeries) {
         this.plan = plan;
         this.keys = keys;
         this.values = new ValueGenerator(plan.dataset().seed(), plan.dataset().valueBytes());
@@ -67,7 +68,7 @@ public final class LoadGenerator {
      * @param timeSeries a time series that starts now and receives every completed request, or null if none is needed
      */
     static LoadGenerator start(
-            BenchPlan plan, KeySpace keys, List<KvClient> connections, Time time, TimeSeries timeSeries) {
+            BenchPlan plan, KeySpace keys, List<KvClient> connections, Time time, @Nullable TimeSeries timeSeries) {
         LoadGenerator load = new LoadGenerator(plan, keys, time, timeSeries);
         SplittableRandom random = new SplittableRandom(plan.dataset().seed());
         for (int i = 0; i < plan.clients(); i++) {
@@ -186,7 +187,7 @@ public final class LoadGenerator {
      * @param found whether the requested data existed
      * @param node the node that served the request for group {@code groupId}, or null if several nodes were involved
      */
-    private record RequestResult(boolean found, String node, int groupId) {
+    private record RequestResult(boolean found, @Nullable String node, int groupId) {
         static final RequestResult NONE = new RequestResult(false, null, Result.NO_GROUP);
 
         static RequestResult fromClientResult(Result result, boolean found) {
@@ -244,7 +245,7 @@ public final class LoadGenerator {
             };
         }
 
-        private void onCompletion(PendingRequest request, RequestResult response, Throwable error) {
+        private void onCompletion(PendingRequest request, RequestResult response, @Nullable Throwable error) {
             try {
                 long nowNs = time.nowNs();
                 if (request.insertedIndex() >= 0) {

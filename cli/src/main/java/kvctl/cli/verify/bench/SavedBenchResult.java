@@ -12,6 +12,7 @@ import java.util.Map;
 import kvctl.text.FileErrorMessages;
 import kvctl.text.TextDecoder;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A benchmark result that was saved to a file with {@code bench -o json}, by this or any other release.
@@ -19,7 +20,7 @@ import kvctl.text.UserException;
  * @param fields the top-level fields in file order; integers are {@code Long}, and all other values are {@code String}
  *     or null
  */
-record SavedBenchResult(String file, Map<String, Object> fields) {
+record SavedBenchResult(String file, Map<String, @Nullable Object> fields) {
     private static final String SCHEMA = "kvctl/bench/1";
     private static final String SAVE_HINT = "kvctl bench -o json > FILE saves a result";
     private static final JsonFactory JSON = JsonFactory.builder()

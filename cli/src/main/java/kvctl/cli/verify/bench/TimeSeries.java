@@ -10,6 +10,7 @@ import java.util.function.Function;
 import java.util.function.IntPredicate;
 import java.util.stream.Stream;
 import org.HdrHistogram.Histogram;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Records a benchmark's throughput, latency and slowest writes in time buckets, which are widened as the run gets
@@ -42,7 +43,7 @@ final class TimeSeries {
      * @param fromNs when the request was sent or scheduled to be sent
      * @param node the node that served the request for group {@code groupId}, or null if no node responded
      */
-    record RequestSample(long fromNs, long toNs, String node, int groupId) {
+    record RequestSample(long fromNs, long toNs, @Nullable String node, int groupId) {
         long latencyNs() {
             return toNs - fromNs;
         }
@@ -168,6 +169,7 @@ final class TimeSeries {
      * Returns the slowest write to any of the given shards that was in flight between the two times, or null if there
      * was none.
      */
+    @Nullable
     RequestSample findSlowestWrite(IntPredicate shards, long fromNs, long toNs) {
         return slowestWritesTo(shards)
                 .filter(sample -> sample.toNs() - fromNs >= 0 && toNs - sample.fromNs() >= 0)

@@ -2,6 +2,7 @@ package kvctl.cli.verify.bench;
 
 import java.util.Locale;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The request mix and key distribution of a benchmark. Any request that is not a read, a scan or a read-modify-write is
@@ -15,7 +16,12 @@ import kvctl.text.UserException;
  * @param distribution how requests are distributed over the existing keys
  */
 record Workload(
-        String ycsb, int readPercent, int scanPercent, int rmwPercent, boolean inserts, KeyDistribution distribution) {
+        @Nullable String ycsb,
+        int readPercent,
+        int scanPercent,
+        int rmwPercent,
+        boolean inserts,
+        KeyDistribution distribution) {
     /** The types of benchmark request. Their lower-case names appear in the results. */
     enum OperationType {
         READ,

@@ -31,6 +31,7 @@ import kvctl.text.Bytes;
 import kvctl.text.Durations;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -85,7 +86,7 @@ public final class CheckCommand implements Callable<Integer> {
 
     private final Shell shell;
     private final Supplier<SystemUnderTest> clusterFactory;
-    private CheckRun backgroundRun;
+    private @Nullable CheckRun backgroundRun;
     private RunSettings backgroundSettings;
 
     @Parameters(
@@ -93,7 +94,7 @@ public final class CheckCommand implements Callable<Integer> {
             paramLabel = "FILE",
             description = "The recorded history; - is standard input. Several files, such as one per client,"
                     + " are checked as one history.")
-    private List<Path> files;
+    private @Nullable List<Path> files;
 
     @Option(names = "--report", paramLabel = "FILE", description = "Write an HTML report.")
     private Path report;
@@ -102,14 +103,14 @@ public final class CheckCommand implements Callable<Integer> {
             names = "--read",
             paramLabel = "LEVEL",
             description = "The consistency level of the reads in FILE: linearizable (default), stale, or stale:500ms.")
-    private String level;
+    private @Nullable String level;
 
     @Option(
             names = "--initial",
             paramLabel = "VALUE",
             description =
                     "The value of every key in FILE before the first operation; nil: the key did not exist (default).")
-    private String initial;
+    private @Nullable String initial;
 
     /**
      * Creates the command.
@@ -159,7 +160,7 @@ public final class CheckCommand implements Callable<Integer> {
     // --- Running a workload ---
 
     private CheckRun startCheck(
-            CheckOptions options, RunSettings settings, NemesisOptions nemesis, String kinds, long forMs) {
+            CheckOptions options, RunSettings settings, NemesisOptions nemesis, @Nullable String kinds, long forMs) {
         LinearizabilityWorkload.Options load = options.toWorkloadOptions(settings.findings());
         ResultFiles.checkWritable(settings.history());
         ResultFiles.checkWritable(settings.report());
@@ -194,10 +195,11 @@ public final class CheckCommand implements Callable<Integer> {
             int minOps,
             long seed,
             String workloadArgs,
-            Reads reads,
+            @Nullable Reads reads,
             Ack ack,
-            ExternalProgramReporter findings) {
+            @Nullable ExternalProgramReporter findings) {
         /** Returns the external program's first violation of a Raft invariant, or null if there is none. */
+        @Nullable
         ExternalProgramDiagnostic firstRaftViolation() {
             return findings == null ? null : findings.firstRaftViolation();
         }
@@ -318,7 +320,7 @@ public final class CheckCommand implements Callable<Integer> {
     }
 
     private boolean writeHtmlReport(
-            Path reportFile, Verdict verdict, History history, Timeline timeline, String title) {
+            Path reportFile, Verdict verdict, History history, @Nullable Timeline timeline, String title) {
         return ResultFiles.write(
                 shell, "The report", reportFile, file -> ReportPage.write(file, verdict, history, timeline, title));
     }
@@ -343,9 +345,9 @@ public final class CheckCommand implements Callable<Integer> {
      */
     private void printVerdict(
             Verdict verdict,
-            TxnCheck.Finding txnFinding,
+            TxnCheck.@Nullable Finding txnFinding,
             History history,
-            CheckRun.Recording recording,
+            CheckRun.@Nullable Recording recording,
             long seed,
             long checkTimeMs) {
         long failed = history.operations().stream()

@@ -9,6 +9,7 @@ import kvctl.client.Reads;
 import kvctl.protocol.Ack;
 import kvctl.protocol.Freshness;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
@@ -25,19 +26,19 @@ final class CheckOptions {
     private int clients;
 
     @Option(names = "--keys", paramLabel = "N", description = "The number of keys (default 200; 10 for a program).")
-    private Integer keys;
+    private @Nullable Integer keys;
 
     @Option(
             names = "--ops-per-s",
             paramLabel = "N",
             description = "The maximum number of requests per second (default 2000; 200 for a program; 0: no limit).")
-    private Integer rate;
+    private @Nullable Integer rate;
 
     @Option(
             names = "--seed",
             paramLabel = "N",
             description = "The random seed for the workload and the faults (default: random).")
-    private Long seed;
+    private @Nullable Long seed;
 
     @Option(
             names = "--report",
@@ -50,6 +51,7 @@ final class CheckOptions {
             paramLabel = "FILE",
             description = "Write the history: one JSON object per operation, or Jepsen's EDN if the name of FILE ends "
                     + "with .edn.")
+    @Nullable
     Path history;
 
     @Option(
@@ -57,6 +59,7 @@ final class CheckOptions {
             paramLabel = "N",
             description = "The number of operations needed for a verdict (default 1000; 100 for a program). A"
                     + " quarter of them must be successful reads, and a quarter writes that took effect.")
+    @Nullable
     Integer minOps;
 
     @Option(
@@ -99,7 +102,7 @@ final class CheckOptions {
      *
      * @throws UserException a usage error, if transactions cannot be checked with these settings
      */
-    void validateTxnOption(boolean externalProgram, Reads reads, Ack acks) {
+    void validateTxnOption(boolean externalProgram, @Nullable Reads reads, Ack acks) {
         String requirement = null;
         if (externalProgram) {
             requirement = "kvctl's own nodes, and this cluster runs a program";
@@ -120,7 +123,7 @@ final class CheckOptions {
      *
      * @param findings the diagnostics of the external program, or null if the cluster runs kvctl's own nodes
      */
-    LinearizabilityWorkload.Options toWorkloadOptions(ExternalProgramReporter findings) {
+    LinearizabilityWorkload.Options toWorkloadOptions(@Nullable ExternalProgramReporter findings) {
         if (clients < 1 || clients > MAX_CLIENTS) {
             throw UserException.usage("--clients must be from 1 to " + MAX_CLIENTS + ", not " + clients + ".", null);
         }

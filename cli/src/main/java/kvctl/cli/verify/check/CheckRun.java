@@ -15,6 +15,7 @@ import kvctl.cli.verify.workload.LinearizabilityWorkload;
 import kvctl.cli.verify.workload.SystemUnderTest;
 import kvctl.cli.verify.workload.Timeline;
 import kvctl.client.KvClient;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One run of a consistency check: a workload that records its history, a cluster monitor and an optional nemesis (fault
@@ -38,10 +39,10 @@ final class CheckRun implements AutoCloseable {
     private final ClusterMonitor monitor;
     private final long startNs;
     private final LinearizabilityWorkload workload;
-    private final Nemesis nemesis;
+    private final @Nullable Nemesis nemesis;
 
     /** The transactional workload, or null if this run uses no transactions. */
-    private final TxnWorkload txns;
+    private final @Nullable TxnWorkload txns;
 
     /**
      * Everything that was recorded during a check run.
@@ -50,7 +51,11 @@ final class CheckRun implements AutoCloseable {
      *     {@code history} is only a simplified view of it
      * @param lastFailure the error message of the most recent failed request, or null if no request failed
      */
-    record Recording(History history, TxnHistory txns, Timeline timeline, String lastFailure) {}
+    record Recording(
+            History history,
+            @Nullable TxnHistory txns,
+            Timeline timeline,
+            @Nullable String lastFailure) {}
 
     /**
      * Starts the workload, the cluster monitor and, if there is a fault schedule, the nemesis.
@@ -63,7 +68,7 @@ final class CheckRun implements AutoCloseable {
             LinearizabilityWorkload.Options options,
             boolean transactional,
             UnaryOperator<KvClient> configureClient,
-            NemesisSchedule schedule,
+            @Nullable NemesisSchedule schedule,
             Consumer<String> logger) {
         this.cluster = cluster;
         for (int i = 0; i < Math.min(MAX_CONNECTIONS, options.clients()); i++) {

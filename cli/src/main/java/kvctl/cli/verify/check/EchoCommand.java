@@ -14,6 +14,7 @@ import kvctl.protocol.ShardMap;
 import kvctl.text.Bytes;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 
 /**
@@ -59,7 +60,7 @@ final class EchoCommand implements Callable<Integer> {
      *
      * @return a description of the incorrect reply, or null if the reply is correct
      */
-    private String verifyEcho(ShardMap.Node node, String text) throws IOException {
+    private @Nullable String verifyEcho(ShardMap.Node node, String text) throws IOException {
         String body = new JsonWriter()
                 .beginContainer('{')
                 .fieldName("type")
@@ -77,7 +78,7 @@ final class EchoCommand implements Callable<Integer> {
     /**
      * Returns the value of a top-level string field of a JSON object, or null if the field is missing or not a string.
      */
-    private static String readStringField(String json, String fieldName) throws IOException {
+    private static @Nullable String readStringField(String json, String fieldName) throws IOException {
         try (JsonParser in = new JsonFactory().createParser(json)) {
             in.nextToken();
             for (String name = in.nextFieldName(); name != null; name = in.nextFieldName()) {

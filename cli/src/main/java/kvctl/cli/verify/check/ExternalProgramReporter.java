@@ -23,6 +23,7 @@ import kvctl.cluster.process.ExternalProgramCommand;
 import kvctl.node.external.ExternalProgramDiagnostic;
 import kvctl.node.external.LoggedMessage;
 import kvctl.node.topology.Topology;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Reports the diagnostics and messages that were logged for a user's external program during a linearizability check.
@@ -69,11 +70,12 @@ final class ExternalProgramReporter {
     }
 
     /** Returns the first violation of a Raft invariant since the check started, or null if there is none. */
+    @Nullable
     ExternalProgramDiagnostic firstRaftViolation() {
         return findDiagnosticSinceStart(ExternalProgramDiagnostic.Kind.RAFT);
     }
 
-    private ExternalProgramDiagnostic findDiagnosticSinceStart(ExternalProgramDiagnostic.Kind kind) {
+    private @Nullable ExternalProgramDiagnostic findDiagnosticSinceStart(ExternalProgramDiagnostic.Kind kind) {
         return hostDir.readDiagnostics(startMs).stream()
                 .filter(diagnostic -> diagnostic.kind() == kind)
                 .findFirst()
@@ -84,7 +86,7 @@ final class ExternalProgramReporter {
      * Combines the history's verdict with the program's diagnostics. A violated Raft invariant fails the check even if
      * no client has observed it yet, and a program that has crashed cannot pass.
      */
-    Verdict mergeDiagnosticsIntoVerdict(Verdict verdict, ExternalProgramDiagnostic raftViolation) {
+    Verdict mergeDiagnosticsIntoVerdict(Verdict verdict, @Nullable ExternalProgramDiagnostic raftViolation) {
         ExternalProgramDiagnostic worst =
                 raftViolation != null ? raftViolation : findDiagnosticSinceStart(ExternalProgramDiagnostic.Kind.END);
         if (worst == null || verdict.kind() == Verdict.Kind.VIOLATED) {
@@ -130,7 +132,7 @@ final class ExternalProgramReporter {
      * Prints the messages that preceded a violation. A violated Raft invariant takes precedence over an incorrect
      * response, because it is closer to the root cause.
      */
-    private void printMessagesBeforeViolation(Verdict verdict, ExternalProgramDiagnostic raftViolation) {
+    private void printMessagesBeforeViolation(Verdict verdict, @Nullable ExternalProgramDiagnostic raftViolation) {
         try {
             if (raftViolation != null) {
                 printLastMessages(raftViolation.node(), raftViolation.atMs() * 1000 + 1000, List.of());

@@ -10,6 +10,7 @@ import java.util.stream.Collectors;
 import kvctl.check.Call;
 import kvctl.check.Operation;
 import kvctl.check.Verdict;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The operations that demonstrate a violation, in the order in which the report lists them: first the longest valid
@@ -37,7 +38,12 @@ record FailingWindow(List<Row> rows, int totalOperations) {
      * @param keyState the key's value after the operation (before it, for the operation that cannot be linearized), or
      *     null if unknown
      */
-    record Row(Operation operation, int step, boolean stuck, boolean resultIgnored, String keyState) {
+    record Row(
+            Operation operation,
+            int step,
+            boolean stuck,
+            boolean resultIgnored,
+            @Nullable String keyState) {
         static final int NOT_LINEARIZED = 0;
     }
 
@@ -103,7 +109,7 @@ record FailingWindow(List<Row> rows, int totalOperations) {
         private boolean known;
 
         /** The key's current value, or null if the key does not exist. */
-        private String value;
+        private @Nullable String value;
 
         private long version = Operation.NOT_TOLD;
 
@@ -141,12 +147,13 @@ record FailingWindow(List<Row> rows, int totalOperations) {
             }
         }
 
-        private void set(String newValue, long newVersion) {
+        private void set(@Nullable String newValue, long newVersion) {
             known = true;
             value = newValue;
             version = newVersion;
         }
 
+        @Nullable
         String format() {
             String versionSuffix = version > 0 ? " v" + version : "";
             if (known) {

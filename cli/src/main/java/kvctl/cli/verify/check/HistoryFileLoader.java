@@ -16,6 +16,7 @@ import kvctl.check.TxnHistory;
 import kvctl.cli.core.shell.Shell;
 import kvctl.text.FileErrorMessages;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /** Loads an operation history from the files named on the command line, where {@code -} means standard input. */
 final class HistoryFileLoader {
@@ -43,6 +44,7 @@ final class HistoryFileLoader {
     }
 
     /** Returns the transaction history, or null if the files contain no transactions. */
+    @Nullable
     TxnHistory txnHistory() {
         return txns;
     }

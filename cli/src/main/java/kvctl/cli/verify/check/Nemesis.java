@@ -7,6 +7,7 @@ import java.util.function.Consumer;
 import kvctl.cli.verify.workload.SystemUnderTest;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A fault injector, named after Jepsen's nemesis. It executes a {@link NemesisSchedule} on a dedicated thread by running kvctl
@@ -22,7 +23,7 @@ final class Nemesis implements AutoCloseable {
     private final Thread thread;
     private final long startNs;
     private int injectedFaultCount;
-    private String failure;
+    private @Nullable String failure;
 
     /**
      * Starts the thread that injects the scheduled faults.

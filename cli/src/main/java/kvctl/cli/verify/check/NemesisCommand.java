@@ -9,6 +9,7 @@ import kvctl.cli.verify.workload.SystemUnderTest;
 import kvctl.text.Durations;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -33,7 +34,7 @@ public final class NemesisCommand {
     private final Shell shell;
     private final Supplier<SystemUnderTest> clusterFactory;
     private SystemUnderTest cluster;
-    private Nemesis backgroundNemesis;
+    private @Nullable Nemesis backgroundNemesis;
 
     /**
      * Creates the command.
@@ -66,7 +67,7 @@ public final class NemesisCommand {
         private String time;
 
         @Option(names = "--seed", paramLabel = "N", description = "The random seed for the schedule (default: random).")
-        private Long seed;
+        private @Nullable Long seed;
 
         @Mixin
         private final NemesisOptions nemesis = new NemesisOptions();

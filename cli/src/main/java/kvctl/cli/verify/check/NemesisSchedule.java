@@ -11,6 +11,7 @@ import java.util.random.RandomGenerator;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A fault injection schedule, generated in advance from a random seed. Faults are injected one at a time, and each is
@@ -63,7 +64,12 @@ record NemesisSchedule(List<ScheduledFault> faults) {
      * @param healAtMs when the fault is removed
      * @param healCommand the kvctl command that removes the fault, or null if the fault ends on its own
      */
-    record ScheduledFault(FaultType kind, long atMs, String command, long healAtMs, String healCommand) {}
+    record ScheduledFault(
+            FaultType kind,
+            long atMs,
+            String command,
+            long healAtMs,
+            @Nullable String healCommand) {}
 
     /**
      * The nodes, groups and shards that faults can target.
@@ -212,7 +218,7 @@ record NemesisSchedule(List<ScheduledFault> faults) {
     }
 
     /** Returns the command that undoes the given fault command, or null if the fault ends on its own. */
-    static String healCommandFor(String command) {
+    static @Nullable String healCommandFor(String command) {
         return switch (command.split(" ", 2)[0]) {
             case "kill" -> "start all --wait 0";
             case "pause" -> "resume all";

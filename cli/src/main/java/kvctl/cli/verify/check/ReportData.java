@@ -14,6 +14,7 @@ import kvctl.check.Verdict;
 import kvctl.cli.core.output.HtmlText;
 import kvctl.cli.core.output.JsonWriter;
 import kvctl.cli.verify.workload.Timeline;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Builds the JSON data that the script of the HTML check report draws. The JSON is safe to embed in HTML and stays
@@ -31,13 +32,13 @@ final class ReportData {
 
     private final Verdict verdict;
     private final History history;
-    private final Timeline timeline;
+    private final @Nullable Timeline timeline;
     private final ReportTimeRange span;
     private final FailingWindow window;
     private final List<String> omissions = new ArrayList<>();
     private int remainingBytes;
 
-    ReportData(Verdict verdict, History history, Timeline timeline, int maxBytes) {
+    ReportData(Verdict verdict, History history, @Nullable Timeline timeline, int maxBytes) {
         this.verdict = verdict;
         this.history = history;
         this.timeline = timeline;

@@ -3,6 +3,7 @@ package kvctl.cli.verify.check;
 import java.util.Locale;
 import kvctl.check.Operation;
 import kvctl.cli.core.output.HtmlText;
+import org.jspecify.annotations.Nullable;
 
 /** Formats operations, their results and timestamps as text for the check report. This class is stateless. */
 final class ReportFormatter {
@@ -26,7 +27,7 @@ final class ReportFormatter {
     }
 
     /** Formats the version or value that a CAS operation expects, or returns null for other operations. */
-    static String formatCasExpectation(Operation op, int maxChars) {
+    static @Nullable String formatCasExpectation(Operation op, int maxChars) {
         if (op.kind() != Operation.Kind.CAS) {
             return null;
         }

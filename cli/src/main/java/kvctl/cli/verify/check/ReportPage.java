@@ -10,6 +10,7 @@ import kvctl.check.Verdict;
 import kvctl.cli.core.output.HtmlTemplate;
 import kvctl.cli.core.output.HtmlText;
 import kvctl.cli.verify.workload.Timeline;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Renders the result of a check as a self-contained HTML report. The report shows the violation first, then the
@@ -28,7 +29,8 @@ final class ReportPage {
      * @param timeline the cluster events during the run, or null if only the history is available
      * @throws IOException if the file cannot be written
      */
-    static void write(Path file, Verdict verdict, History history, Timeline timeline, String title) throws IOException {
+    static void write(Path file, Verdict verdict, History history, @Nullable Timeline timeline, String title)
+            throws IOException {
         Files.writeString(file, render(verdict, history, timeline, title));
     }
 

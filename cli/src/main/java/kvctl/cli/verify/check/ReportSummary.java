@@ -10,6 +10,7 @@ import kvctl.check.Operation;
 import kvctl.check.Verdict;
 import kvctl.cli.core.output.HtmlText;
 import kvctl.cli.verify.workload.Timeline;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Renders the parts of the HTML check report that are readable without JavaScript: the verdict with its statistics, and
@@ -26,11 +27,11 @@ final class ReportSummary {
 
     private final Verdict verdict;
     private final History history;
-    private final Timeline timeline;
+    private final @Nullable Timeline timeline;
     private final ReportTimeRange span;
     private final FailingWindow window;
 
-    ReportSummary(Verdict verdict, History history, Timeline timeline) {
+    ReportSummary(Verdict verdict, History history, @Nullable Timeline timeline) {
         this.verdict = verdict;
         this.history = history;
         this.timeline = timeline;

@@ -5,6 +5,7 @@ import java.util.regex.Pattern;
 import kvctl.check.History;
 import kvctl.check.Operation;
 import kvctl.cli.verify.workload.Timeline;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The time range that a check report covers.
@@ -15,7 +16,7 @@ import kvctl.cli.verify.workload.Timeline;
 record ReportTimeRange(long originNs, long fromNs, long toNs) {
     private static final Pattern TIMESTAMP_SUFFIX = Pattern.compile("\\[(-?\\d{1,18})\\.\\.(-?\\d{1,18}|)]$");
 
-    static ReportTimeRange fromHistory(History history, Timeline timeline) {
+    static ReportTimeRange fromHistory(History history, @Nullable Timeline timeline) {
         long fromNs = timeline == null ? Long.MAX_VALUE : timeline.startNs();
         long toNs = timeline == null ? Long.MIN_VALUE : timeline.endNs();
         for (Operation op : history.operations()) {

@@ -12,6 +12,7 @@ import kvctl.check.Operation;
 import kvctl.check.Verdict;
 import kvctl.cli.core.output.HtmlText;
 import kvctl.cli.verify.workload.Timeline;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A minimal kvctl script for reproducing a violation. It runs the same workload, but injects only the faults that were
@@ -47,7 +48,7 @@ public record ReproScript(int includedFaults, int totalFaults, List<String> line
      * @param command the command line that runs the script, which is shown in the script's header
      * @return the script, or null if no fault was injected during the run
      */
-    static ReproScript forViolation(Verdict verdict, Timeline timeline, String workloadArgs, String command) {
+    static @Nullable ReproScript forViolation(Verdict verdict, Timeline timeline, String workloadArgs, String command) {
         List<Timeline.FaultInterval> all = timeline.faults();
         if (all.isEmpty()) {
             return null;
@@ -118,7 +119,7 @@ public record ReproScript(int includedFaults, int totalFaults, List<String> line
         return lines;
     }
 
-    private static String healCommandFor(Timeline.FaultInterval fault) {
+    private static @Nullable String healCommandFor(Timeline.FaultInterval fault) {
         return NemesisSchedule.healCommandFor(fault.text());
     }
 
@@ -138,7 +139,7 @@ public record ReproScript(int includedFaults, int totalFaults, List<String> line
      * Returns the path for the script: next to the report with the same base name or, without a report, a file in the
      * working directory that is named after the seed.
      */
-    static Path defaultPath(Path report, long seed) {
+    static Path defaultPath(@Nullable Path report, long seed) {
         if (report == null) {
             return Path.of("check-" + seed + ".kv");
         }

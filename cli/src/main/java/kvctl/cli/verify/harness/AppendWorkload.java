@@ -16,6 +16,7 @@ import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.client.Result;
 import kvctl.text.Durations;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A workload modeled on the test clients of MIT 6.5840. Each client sends one request at a time, which either appends
@@ -190,7 +191,8 @@ public final class AppendWorkload implements CaseWorkload {
             });
         }
 
-        private synchronized void recordResult(long startNs, String element, Result result, Throwable thrown) {
+        private synchronized void recordResult(
+                long startNs, @Nullable String element, Result result, @Nullable Throwable thrown) {
             long nowNs = context.nowNs();
             if (thrown == null) {
                 longestGapNs = Math.max(longestGapNs, nowNs - lastResponseNs);
@@ -236,7 +238,8 @@ public final class AppendWorkload implements CaseWorkload {
      * @param element the appended element, or null for a read
      * @param value the value that a read returned
      */
-    record RecordedOperation(long startNs, long endNs, String element, String value) {
+    record RecordedOperation(
+            long startNs, long endNs, @Nullable String element, String value) {
         static final long NEVER = Long.MAX_VALUE;
 
         String describe() {
@@ -254,7 +257,7 @@ public final class AppendWorkload implements CaseWorkload {
      * @param finalValue the value of the key after all operations have finished
      * @return a description of the violation, or null if the history is linearizable
      */
-    static String findViolation(List<RecordedOperation> history, String finalValue) {
+    static @Nullable String findViolation(List<RecordedOperation> history, String finalValue) {
         Map<String, Integer> positions = new LinkedHashMap<>();
         for (String element : finalValue.isEmpty() ? new String[0] : finalValue.split("(?<=;)")) {
             if (positions.put(element, positions.size() + 1) != null) {
@@ -282,7 +285,8 @@ public final class AppendWorkload implements CaseWorkload {
      * Looks for a violation of real-time order: an operation that took effect before another one that had already
      * completed when it started. Returns a description of the violation, or null if there is none.
      */
-    private static String findOrderViolation(List<RecordedOperation> history, Map<String, Integer> positions) {
+    private static @Nullable String findOrderViolation(
+            List<RecordedOperation> history, Map<String, Integer> positions) {
         ToIntFunction<RecordedOperation> rank = each ->
                 each.element() == null ? 2 * countElements(each.value()) + 1 : 2 * positions.get(each.element());
         List<RecordedOperation> byEndTime = new ArrayList<>(history);

@@ -1,6 +1,7 @@
 package kvctl.cli.verify.harness;
 
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The result of one test case.
@@ -15,8 +16,8 @@ public record CaseOutcome(
         long durationMs,
         CaseMetrics metrics,
         List<String> steps,
-        CaseFailedException failure,
-        String skipReason) {
+        @Nullable CaseFailedException failure,
+        @Nullable String skipReason) {
     /** The verdict of a test case: passed, failed or skipped. */
     public enum Verdict {
         /** All assertions of the case held. */

@@ -3,6 +3,7 @@ package kvctl.cli.verify.harness;
 import java.util.Locale;
 import java.util.Set;
 import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The number of nodes and the capabilities that a test case requires of the cluster.
@@ -35,7 +36,7 @@ public record ClusterRequirements(int servers, Set<Capability> capabilities) {
     }
 
     /** Returns the reason why the case cannot run on the given cluster, or null if all requirements are met. */
-    public String findUnmetRequirement(ClusterCapabilities available) {
+    public @Nullable String findUnmetRequirement(ClusterCapabilities available) {
         if (available.nodes() < MIN_NODES) {
             return "needs " + MIN_NODES + " nodes";
         }

@@ -12,6 +12,7 @@ import kvctl.protocol.Configuration;
 import kvctl.protocol.Response;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Restores the cluster to its original state, even after a test case has failed or been interrupted. It heals faults,
@@ -83,7 +84,7 @@ public final class ClusterTeardown {
      *
      * @return a one-line description of what was not restored, or null if everything was
      */
-    public String cleanUpAfterRun() {
+    public @Nullable String cleanUpAfterRun() {
         context.setUninterruptible(true);
         try {
             removeTestGroups(false);
@@ -104,7 +105,7 @@ public final class ClusterTeardown {
      *
      * @return a description of the remaining problem, or null if there is none
      */
-    private String healFaultsAndCheckHealth() {
+    private @Nullable String healFaultsAndCheckHealth() {
         context.tryHealFaults();
         ClusterView view;
         try {
@@ -140,7 +141,7 @@ public final class ClusterTeardown {
      * Moves shards back to their original groups, because rebalancing may have assigned them to other groups. Returns a
      * message for the user if there are too many to move back, and null otherwise.
      */
-    private String restoreShardAssignment() {
+    private @Nullable String restoreShardAssignment() {
         int[] currentOwners = context.controller().configuration(0).shardGroups();
         int[] initialOwners = initialConfiguration.shardGroups();
         if (Arrays.equals(currentOwners, initialOwners)) {

@@ -16,6 +16,7 @@ import kvctl.protocol.Fault;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Role;
 import kvctl.text.Durations;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A test fixture for one Raft group. It finds the leader, writes to the group, and injects network faults between the
@@ -115,7 +116,7 @@ public final class GroupFixture {
 
     // --- leader election ---
 
-    NodeStatus.Replica replicaStatus(Survey survey, String node) {
+    NodeStatus.@Nullable Replica replicaStatus(Survey survey, String node) {
         return survey.replica(node, group.name());
     }
 
@@ -417,7 +418,7 @@ public final class GroupFixture {
     }
 
     /** Cuts all links between two sets of nodes. Returns null if either set is empty. */
-    public FaultHandle partition(List<String> left, List<String> right) {
+    public @Nullable FaultHandle partition(List<String> left, List<String> right) {
         if (left.isEmpty() || right.isEmpty()) {
             return null;
         }

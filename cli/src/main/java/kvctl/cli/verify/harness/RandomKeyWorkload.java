@@ -8,6 +8,7 @@ import kvctl.check.Verdict;
 import kvctl.cli.verify.workload.HistoryChecker;
 import kvctl.cli.verify.workload.LinearizabilityWorkload;
 import kvctl.client.KvClient;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A workload in which all clients perform random operations of all kinds on a shared set of keys. It uses the same load
@@ -28,7 +29,7 @@ public final class RandomKeyWorkload implements CaseWorkload {
     private final List<KvClient> connections;
     private final LinearizabilityWorkload.Options options;
     private final Recorder recorder;
-    private LinearizabilityWorkload currentLoad;
+    private @Nullable LinearizabilityWorkload currentLoad;
     private long previousResponses;
     private int rounds;
 

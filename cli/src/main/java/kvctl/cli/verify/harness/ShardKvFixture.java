@@ -17,6 +17,7 @@ import kvctl.protocol.Change;
 import kvctl.protocol.Configuration;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Shards;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A test fixture for the sharded store. It manages the three replica groups 100, 101 and 102 of the original test
@@ -212,7 +213,7 @@ public final class ShardKvFixture {
 
     private void attemptRequest(
             Function<RequestId, CompletableFuture<Result>> request,
-            RequestId id,
+            @Nullable RequestId id,
             long deadlineNs,
             CompletableFuture<Result> completion) {
         request.apply(id).whenComplete((result, thrown) -> {

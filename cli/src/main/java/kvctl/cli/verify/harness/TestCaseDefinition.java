@@ -1,6 +1,7 @@
 package kvctl.cli.verify.harness;
 
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A test case of {@code kvctl verify} or a demo of {@code kvctl demo}.
@@ -16,11 +17,11 @@ import java.util.List;
 public record TestCaseDefinition(
         Suite suite,
         String name,
-        ClusterRequirements requirements,
+        @Nullable ClusterRequirements requirements,
         String description,
-        Body body,
-        String simulatedTest,
-        String part) {
+        @Nullable Body body,
+        @Nullable String simulatedTest,
+        @Nullable String part) {
     /** The code of a test case, which returns normally if the case passes. */
     public interface Body {
         /**

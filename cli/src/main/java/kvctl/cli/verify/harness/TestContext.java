@@ -26,6 +26,7 @@ import kvctl.protocol.ShardMap;
 import kvctl.protocol.Shards;
 import kvctl.text.Durations;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The interface through which a test case controls the cluster: clients, assertions, fault injection, node processes
@@ -430,7 +431,7 @@ public final class TestContext {
         return connect(null, timeoutMs);
     }
 
-    private KvClient connect(String node, long timeoutMs) {
+    private KvClient connect(@Nullable String node, long timeoutMs) {
         KvClient created = cluster.client(node, timeoutMs);
         clients.add(created);
         return created;
@@ -474,11 +475,11 @@ public final class TestContext {
         return text.getBytes(StandardCharsets.UTF_8);
     }
 
-    public static String toText(byte[] bytes) {
+    public static @Nullable String toText(byte @Nullable [] bytes) {
         return bytes == null ? null : new String(bytes, StandardCharsets.UTF_8);
     }
 
-    public String get(byte[] key) {
+    public @Nullable String get(byte[] key) {
         return toText(await(client.getAsync(key), "get").value());
     }
 
@@ -569,7 +570,7 @@ public final class TestContext {
     }
 
     /** Runs an action and returns its error message, or null if it succeeded. */
-    private static String runCatchingError(Runnable action) {
+    private static @Nullable String runCatchingError(Runnable action) {
         try {
             action.run();
             return null;

@@ -13,6 +13,7 @@ import kvctl.node.sim.ScheduleShrinker;
 import kvctl.sim.SeedResult;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -51,10 +52,10 @@ public final class SimulateCommand implements Callable<Integer> {
     private final Shell shell;
 
     @Option(names = "--seeds", paramLabel = "A..B", description = "Simulate all seeds from A to B (default 1..100).")
-    private String seeds;
+    private @Nullable String seeds;
 
     @Option(names = "--seed", paramLabel = "N", description = "Simulate a single seed.")
-    private Long seed;
+    private @Nullable Long seed;
 
     @Option(
             names = "--nodes",
@@ -88,7 +89,7 @@ public final class SimulateCommand implements Callable<Integer> {
             paramLabel = "N,N",
             description = "With --seed: inject only these faults, by the numbers that --shrink and --trace"
                     + " show, or 'none'.")
-    private String only;
+    private @Nullable String only;
 
     @Option(names = "--trace", description = "Print everything that happened in this seed, with a column per node.")
     private boolean trace;
@@ -167,7 +168,7 @@ public final class SimulateCommand implements Callable<Integer> {
                 requireInRange("--groups", groups, ClusterSize.MIN_GROUPS, ClusterSize.MAX_GROUPS));
     }
 
-    private static int requireInRange(String option, Integer number, int min, int max) {
+    private static int requireInRange(String option, @Nullable Integer number, int min, int max) {
         if (number != null && (number < min || number > max)) {
             throw UserException.usage("%s must be from %d to %d, not %d.".formatted(option, min, max, number), null);
         }

@@ -11,6 +11,7 @@ import kvctl.node.sim.FaultCoverage;
 import kvctl.node.sim.ScheduleShrinker;
 import kvctl.sim.FaultSchedule;
 import kvctl.sim.SeedResult;
+import org.jspecify.annotations.Nullable;
 
 /** Accumulates the outcomes of all simulated seeds and writes them in the selected output format. */
 final class SimulateResult {
@@ -20,6 +21,7 @@ final class SimulateResult {
      * The minimized fault schedule of the first failing seed, or null if no seed failed or {@code --shrink} was not
      * given.
      */
+    @Nullable
     ScheduleShrinker shrunkFailure;
 
     private long seedCount;
@@ -84,7 +86,7 @@ final class SimulateResult {
         return simulatedMs / Math.max(1, realMs);
     }
 
-    private Object firstFailedSeedOrNull() {
+    private @Nullable Object firstFailedSeedOrNull() {
         return firstFailedSeed < 0 ? null : (Object) firstFailedSeed;
     }
 

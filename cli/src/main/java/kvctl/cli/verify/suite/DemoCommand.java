@@ -15,6 +15,7 @@ import kvctl.cli.verify.harness.TestContext;
 import kvctl.cli.verify.workload.SystemUnderTest;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
@@ -46,7 +47,7 @@ public final class DemoCommand implements Callable<Integer> {
             paramLabel = "NAME",
             completionCandidates = CompletionCandidates.class,
             description = "stale, lost-write or lease.")
-    private String name;
+    private @Nullable String name;
 
     /**
      * Creates the {@code demo} command.

@@ -10,6 +10,7 @@ import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.verify.harness.CaseOutcome;
 import kvctl.cli.verify.harness.TestCaseDefinition;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Prints the progress and result of a demo. On a terminal, each step is printed as it happens. If the output is piped
@@ -18,9 +19,9 @@ import kvctl.cli.verify.harness.TestCaseDefinition;
 final class DemoReport implements RunListener, AutoCloseable {
     private final Shell shell;
     private final Console console;
-    private final RowWriter rows;
+    private final @Nullable RowWriter rows;
     private final boolean includeSteps;
-    private CaseOutcome outcome;
+    private @Nullable CaseOutcome outcome;
 
     DemoReport(Shell shell) {
         this.shell = shell;
@@ -71,7 +72,7 @@ final class DemoReport implements RunListener, AutoCloseable {
         }
     }
 
-    private String failureReason() {
+    private @Nullable String failureReason() {
         return outcome.failure() != null ? outcome.failure().getMessage() : outcome.skipReason();
     }
 

@@ -25,6 +25,7 @@ import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.Shards;
 import kvctl.text.Durations;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The demos of {@code kvctl demo}, each of which provokes an anomaly of a weaker consistency level on the running
@@ -211,7 +212,7 @@ public final class Demos {
     /**
      * Heals the faults of the previous attempt, if there was one, and waits until every replica knows its leader again.
      */
-    private void resetAfterFailedAttempt(FaultHandle cut, String leader) {
+    private void resetAfterFailedAttempt(@Nullable FaultHandle cut, String leader) {
         if (cut != null) {
             context.logStep("%s stepped down too early; trying again", leader);
             cut.heal();
@@ -267,7 +268,7 @@ public final class Demos {
         return TextWidth.padOrTruncate(command, longest.length());
     }
 
-    private static String valueText(Result result) {
+    private static @Nullable String valueText(Result result) {
         return TestContext.toText(result.value());
     }
 }

@@ -16,6 +16,7 @@ import kvctl.cli.verify.workload.LinearizabilityWorkload;
 import kvctl.client.KvClient;
 import kvctl.client.RequestId;
 import kvctl.client.Result;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The {@code kvsrv} test suite of MIT 6.5840, for versioned puts, which correspond to {@code cas} in kvctl. The
@@ -126,7 +127,7 @@ public final class KvSrvCases {
     }
 
     /** Sends a versioned put and retries it with the same request id until its outcome is known. */
-    private static Result putExactlyOnce(
+    private static @Nullable Result putExactlyOnce(
             TestContext context, KvClient client, byte[] key, long version, String value, int[] retries) {
         RequestId id = null;
         for (int attempt = 1; attempt <= MAX_ATTEMPTS; attempt++) {

@@ -14,6 +14,7 @@ import kvctl.cli.verify.harness.TestCaseDefinition;
 import kvctl.cli.verify.harness.TestContext;
 import kvctl.client.KvClient;
 import kvctl.client.Result;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The {@code lock} test suite of MIT 6.5840. It checks that a lock built on compare-and-set never has two holders at
@@ -128,7 +129,7 @@ public final class LockCases {
             });
         }
 
-        private void onAcquireResponse(Result result, Throwable thrown) {
+        private void onAcquireResponse(Result result, @Nullable Throwable thrown) {
             if (thrown == null && result.done()) {
                 holdThenRelease(result.version());
             } else {

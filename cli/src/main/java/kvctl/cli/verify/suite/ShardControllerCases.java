@@ -21,6 +21,7 @@ import kvctl.client.KvClient;
 import kvctl.protocol.Change;
 import kvctl.protocol.Configuration;
 import kvctl.protocol.ShardMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The {@code shardctrler} test suite of MIT 6.5840, for the shard controller. The cases use the cluster's existing
@@ -185,7 +186,7 @@ public final class ShardControllerCases {
         }
     }
 
-    private ShardMap.Group controllerGroup() {
+    private ShardMap.@Nullable Group controllerGroup() {
         return context.cluster().map().group(ShardMap.CONTROLLER);
     }
 

@@ -15,6 +15,7 @@ import kvctl.cli.verify.harness.TestContext;
 import kvctl.client.KvException;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Runs test cases in sequence and restores the cluster after each one, even if the case ends because of a closed output
@@ -29,7 +30,7 @@ final class TestCaseRunner {
     private final ClusterTeardown teardown;
     private boolean safetyViolated;
     private boolean teardownInterrupted;
-    private RuntimeException teardownFailure;
+    private @Nullable RuntimeException teardownFailure;
 
     /**
      * Creates a run and locks the cluster for it.

@@ -22,6 +22,7 @@ import kvctl.protocol.Fault;
 import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -73,7 +74,7 @@ public final class VerifyCommand implements Callable<Integer> {
     private boolean full;
 
     @Option(names = "--seed", paramLabel = "N", description = "Seed for all random choices (default: a random one).")
-    private Long seed;
+    private @Nullable Long seed;
 
     @Option(
             names = "--patience",

@@ -17,6 +17,7 @@ import kvctl.cli.verify.harness.CaseFailedException;
 import kvctl.cli.verify.harness.CaseOutcome;
 import kvctl.cli.verify.harness.TestCaseDefinition;
 import kvctl.text.Durations;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Prints the progress and results of {@code kvctl verify}. On a terminal, it prints each step as it happens and one
@@ -31,7 +32,7 @@ public final class VerifyReport implements RunListener, AutoCloseable {
 
     private final Shell shell;
     private final Console console;
-    private final RowWriter rows;
+    private final @Nullable RowWriter rows;
     private final boolean includeSteps;
     private final List<CaseOutcome> outcomes = new ArrayList<>();
     private final long startNs = System.nanoTime();

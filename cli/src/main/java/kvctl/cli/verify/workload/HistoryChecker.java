@@ -12,6 +12,7 @@ import kvctl.check.Verdict;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.client.Reads;
 import kvctl.protocol.Freshness;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Checks a recorded client history for linearizability or, with stale reads, for the weaker guarantees of
@@ -35,7 +36,7 @@ public final class HistoryChecker {
      * @param reads the consistency level; stale reads are checked for monotonic reads, read-your-writes and the
      *     staleness bound if there is one, and any other level, or null, requires linearizability
      */
-    public static Verdict check(History history, MinimumLoad minimumLoad, Reads reads) {
+    public static Verdict check(History history, MinimumLoad minimumLoad, @Nullable Reads reads) {
         boolean stale = reads != null && reads.level() == Freshness.Level.STALE;
         Function<Budget, Verdict> checker = budget -> stale
                 ? Staleness.check(history, reads.maxAgeMs(), budget, minimumLoad)

@@ -18,6 +18,7 @@ import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.client.Result;
 import kvctl.cluster.view.Time;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A closed-loop workload for linearizability checks. Its clients get, put, append, delete and compare-and-set a small
@@ -45,13 +46,13 @@ public final class LinearizabilityWorkload {
      */
     private static final int VERSION_GUESS_RANGE = 4;
 
-    private final Recorder recorder;
+    private final @Nullable Recorder recorder;
 
     /**
      * The transactional workload that generates and records the requests, or null if this class generates single-key
      * requests itself.
      */
-    private final TxnWorkload txns;
+    private final @Nullable TxnWorkload txns;
 
     private final Time time;
     private final long thinkMs;
@@ -73,7 +74,8 @@ public final class LinearizabilityWorkload {
     private volatile String lastFailure;
     private volatile boolean stopped;
 
-    private LinearizabilityWorkload(Recorder recorder, TxnWorkload txns, Options options, Time time) {
+    private LinearizabilityWorkload(
+            @Nullable Recorder recorder, @Nullable TxnWorkload txns, Options options, Time time) {
         this.txns = txns;
         this.time = time;
         this.recorder = recorder;
@@ -143,7 +145,7 @@ public final class LinearizabilityWorkload {
     }
 
     /** Returns the error message of the most recent failed request, or null if no request failed. */
-    public String lastFailure() {
+    public @Nullable String lastFailure() {
         return lastFailure;
     }
 
@@ -266,7 +268,7 @@ public final class LinearizabilityWorkload {
          *
          * @param result the request's result, or null for a transaction, whose keys this class does not track
          */
-        private void onCompletion(int keyIndex, boolean write, Result result, Throwable error) {
+        private void onCompletion(int keyIndex, boolean write, @Nullable Result result, @Nullable Throwable error) {
             try {
                 if (error == null) {
                     successCount.incrementAndGet();

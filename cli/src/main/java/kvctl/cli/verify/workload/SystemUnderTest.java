@@ -27,6 +27,7 @@ import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A handle to the cluster that a workload runs against, with methods to connect clients, run commands and poll the
@@ -48,7 +49,7 @@ public final class SystemUnderTest implements AutoCloseable {
     private final Settings settings;
     private final ShardMap map;
     private final KvClient pollClient;
-    private RunningCluster runningCluster;
+    private @Nullable RunningCluster runningCluster;
 
     /** The most recent shard map that polling has returned. */
     private ShardMap latestMap;
@@ -71,14 +72,14 @@ public final class SystemUnderTest implements AutoCloseable {
      * @param faults the active faults from any source, each as the command that would cause it and its start time on
      *     the {@link System#nanoTime} clock
      */
-    record ClusterSnapshot(Map<String, Leader> leaders, String[] owners, Map<String, Long> faults) {}
+    record ClusterSnapshot(Map<String, Leader> leaders, @Nullable String[] owners, Map<String, Long> faults) {}
 
     /**
      * The leader of a Raft group and its term.
      *
      * @param node the name of the node that reports itself as the leader, or null if there is none
      */
-    public record Leader(String node, long term) {}
+    public record Leader(@Nullable String node, long term) {}
 
     /**
      * Connects to the shell's current cluster.
@@ -170,6 +171,7 @@ public final class SystemUnderTest implements AutoCloseable {
     }
 
     /** Polls the cluster for its leaders, shard owners and active faults. Returns null if no node responds. */
+    @Nullable
     ClusterSnapshot pollClusterSnapshot() {
         // Read the recorded kills, stops and pauses first, because a pause may end while the poll is waiting for the
         // paused node.
@@ -255,7 +257,7 @@ public final class SystemUnderTest implements AutoCloseable {
     }
 
     /** Returns the kill, stop or pause that was recorded for a local node, or null if there is none. */
-    private ActiveFault readProcessFault(String node) {
+    private @Nullable ActiveFault readProcessFault(String node) {
         ClusterDir dir = shell.connection().targetCluster().dir();
         try {
             NodeRun run = dir == null ? null : dir.run(node).orElse(null);

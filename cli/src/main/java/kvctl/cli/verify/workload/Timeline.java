@@ -5,6 +5,7 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The faults, leaders and shard owners of a cluster during a workload, timed by the same clock as the workload's
@@ -35,14 +36,14 @@ public record Timeline(
      *
      * @param node the leader's name, or null if the group had no leader
      */
-    public record LeaderInterval(String group, String node, long term, long fromNs, long toNs) {}
+    public record LeaderInterval(String group, @Nullable String node, long term, long fromNs, long toNs) {}
 
     /**
      * An interval during which a shard had the same owner.
      *
      * @param group the name of the owning group, or null if the shard had no owner
      */
-    public record OwnerInterval(int shard, String group, long fromNs, long toNs) {}
+    public record OwnerInterval(int shard, @Nullable String group, long fromNs, long toNs) {}
 
     /**
      * A change of a group's leader or of a shard's owner.

@@ -8,6 +8,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
 import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Builds a {@link Timeline} of leaders, shard owners and faults from successive snapshots of a cluster. This class is
@@ -30,7 +31,7 @@ final class TimelineBuilder {
     }
 
     /** Adds the next cluster snapshot. A null snapshot, which means that no node responded, is ignored. */
-    void addSnapshot(SystemUnderTest.ClusterSnapshot snapshot) {
+    void addSnapshot(SystemUnderTest.@Nullable ClusterSnapshot snapshot) {
         if (snapshot == null) {
             return;
         }

@@ -15,6 +15,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A pool of connections from the program host to one process of an external program. Each connection carries one
@@ -73,7 +74,7 @@ final class ConnectionPool {
 
     private final class PooledConnection extends SimpleChannelInboundHandler<Object> {
         private final Channel channel = new NioSocketChannel();
-        private Consumer<Object> pendingCallback;
+        private @Nullable Consumer<Object> pendingCallback;
         private Future<?> timeoutTask;
         private boolean isSent;
 
@@ -139,7 +140,7 @@ final class ConnectionPool {
          *
          * @return the callback, or null if no request is in flight
          */
-        private Consumer<Object> takePendingCallback() {
+        private @Nullable Consumer<Object> takePendingCallback() {
             Consumer<Object> callback = pendingCallback;
             pendingCallback = null;
             timeoutTask.cancel(false);

@@ -19,6 +19,7 @@ import kvctl.protocol.Op;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.Response.Code;
+import org.jspecify.annotations.Nullable;
 
 /** Accesses an external program over HTTP/1.1, using the request templates from the topology. */
 record HttpAdapter(HttpPaths paths) implements ProtocolAdapter {
@@ -87,7 +88,7 @@ record HttpAdapter(HttpPaths paths) implements ProtocolAdapter {
     }
 
     @Override
-    public Response decodeReply(Request request, Object reply) {
+    public @Nullable Response decodeReply(Request request, Object reply) {
         if (!(reply instanceof FullHttpResponse http) || http.decoderResult().isFailure()) {
             return null;
         }

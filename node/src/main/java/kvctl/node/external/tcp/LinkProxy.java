@@ -17,6 +17,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A TCP proxy through which one external program connects to another. The proxy's port is closed while the target is
@@ -43,8 +44,8 @@ final class LinkProxy {
      */
     private final Set<SocketChannel> blackholed = new HashSet<>();
 
-    private InetSocketAddress target;
-    private Channel listener;
+    private @Nullable InetSocketAddress target;
+    private @Nullable Channel listener;
 
     /**
      * Creates a proxy that is not listening yet.
@@ -70,7 +71,7 @@ final class LinkProxy {
      *
      * @param newTarget the address of the target program, or null if it is not listening
      */
-    void setTarget(InetSocketAddress newTarget) {
+    void setTarget(@Nullable InetSocketAddress newTarget) {
         target = newTarget;
         // Keep listening while the link is cut, because a connection refusal could not cross a partition.
         boolean shouldListen = target != null || isCut();

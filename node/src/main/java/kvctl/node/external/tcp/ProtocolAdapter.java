@@ -5,6 +5,7 @@ import java.net.InetSocketAddress;
 import kvctl.protocol.Op;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Translates kvctl requests into the wire protocol of an external program, and the program's replies into kvctl
@@ -30,5 +31,6 @@ interface ProtocolAdapter {
     Object encodeRequest(Request request, InetSocketAddress programAddress);
 
     /** Converts a program's reply to a kvctl response, or returns null if the reply does not match the request. */
+    @Nullable
     Response decodeReply(Request request, Object reply);
 }

@@ -10,6 +10,7 @@ import io.netty.channel.socket.SocketChannel;
 import java.util.ArrayDeque;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One direction of a proxied TCP connection. It reads bytes from one socket and writes them to the other when the
@@ -27,14 +28,14 @@ final class ProxyStreamForwarder extends SimpleChannelInboundHandler<ByteBuf> {
      * @param bytes the bytes that have not been written yet, or null to mark the end of the stream, which is delayed
      *     like data
      */
-    private record Chunk(ByteBuf bytes, long dueNs) {}
+    private record Chunk(@Nullable ByteBuf bytes, long dueNs) {}
 
     private final LinkShaper shaper;
     private final ArrayDeque<Chunk> buffered = new ArrayDeque<>();
     private SocketChannel source;
     private ProxyStreamForwarder opposite;
     private int bufferedBytes;
-    private Future<?> timer;
+    private @Nullable Future<?> timer;
 
     /**
      * Number of bytes for which bandwidth on a throttled link is reserved, or 0 if there is no reservation. They may be
@@ -126,7 +127,7 @@ final class ProxyStreamForwarder extends SimpleChannelInboundHandler<ByteBuf> {
         }
     }
 
-    private void enqueue(ByteBuf bytes) {
+    private void enqueue(@Nullable ByteBuf bytes) {
         buffered.add(new Chunk(bytes, System.nanoTime() + shaper.recordTrafficAndSampleDelayNs()));
         forwardDueChunks();
     }

@@ -24,6 +24,7 @@ import kvctl.protocol.Response;
 import kvctl.protocol.Response.Code;
 import kvctl.protocol.Role;
 import kvctl.text.Bytes;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Accesses an external program over version 2 of the Redis protocol (RESP), using the commands GET, SET, APPEND, DEL
@@ -81,7 +82,7 @@ final class RespAdapter implements ProtocolAdapter {
     }
 
     @Override
-    public Response decodeReply(Request request, Object reply) {
+    public @Nullable Response decodeReply(Request request, Object reply) {
         if (reply instanceof ErrorRedisMessage error) {
             return ProgramResponseFactory.errorResponse(toResponseCode(error.content()), error.content());
         } else if (request instanceof Request.Put put) {

@@ -26,6 +26,7 @@ import kvctl.protocol.Response;
 import kvctl.protocol.Response.Code;
 import kvctl.protocol.Role;
 import kvctl.text.Durations;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Drives external programs that listen on their own TCP port. The program host acts as their client and proxies the
@@ -92,7 +93,7 @@ public final class TcpProgramDriver implements ExternalProgramDriver {
         proxies.get(to).add(new LinkProxy(host.eventLoop(), address, outbound, inbound, onBindFailure));
     }
 
-    private FaultRegistry faultsOf(int nodeId) {
+    private @Nullable FaultRegistry faultsOf(int nodeId) {
         ExternalProgramNode programNode =
                 host.findRunningNode(host.topology().node(nodeId).name());
         return programNode == null ? null : programNode.faults();
@@ -150,7 +151,7 @@ public final class TcpProgramDriver implements ExternalProgramDriver {
     }
 
     @Override
-    public String findTerminationReason(ExternalProgramNode programNode) {
+    public @Nullable String findTerminationReason(ExternalProgramNode programNode) {
         return PortProbe.findExposedPort(
                         programNode.process(),
                         ports.programAddress(programNode.name()).getPort())
@@ -236,7 +237,7 @@ public final class TcpProgramDriver implements ExternalProgramDriver {
      * Returns the name of a feature that the request needs but the program's protocol does not support, or null if
      * there is none.
      */
-    private String findUnsupportedFeature(Request request) {
+    private @Nullable String findUnsupportedFeature(Request request) {
         if (request instanceof Request.OfPrograms) {
             return request instanceof Request.Send ? "'send'" : "'cas'";
         } else if (request instanceof Request.Write write && write.expectedVersion() != 0) {
@@ -263,7 +264,7 @@ public final class TcpProgramDriver implements ExternalProgramDriver {
     }
 
     /** Converts a connection failure to a response. Returns null if a reply was received but could not be decoded. */
-    private static Response failureToResponse(FailureReason failure) {
+    private static @Nullable Response failureToResponse(FailureReason failure) {
         return switch (failure) {
             case POOL_EXHAUSTED -> new Response.Refused(Code.BUSY, "too many requests are waiting for the program", 0);
             case NOT_CONNECTED -> new Response.Refused(Code.NOT_LEADER, "the program is not accepting connections", 0);

@@ -5,6 +5,7 @@ import kvctl.protocol.BytesReader;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Limits;
 import kvctl.protocol.ProtocolException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The log command for one step of a shard migration. Encoding: opcode (1 byte), shard (varint) and configuration number
@@ -15,7 +16,12 @@ import kvctl.protocol.ProtocolException;
  * @param peerGroupId the target group for COPY, the source group for INSTALL, otherwise 0
  * @param chunk the chunk for INSTALL, otherwise null
  */
-public record MigrationCommand(Op op, int shardId, long configNumber, int peerGroupId, ShardChunk chunk) {
+public record MigrationCommand(
+        Op op,
+        int shardId,
+        long configNumber,
+        int peerGroupId,
+        @Nullable ShardChunk chunk) {
     private static final int FIRST_OPCODE = 5;
     private static final Op[] OPS = Op.values();
 

@@ -9,6 +9,7 @@ import kvctl.protocol.ProtocolException;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.Shards;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The log command that restores rows from a backup. Encoding: opcode (1 byte), shard (varint), request id as described
@@ -74,7 +75,7 @@ public record RestoreCommand(
         return out.toBytes();
     }
 
-    private static String validateRow(Request.Restore restore, Response.Row row, int shardCount) {
+    private static @Nullable String validateRow(Request.Restore restore, Response.Row row, int shardCount) {
         if (Limits.validateWrite(row.key(), row.value()) != null || Limits.validateTtl(row.ttlMs()) != null) {
             return "a key, value or TTL exceeds its limit";
         }

@@ -11,6 +11,7 @@ import kvctl.protocol.Limits;
 import kvctl.protocol.Txn;
 import kvctl.protocol.Txn.Condition;
 import kvctl.protocol.Txn.Write;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One attempt of an optimistic transaction on a single shard, run by {@link OptimisticTxnRunner}. It buffers the
@@ -39,9 +40,9 @@ public final class OptimisticTxn {
     private final Map<Key, BufferedWrite> changes = new LinkedHashMap<>();
     private final List<Condition> assumptions = new ArrayList<>();
     private final List<Write> messages = new ArrayList<>();
-    private byte[] firstKey;
+    private byte @Nullable [] firstKey;
     private long workBytes;
-    private Reply rejection;
+    private @Nullable Reply rejection;
 
     private final boolean maySpeculate;
 
@@ -51,7 +52,7 @@ public final class OptimisticTxn {
      */
     private int failedAssumption = -1;
 
-    private IncrementReply incrementReply;
+    private @Nullable IncrementReply incrementReply;
 
     /**
      * The state of a key as read from its shard.
@@ -59,18 +60,19 @@ public final class OptimisticTxn {
      * @param value the value, or null if the key does not exist
      * @param ttlMs the remaining TTL, or 0 if the key does not expire
      */
-    record FetchedKey(byte[] value, long version, long ttlMs) {}
+    record FetchedKey(byte @Nullable [] value, long version, long ttlMs) {}
 
     /** The combined effect of the attempt's commands on one key, which is written on commit. */
     private static final class BufferedWrite {
         boolean hasValue;
 
         /** The new value. If it is null while {@link #hasValue} is true, the key is deleted. */
-        byte[] value;
+        byte @Nullable [] value;
 
         long ttlMs = Txn.KEEP_TTL;
 
         /** The increment that the shard applies to the value, or null if there is none. */
+        @Nullable
         Long increment;
     }
 
@@ -196,7 +198,7 @@ public final class OptimisticTxn {
     }
 
     /** Returns the key's value including this attempt's changes, or null if the key does not exist. */
-    byte[] value(byte[] key) {
+    byte @Nullable [] value(byte[] key) {
         BufferedWrite change = changes.get(validateKey(key));
         return change != null && change.hasValue
                 ? change.value
@@ -283,7 +285,7 @@ public final class OptimisticTxn {
         setValue(key, null).ttlMs = 0;
     }
 
-    private BufferedWrite setValue(byte[] key, byte[] value) {
+    private BufferedWrite setValue(byte[] key, byte @Nullable [] value) {
         BufferedWrite change = bufferedWriteFor(key);
         if (change.increment != null) {
             // Force a read of the key: this write would replace a buffered increment, whose result is still needed for
@@ -308,6 +310,7 @@ public final class OptimisticTxn {
      * Delegates an increment to the shard without reading the key. The shard's response carries only one sum, so this
      * works once per transaction. Returns null if the caller must read the value and add to it instead.
      */
+    @Nullable
     Reply tryIncrementOnShard(byte[] key, long delta) {
         if (incrementReply != null || !canSkipReadingKey(key)) {
             return null;
@@ -368,6 +371,7 @@ public final class OptimisticTxn {
     }
 
     /** Returns the error with which the transaction was rejected, or null if it was not rejected. */
+    @Nullable
     Reply rejectionError() {
         return rejection;
     }

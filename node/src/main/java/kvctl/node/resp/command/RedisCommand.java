@@ -8,6 +8,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /** The supported Redis commands, with the metadata that {@code COMMAND} reports for each. */
 public enum RedisCommand {
@@ -153,7 +154,7 @@ public enum RedisCommand {
     }
 
     /** Returns the command with this name, ignoring case, or null if there is none. */
-    public static RedisCommand fromName(byte[] arg) {
+    public static @Nullable RedisCommand fromName(byte[] arg) {
         return arg.length > 16 ? null : BY_NAME.get(toUpperCase(arg));
     }
 

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.util.List;
 import kvctl.client.KvException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The reply to a Redis command. It is encoded only when it is written to the connection, after the replies to earlier
@@ -46,7 +47,7 @@ public interface Reply {
     }
 
     /** Returns a bulk string reply, or the nil reply if {@code value} is null. */
-    static Reply ofBulkString(byte[] value) {
+    static Reply ofBulkString(byte @Nullable [] value) {
         return value == null ? NIL : new BulkStringReply(value);
     }
 

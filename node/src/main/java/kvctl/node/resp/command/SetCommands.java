@@ -2,6 +2,7 @@ package kvctl.node.resp.command;
 
 import kvctl.protocol.Txn;
 import kvctl.protocol.Txn.Condition;
+import org.jspecify.annotations.Nullable;
 
 /** Implements {@code SET} and the related commands that replace a key's whole value together with its TTL. */
 final class SetCommands {
@@ -13,9 +14,14 @@ final class SetCommands {
      */
     private static final class Options {
         String conditionName;
+
+        @Nullable
         Condition condition;
+
+        @Nullable
         String expiryOption;
-        byte[] expiryArg;
+
+        byte @Nullable [] expiryArg;
         boolean returnsOldValue;
 
         Options(byte[][] args) {
@@ -43,7 +49,7 @@ final class SetCommands {
             condition = newCondition;
         }
 
-        private static String requireNoConflict(String previous, String name) {
+        private static String requireNoConflict(@Nullable String previous, String name) {
             if (previous != null && !previous.equals(name)) {
                 throw new RedisCommandException(RedisCommandException.SYNTAX_ERROR);
             }

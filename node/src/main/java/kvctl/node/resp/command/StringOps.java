@@ -3,6 +3,7 @@ package kvctl.node.resp.command;
 import java.math.BigDecimal;
 import java.math.RoundingMode;
 import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Operations on Redis string values, viewed as bytes, bits or decimal numbers. The value of a missing key (null) is
@@ -22,7 +23,7 @@ final class StringOps {
 
     private StringOps() {}
 
-    static byte[] nullToEmpty(byte[] value) {
+    static byte[] nullToEmpty(byte @Nullable [] value) {
         return value == null ? EMPTY : value;
     }
 
@@ -67,7 +68,7 @@ final class StringOps {
     }
 
     /** Parses a decimal number. Returns null if the text is not a number or has too many digits. */
-    static BigDecimal parseDecimal(String text) {
+    static @Nullable BigDecimal parseDecimal(String text) {
         if (text.length() > MAX_DIGITS) {
             return null;
         }
