@@ -106,7 +106,7 @@ public final class Node {
      * @param onFatalError called at most once with an unrecoverable error; the node has then stopped serving, and the
      *     process should exit
      * @throws NodeException if the port cannot be bound
-     * @throws TopologyException if the topology has no such node
+     * @throws kvctl.node.topology.TopologyException if the topology has no such node
      * @throws StorageException if the data cannot be opened
      */
     public static Node start(Topology topology, String name, Path dataDirectory, Consumer<Throwable> onFatalError) {

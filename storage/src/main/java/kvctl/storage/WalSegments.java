@@ -3,7 +3,7 @@ package kvctl.storage;
 /**
  * The fixed-size segment files of the {@link WriteAheadLog}. Files are preallocated and recycled, so a write changes
  * only file content and no metadata, which makes it the fastest kind of durable write. Error messages identify the
- * files by {@link #toString}.
+ * files by {@code toString()}.
  */
 interface WalSegments extends AutoCloseable {
     /** Returns the size of each segment file in bytes. */

@@ -50,14 +50,14 @@ public final class ClusterSimulationRun {
             long seed,
             ClusterSize size,
             boolean txn,
-            @Nullable Set<Integer> withOnlyFaults) {
+            @Nullable Set<Integer> faultNumbers) {
         /** Returns options that run the seed with all of its faults and without transactions. */
         public static Options of(long seed, ClusterSize size) {
             return new Options(seed, size, false, null);
         }
 
         public Options withTxnWorkload(boolean newTxn) {
-            return new Options(seed, size, newTxn, withOnlyFaults);
+            return new Options(seed, size, newTxn, faultNumbers);
         }
 
         public Options withOnlyFaults(Collection<Integer> numbers) {
@@ -66,12 +66,12 @@ public final class ClusterSimulationRun {
 
         /** Returns the command line that replays this run. The caller appends the seed number. */
         String replayCommandLine() {
-            String faults = withOnlyFaults == null
+            String faults = faultNumbers == null
                     ? ""
                     : "--only "
-                            + (withOnlyFaults.isEmpty()
+                            + (faultNumbers.isEmpty()
                                     ? "none"
-                                    : withOnlyFaults.stream()
+                                    : faultNumbers.stream()
                                             .sorted()
                                             .map(String::valueOf)
                                             .collect(Collectors.joining(",")))
@@ -97,12 +97,11 @@ public final class ClusterSimulationRun {
         this.chaos = new ClusterFaultInjector(
                 cluster,
                 swarm,
-                replay == null ? null : new ChaosInjector.ReplaySelection(replay, options.withOnlyFaults()));
+                replay == null ? null : new ChaosInjector.ReplaySelection(replay, options.faultNumbers()));
     }
 
     private static ClusterSimulationRun of(Options options) {
-        return new ClusterSimulationRun(
-                options, options.withOnlyFaults() == null ? null : recordFaultSchedule(options));
+        return new ClusterSimulationRun(options, options.faultNumbers() == null ? null : recordFaultSchedule(options));
     }
 
     /**
@@ -201,7 +200,7 @@ public final class ClusterSimulationRun {
         } else {
             chaos.startClockJumps();
             txnWorkload.start(
-                    options.withOnlyFaults() != null && options.withOnlyFaults().isEmpty());
+                    options.faultNumbers() != null && options.faultNumbers().isEmpty());
         }
     }
 

@@ -46,7 +46,7 @@ public record ScheduleShrinker(
         FaultSchedule schedule = ClusterSimulationRun.recordFaultSchedule(options);
         List<Integer> all = new ArrayList<>();
         for (FaultSchedule.InjectedFault row : schedule.injectedFaults()) {
-            if (options.withOnlyFaults() == null || options.withOnlyFaults().contains(row.number())) {
+            if (options.faultNumbers() == null || options.faultNumbers().contains(row.number())) {
                 all.add(row.number());
             }
         }

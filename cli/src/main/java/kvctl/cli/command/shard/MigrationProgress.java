@@ -63,7 +63,7 @@ final class MigrationProgress {
     /**
      * Displays progress until all migrations have finished.
      *
-     * @throws KvException if the controller does not respond for {@code UNRESPONSIVE_TIMEOUT_MS}
+     * @throws kvctl.client.KvException if the controller does not respond for {@code UNRESPONSIVE_TIMEOUT_MS}
      */
     void displayUntilComplete() {
         if (moves.isEmpty()) {
@@ -85,7 +85,7 @@ final class MigrationProgress {
      * Polls {@code isDone} every {@code intervalMs} until it reports that the migrations have finished, retrying
      * transient errors.
      *
-     * @throws KvException if the cluster does not respond for {@code UNRESPONSIVE_TIMEOUT_MS}
+     * @throws kvctl.client.KvException if the cluster does not respond for {@code UNRESPONSIVE_TIMEOUT_MS}
      */
     static void pollUntilDone(Shell shell, long intervalMs, Supplier<Boolean> isDone) {
         try {

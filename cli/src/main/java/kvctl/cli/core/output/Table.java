@@ -35,7 +35,7 @@ final class Table {
      * @param largeValues for each column, a value that is escaped only while it is printed, or null. Its cell is empty,
      *     so it does not widen the column.
      */
-    private record Row(@Nullable List<Color> colors, String[] cells, byte @Nullable [] @Nullable [] largeValues) {}
+    private record Row(@Nullable List<Color> colors, String[] cells, byte[] @Nullable [] largeValues) {}
 
     /**
      * Creates an empty table.

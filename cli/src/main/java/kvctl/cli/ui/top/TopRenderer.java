@@ -59,8 +59,7 @@ public final class TopRenderer {
      * @param recentCommands the commands triggered by key presses, oldest first
      * @param isStale whether no snapshot of the cluster has been received for a while
      */
-    public record ViewState(
-            int selectedNodeId, int firstGroup, List<CommandStatus> renderRecentCommands, boolean isStale) {}
+    public record ViewState(int selectedNodeId, int firstGroup, List<CommandStatus> recentCommands, boolean isStale) {}
 
     private final Console console;
     private final ClusterSnapshot snapshot;
@@ -385,7 +384,7 @@ public final class TopRenderer {
      */
     private List<String> renderRecentCommands() {
         List<String> lines = new ArrayList<>();
-        List<CommandStatus> last = viewState.renderRecentCommands();
+        List<CommandStatus> last = viewState.recentCommands();
         for (CommandStatus status : last.subList(Math.max(0, last.size() - COMMAND_LINES), last.size())) {
             String suffix = !status.isDone() ? " ..." : status.error() == null ? "  done" : "  failed:";
             lines.add(console.colorize(Color.CYAN, TextWidth.truncate("$ " + status.command() + suffix, columns)));
