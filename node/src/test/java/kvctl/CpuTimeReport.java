@@ -57,7 +57,8 @@ public final class CpuTimeReport implements BeforeAllCallback, AfterAllCallback 
             return 0;
         }
         String stat = Files.readString(PROC_STAT);
-        String[] fields = stat.substring(stat.lastIndexOf(')') + 2).split(" "); // The process name may contain spaces.
+        // Skip past the process name, which may contain spaces.
+        String[] fields = stat.substring(stat.lastIndexOf(')') + 2).split(" ");
         long ticks = 0;
         for (int i = 0; i < 4; i++) {
             ticks += Long.parseLong(fields[FIRST_TIME_FIELD + i]);

@@ -18,11 +18,12 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * Compares the names that the current build offers with those that releases have offered. Additions pass; removals and renames
- * fail.
+ * Checks backward compatibility by comparing the public names that the current build offers, such as options, routes
+ * and JSON fields, with those of earlier releases. Additions pass; removals and renames fail.
  *
- * <p>The released names are in a file in {@code src/test/resources/kvctl}. It has sections, each with a heading and one indented
- * name per line. With {@code -Dkvctl.pin=true}, {@link #assertNoneRemoved} adds the current names to the file. It never removes any.
+ * <p>The released names are in a file in {@code src/test/resources/kvctl}. It has sections, each with a heading and one
+ * indented name per line. With {@code -Dkvctl.pin=true}, {@link #assertNoneRemoved} adds the current names to the file.
+ * It never removes any.
  */
 public final class ReleasedNames {
     private static final ObjectMapper JSON = new ObjectMapper();
@@ -45,12 +46,15 @@ public final class ReleasedNames {
         }
     }
 
-    /** Returns the names that earlier releases have offered, by section heading. */
+    /** Returns the names (such as options and JSON fields) that earlier releases have offered, by section heading. */
     public Map<String, Set<String>> namesByHeading() {
         return released;
     }
 
-    /** Records names that the current build offers, for comparison with those of earlier releases. */
+    /**
+     * Records names (such as options and JSON fields) that the current build offers, for comparison with those of
+     * earlier releases.
+     */
     public void addCurrentNames(String heading, Collection<String> names) {
         getOrCreateSection(current, heading).addAll(names);
     }

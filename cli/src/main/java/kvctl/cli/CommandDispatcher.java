@@ -126,7 +126,8 @@ public final class CommandDispatcher implements CommandRunner {
             return execute(tree, args);
         } finally {
             shell.setBaseSettings(base);
-            shell.applySettings(outerSettings); // The outer command continues and may run another nested command.
+            // Restore the outer command's settings, because it continues and may run another nested command.
+            shell.applySettings(outerSettings);
         }
     }
 

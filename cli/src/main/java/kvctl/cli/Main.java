@@ -26,7 +26,8 @@ public final class Main {
             Runtime.getRuntime().halt(ExitCode.CONFIG.code());
         }
         int code = run(Console.forStandardStreams(), RawArgumentReader.recoverOriginal(args));
-        // Halt without waiting for background threads: everything that needs an orderly shutdown is already closed.
+        // Halt the JVM without waiting for background threads: everything that needs an orderly shutdown is already
+        // closed.
         Runtime.getRuntime().halt(code);
     }
 

@@ -105,7 +105,8 @@ public final class LocalCluster implements AutoCloseable {
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
             } catch (UserException e) {
-                if (attempt == MAX_START_ATTEMPTS) { // Another process may have taken a port that was free.
+                if (attempt == MAX_START_ATTEMPTS) {
+                    // Startup is retried, because another process may have taken a port that was chosen as free.
                     throw e;
                 }
             }
@@ -169,7 +170,7 @@ public final class LocalCluster implements AutoCloseable {
 
         @Override
         public void onMessage(String text) {
-            // Ignore the message, because a failed startup is reported by an exception.
+            // Startup messages are ignored, because a failed startup is reported by an exception.
         }
     }
 
@@ -334,7 +335,8 @@ public final class LocalCluster implements AutoCloseable {
         if (closed) {
             throw new IllegalStateException("The cluster is closed.");
         }
-        Arrays.stream(nodes).forEach(topology::node); // Throws for an unknown name, listing the valid ones.
+        // The lookup throws for an unknown node name, with a message that lists the valid names.
+        Arrays.stream(nodes).forEach(topology::node);
         return Arrays.stream(nodes).distinct().toList();
     }
 

@@ -28,8 +28,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class RunningFaults {
     /**
-     * How long to wait for a probe before concluding that it was dropped. On a single machine, a probe takes about a
-     * millisecond.
+     * How long to wait for a probe message, which tests whether a link is cut, before concluding that it was dropped.
+     * On a single machine, a probe takes about a millisecond.
      */
     private static final long PROBE_TIMEOUT_MS = 250;
 

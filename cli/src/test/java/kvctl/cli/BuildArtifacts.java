@@ -40,7 +40,9 @@ public final class BuildArtifacts {
                     Files.createDirectories(CACHE_DIR).resolve("lock"),
                     StandardOpenOption.CREATE,
                     StandardOpenOption.WRITE)) {
-                lock.lock(); // Several test JVMs may try to create the archives concurrently.
+                // Lock the directory, because several test JVMs may try to create the class data sharing archives
+                // concurrently.
+                lock.lock();
                 Map<String, String> env = Map.of("XDG_CACHE_HOME", CACHE_DIR.toString());
                 if (!new CdsArchive(env, COMMAND).areAllArchivesUpToDate()) {
                     runKvctlSetup(env);

@@ -170,7 +170,9 @@ final class CommandContractTest extends FakeNodeTestBase {
     @Test
     void writeWithoutLeaderExitsWithCode5AndIsNotApplied() {
         node.setMode(FakeNode.Mode.LEADERLESS);
-        Awaitility.await() // Repeat until exit code 5: a retry in flight at the timeout makes the outcome unknown.
+        Awaitility
+                .await() // Repeat until the exit code is 5 (no quorum). If a retry is in flight at the timeout, the
+                         // command reports an unknown outcome instead.
                 .untilAsserted(() -> assertThat(kv.connectAndRun("put a 1 --timeout 1s -o json"))
                         .isEqualTo(5));
         assertThat(kv.err())

@@ -259,7 +259,8 @@ public final class FakeNode implements AutoCloseable {
                     : machine.scan(scan);
         }
         if (request instanceof Request.Watch watch) {
-            // The fake does not long-poll, so the client polls again immediately. Pause briefly to avoid a busy loop.
+            // The fake node does not long-poll, so the watch client polls again immediately. Pause briefly to avoid a
+            // busy loop.
             LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(2));
             return machine.readEvents(watch, watch.afterVersion());
         }

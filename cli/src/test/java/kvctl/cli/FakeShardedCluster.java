@@ -36,7 +36,10 @@ public final class FakeShardedCluster {
     final List<ShardStatus> migratingShards = new ArrayList<>();
     public int groupWithoutLeader = -1;
 
-    /** The number of leadership transfers that have no effect before {@code groupWithoutLeader} gets a leader. */
+    /**
+     * The number of leadership transfer requests that this fake ignores before the group {@code groupWithoutLeader}
+     * gets a leader.
+     */
     public int failingTransfers;
 
     public int secondPort = 1;
@@ -70,7 +73,7 @@ public final class FakeShardedCluster {
         migratingShards.add(new ShardStatus(1, 2, "receiving", 3, 1, 4, 1024, 0, 0, copied, total, waitsFor));
     }
 
-    /** Completes all migrations that are in progress. */
+    /** Completes all shard migrations that are in progress. */
     public synchronized void completeMigrations() {
         for (int shard = 0; shard < owners.length; shard++) {
             owners[shard] = movingTo[shard] == 0 ? owners[shard] : movingTo[shard];

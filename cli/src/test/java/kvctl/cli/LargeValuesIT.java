@@ -27,7 +27,10 @@ class LargeValuesIT extends FakeNodeTestBase {
 
     private record ProcessResult(int exitCode, long outputBytes, String errors) {}
 
-    /** The euro sign makes Java store any string that contains the value with two bytes per character. */
+    /**
+     * The test value ends with a euro sign, which makes Java store any string that contains the value with two bytes
+     * per character.
+     */
     @Test
     void controlCharactersArePrintedInEveryFormat() throws Exception {
         assertPrintedInEveryFormat(("\0".repeat(MAX_VALUE_BYTES - 3) + "€").getBytes(UTF_8));

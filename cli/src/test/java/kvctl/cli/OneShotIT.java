@@ -34,8 +34,8 @@ final class OneShotIT {
 
     private static final List<String> SLOW_LOADING_PREFIXES = List.of(
             "java.util.regex.",
-            "java.lang.runtime.ObjectMethods", // Implements equals, hashCode and toString for records.
-            "java.util.ServiceLoader", // ServiceLoader scans the whole jar.
+            "java.lang.runtime.ObjectMethods", // This JDK class implements equals, hashCode and toString for records.
+            "java.util.ServiceLoader", // ServiceLoader slows down startup because it scans the whole jar.
             "picocli.",
             "org.jline.",
             "com.fasterxml.",
@@ -174,7 +174,8 @@ final class OneShotIT {
         command.addAll(args);
         ProcessBuilder builder = createProcessBuilder(command, locale);
         if (!jvmFlags.isEmpty()) {
-            builder.environment().remove("KVCTL_TIMEOUT"); // Parsing KVCTL_TIMEOUT would load extra classes.
+            // Unset KVCTL_TIMEOUT, because parsing it would increase the number of loaded classes.
+            builder.environment().remove("KVCTL_TIMEOUT");
         }
         return builder.start();
     }

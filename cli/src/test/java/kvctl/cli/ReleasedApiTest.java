@@ -33,7 +33,8 @@ final class ReleasedApiTest {
     void releasedTypesKeepTheirMembers() throws Exception {
         api = new ReleasedNames("released-api.txt");
         MainSources.classesContaining(API_PACKAGE).forEach(this::visitTypes);
-        // These exceptions are unchecked, so they do not appear in any method signature.
+        // Add these exceptions to the API listing explicitly: they are unchecked, so they do not appear in any method
+        // signature.
         visitTypes(UserException.class, TopologyException.class);
         api.assertNoneRemoved();
     }

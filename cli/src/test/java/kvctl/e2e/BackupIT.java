@@ -125,15 +125,15 @@ final class BackupIT {
                 .anyMatch(line -> line.matches("g\\d\t\\d+\tk:7\tn3\t1\t7"));
         assertThat(mismatch.err()).contains("The replicas of 1 keys differ.");
         assertThat(kvctl.run("cluster", "repair", "n3").succeeds().out()).contains("env.damaged-1");
-        // If a replica cannot reach its leader when "cluster verify" starts, the command reads that replica a little
-        // later.
+        // If a replica cannot reach its leader when "cluster verify" starts, the command does not fail but reads that
+        // replica a little later.
         kvctl.run("-e", "isolate n2 --for 3s", "-e", "cluster verify").succeeds();
 
         overwriteStoredRow("n2", "k:7", false);
         assertThat(kvctl.run("cluster", "verify").fails(4).err())
                 .contains("Not compared: n2 ", "kvctl cluster repair n2 makes it copy");
-        // Like verification, repair waits for a node that is still starting, because the repaired node may have no
-        // other replica to copy from.
+        // Like "cluster verify", "cluster repair" waits for a node that is still starting (n1), because the node being
+        // repaired (n2) may have no other replica to copy from.
         kvctl.run("-e", "restart n1 --wait 0", "-e", "cluster repair n2").succeeds();
         kvctl.run("cluster", "verify").succeeds();
         kvctl.run("stop", "n1").succeeds();

@@ -94,8 +94,7 @@ final class BenchIT {
                 "json");
         await().atMost(60, SECONDS).until(() -> !scanKeys("due:").isEmpty());
         kvctl.run("pause", "all").succeeds();
-        // Keep the nodes paused for longer than the monitor that polls the cluster for the benchmark report waits for
-        // unresponsive nodes.
+        // Keep the nodes paused until the status polling for the benchmark report has timed out on them.
         assertThat(kvctl.run("get", "due:x", "--timeout", "3s").code()).isNotZero();
         kvctl.run("resume", "all").succeeds();
 

@@ -90,11 +90,12 @@ final class CheckerMutationIT {
         do {
             round++;
             stopCluster();
-            // Use a new cluster in each round, because a bug may leave data that stalls the cluster, and a stalled
-            // cluster shows no violations.
+            // Use a new cluster in each round, because the injected bug may leave data that stalls the cluster, and a
+            // stalled cluster shows no linearizability violations.
             startCluster(jar, "round" + round);
             result = FULL || !MUTANT_FILTER.isEmpty()
-                    ? runCheck(mutant, 1 + round, report) // Skip seed 1, which finds fewer bugs.
+                    // Start at seed 2, because the check finds fewer of the injected bugs with seed 1.
+                    ? runCheck(mutant, 1 + round, report)
                     : runCheckAgainstDeposedLeader(report);
         } while (result.code() != EXIT_VIOLATED && round < MAX_ROUNDS);
         long ms = (System.nanoTime() - startNs) / 1_000_000;
@@ -118,7 +119,8 @@ final class CheckerMutationIT {
     private Kvctl.CommandResult runCheck(Mutant mutant, int seed, Path report) throws Exception {
         List<String> args = new ArrayList<>(mutant.checkCommand());
         args.addAll(List.of("--min-ops", "100", "--seed", "" + seed, "--report", report.toString()));
-        args.addAll(List.of("--timeout", "2s")); // A long request timeout would leave the check's clients idle.
+        // After a fault, a long request timeout would leave the checker's clients waiting instead of sending requests.
+        args.addAll(List.of("--timeout", "2s"));
         return kvctl.run(args.toArray(String[]::new));
     }
 

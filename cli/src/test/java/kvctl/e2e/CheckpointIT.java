@@ -87,7 +87,7 @@ final class CheckpointIT {
     void restoresLeadersFaultsNodeStatesAndAcknowledgedWrites() throws Exception {
         startCluster("n1: , n2: , n3: , n4: , n5: ", "g1: [n1, n2, n3, n4, n5]");
         kvctl.run("transfer", "g1", "n2").succeeds();
-        // The other nodes keep following n1 for a while after it is isolated.
+        // Make n1 the controller's leader. The other nodes keep following n1 for a while after it is isolated.
         kvctl.run("transfer", "controller", "n1").succeeds();
         kvctl.run("put", "city", "Delhi").succeeds();
         kvctl.run("isolate", "n1", "--seed", "7").succeeds();
@@ -167,7 +167,7 @@ final class CheckpointIT {
      * may be the leader by now if the machine stalled for longer than an election timeout.
      */
     private void assertWasLeaderSinceRestore(String group, String node) throws Exception {
-        // Retry, because the timeline omits a node that responds late.
+        // Retry, because the output of "kvctl timeline" omits a node that responds late.
         await().atMost(Duration.ofMinutes(1))
                 .untilAsserted(
                         () -> assertThat(kvctl.run("timeline", group).succeeds().out())
@@ -231,7 +231,8 @@ final class CheckpointIT {
         kvctl.run("put", "city", "Agra").succeeds();
         List<Long> before = runningPids();
         startRestoreAndKillWhen(() -> Checkpoint.stagingPath(dir).toFile().exists());
-        while (!runningPids().equals(before)) { // Retry if the restore had already begun to stop nodes.
+        while (!runningPids().equals(before)) {
+            // The test must kill the restore command before it stops any node, so retry if the kill came too late.
             kvctl.run(RESTORE_ARGS).succeeds();
             kvctl.run("put", "city", "Agra").succeeds();
             before = runningPids();

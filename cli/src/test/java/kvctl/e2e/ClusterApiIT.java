@@ -129,8 +129,8 @@ final class ClusterApiIT {
         String[] compilerArgs = {"-cp", path, "-d", temp.toString(), source.toString()};
         assertThat(ToolProvider.getSystemJavaCompiler().run(null, null, null, compilerArgs))
                 .isZero();
-        BuildArtifacts
-                .cdsCacheDir(); // Creates the cache directory that the build has set in this process's environment.
+        // Create the class data sharing (CDS) cache directory that the build configured in this process's environment.
+        BuildArtifacts.cdsCacheDir();
         List<Path> before = listTestClusterDirs();
         List<URL> urls = new ArrayList<>();
         for (Path each : jars) {

@@ -249,7 +249,7 @@ final class ExternalProgramsIT {
         kvctl.run("cluster", "up", "-d", "--program", RING_PROGRAM, "--nodes", "5", "--base-port", port)
                 .succeeds();
         long[] results = {};
-        for (int seconds : new int[] {2, 5}) { // The first round is a warm-up.
+        for (int seconds : new int[] {2, 5}) { // The first measurement is a warm-up, and its results are discarded.
             kvctl.run("send", "n1", "{\"type\": \"begin\", \"messages\": 8, \"seconds\": " + seconds + "}")
                     .succeeds();
             kvctl.run("sleep", seconds + "s").succeeds(); // Throughput and latency are measured during this sleep.

@@ -73,7 +73,7 @@ final class FaultsIT {
                         .out())
                 .isEqualTo("during");
 
-        // This fault expires before it can be verified, which must not be reported as a failure.
+        // This fault expires before the command can confirm that it is active. The command must still succeed.
         kvctl.run("cut", "n1>n2", "--for", "1ms").succeeds();
     }
 

@@ -107,7 +107,7 @@ final class GatewayFailoverIT {
     private int sumStoredCounters(CounterWorkload workload) {
         int port = kvctl.basePort();
         try (KvClient client = Kvctl.newClient(port, port + 1, port + 2)) {
-            // List all nodes, because any of them may have been killed.
+            // The client is given the ports of all nodes, because any of them may have been killed.
             return IntStream.range(0, CounterWorkload.KEY_COUNT)
                     .mapToObj(i -> client.get(workload.key(i)))
                     .mapToInt(value ->

@@ -25,7 +25,8 @@ final class InProcessJarRunner {
     private final Method mainMethod;
 
     InProcessJarRunner(Path jar) {
-        // The JDK discovers its random generators only once, using the class loader of the first calling thread.
+        // Initialize the random generators now, because the JDK discovers them only once, using the class loader of the
+        // first calling thread.
         RandomGenerator.getDefault();
         try {
             classLoader = new URLClassLoader(

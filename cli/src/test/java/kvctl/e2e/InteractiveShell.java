@@ -19,7 +19,10 @@ import java.util.concurrent.TimeUnit;
  * consumes the following lines.
  */
 final class InteractiveShell implements AutoCloseable {
-    /** Timeout for one paste, longer than any documented command takes. */
+    /**
+     * Timeout for running one block of commands pasted into the shell. It is longer than any command in the
+     * documentation takes.
+     */
     private static final Duration PASTE_TIMEOUT = Duration.ofMinutes(5);
 
     /** How long an idle shell may take to exit on a busy machine. */

@@ -50,8 +50,8 @@ final class InterruptedMembershipChangeIT {
     }
 
     /**
-     * Runs a command from another home directory, so that it changes the cluster's membership but no local files or
-     * processes.
+     * Runs a command with a different kvctl home directory, so that it changes the cluster's membership but none of the
+     * cluster's local files or processes.
      */
     private Kvctl.CommandResult runFromOtherKvctlHome(String... args) throws Exception {
         Map<String, String> environment = Map.of(
@@ -114,8 +114,8 @@ final class InterruptedMembershipChangeIT {
     }
 
     /**
-     * Repeats a command while its outcome is unknown. A rejection is not definitive if the request was also sent to
-     * another node.
+     * Repeats a command while it exits with "outcome unknown". That includes a rejected request that was also sent to
+     * another node, which may have accepted it.
      */
     private Kvctl.CommandResult runUntilOutcomeKnown(String... args) throws Exception {
         Kvctl.CommandResult result = runFromOtherKvctlHome(args);

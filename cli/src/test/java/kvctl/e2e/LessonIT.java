@@ -75,8 +75,8 @@ final class LessonIT {
     }
 
     private Kvctl.CommandResult runAndInterruptLesson() throws Exception {
-        // A build that was started in the background ignores SIGINT, and its children inherit that. Restore the default
-        // handling.
+        // If the Maven build runs in the background, it ignores SIGINT, and its child processes inherit that. Restore
+        // the default handling for the lesson.
         Kvctl.RunningCommand lesson = kvctl.withHomeAndEnvironment("", List.of("env", "--default-signal=INT"), Map.of())
                 .start("lesson", "nobody-wins", "--auto");
         try {
@@ -121,9 +121,9 @@ final class LessonIT {
     }
 
     /**
-     * Ordinary builds run only three lessons here. {@code -Dkvctl.rounds=long} adds those that
-     * {@code ReplayableSimulationTest} runs in virtual time, those that the tests above use, and the lesson "behind",
-     * which makes 13,000 writes.
+     * Ordinary builds run only three lessons on real processes in this test. {@code -Dkvctl.rounds=long} runs all
+     * lessons, adding those that {@code ReplayableSimulationTest} runs in virtual time, those that other tests in this
+     * class use, and the lesson "behind", which makes 13,000 writes.
      */
     @Test
     void lessonsCompleteOnThreeNodesWithTwoGroups() throws Exception {

@@ -68,7 +68,7 @@ final class MembershipIT {
             kvctl.run("cluster", "up", "-f", writeEditedTopology().toString(), "--apply")
                     .succeeds();
             stopped.set(true);
-            writer.join(); // Rethrows the exception if the writer failed.
+            writer.join(); // Rethrows the writer thread's exception if it failed.
         }
         System.out.println("members: longest put " + longestMs + " ms, " + written.size() + " keys");
         assertThat(written).hasSizeGreaterThan(100);
@@ -91,9 +91,10 @@ final class MembershipIT {
     }
 
     /**
-     * Checks commands that select the cluster by address, from its own home directory and from another one.
+     * Asserts the behavior of commands that select the cluster by address, run both from the cluster's kvctl home
+     * directory and from another one.
      *
-     * @param address the address of n4
+     * @param address the address of node n4
      */
     private void assertCommandsWorkByAddress(String address) throws Exception {
         kvctl.run("-c", address, "kill", "n5").succeeds();

@@ -78,7 +78,9 @@ final class MigrationFaultsIT {
          * target group.
          */
         COPYING_BEGUN,
-        /** A third of the rows have arrived at the target group, and the throttle holds back the rest. */
+        /**
+         * A third of the shard's rows have arrived at the target group, and the migration throttle holds back the rest.
+         */
         IN_THE_ROWS,
         /** The source group no longer serves the shard, and the target group does not serve it yet. */
         FROZEN,
@@ -261,9 +263,9 @@ final class MigrationFaultsIT {
             case IN_THE_ROWS ->
                 awaitShardState(
                         move.target(), move, "receiving", shard -> shard.copiedBytes() > shard.totalBytes() / 3);
-            // Nothing can hold a shard in the frozen state, so the leader is killed when that state is first observed
-            // or just after, if it is observed at all. The simulator hits this step exactly
-            // (MigrationLeaderFailureTest).
+            // The shard is frozen: no group serves it. The test cannot hold the migration at this step, so the leader
+            // is killed when that state is first observed or just after, if it is observed at all. The simulator hits
+            // this step exactly (MigrationLeaderFailureTest).
             case FROZEN ->
                 awaitShardState(move.source(), move, "frozen", shard -> true)
                         && !hasShardState(move.target(), move, "serving", shard -> true);
@@ -286,7 +288,9 @@ final class MigrationFaultsIT {
             cluster.awaitMigrated();
         }
         int now = cluster.findLeader(victimGroupName(victim, move));
-        return now == 0 ? before : now; // Paused nodes do not respond, but they do not elect a new leader either.
+        // If no leader responds because the group's nodes are paused, use the previous leader: paused nodes cannot
+        // elect a new one.
+        return now == 0 ? before : now;
     }
 
     private int awaitLeaderOfVictimGroup(VictimGroup victim, Migration move) {

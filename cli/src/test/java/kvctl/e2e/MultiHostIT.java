@@ -36,7 +36,9 @@ final class MultiHostIT {
     private VirtualHosts hosts;
     private Kvctl baseRunner;
 
-    /** Runs commands in the namespace of the switch, from which all hosts are reachable. */
+    /**
+     * Runs kvctl commands in the network namespace of the virtual switch, from which all virtual hosts are reachable.
+     */
     private Kvctl kvctl;
 
     private Path topology;

@@ -132,7 +132,10 @@ final class OlderDataIT {
                 .containsExactlyElementsOf(normalizeRows(expected, ignoredFields));
     }
 
-    /** Keeps the stored fields of each row, with the TTL rounded to hours. */
+    /**
+     * Parses JSON rows and keeps only their key, value, version and TTL (rounded to hours), so that listings can be
+     * compared.
+     */
     private static List<JsonNode> normalizeRows(List<String> rows, String... ignoredFields) throws IOException {
         List<JsonNode> normalized = new ArrayList<>();
         for (String line : rows) {

@@ -28,7 +28,8 @@ final class ProgramExamplesIT {
 
     @BeforeEach
     void setUp() throws Exception {
-        kvctl = new Kvctl(temp.resolve("a home")); // The space tests the quoting of the {data} placeholder.
+        // The space in the directory name tests that the {data} placeholder in a program's command line is quoted.
+        kvctl = new Kvctl(temp.resolve("a home"));
     }
 
     @AfterEach
@@ -43,8 +44,8 @@ final class ProgramExamplesIT {
     }
 
     /**
-     * Runs a linearizability check with a short request timeout, because a write that the program never responds to
-     * only counts as unknown once it has timed out.
+     * Runs a linearizability check with a short request timeout, because a write that the external program never
+     * responds to only counts as having an unknown outcome once it has timed out.
      */
     private Kvctl.CommandResult runCheck(String nemesis, String every, int seed) throws Exception {
         String report = temp.resolve("check.html").toString();
@@ -119,9 +120,9 @@ final class ProgramExamplesIT {
     }
 
     /**
-     * Returns a seed whose first kill hits a follower. A lost vote only becomes visible if a voter restarts in the term
-     * in which it voted, so killing the leader reveals nothing, and a full minute of kills may miss the bug. Seed 1
-     * kills n1 first, and seed 10 kills n2 first.
+     * Returns a seed for which the fault injector kills a follower first. The deliberate bug of not persisting a vote
+     * only becomes visible if a voter restarts in the term in which it voted, so killing the leader reveals nothing,
+     * and a full minute of kills may miss the bug. Seed 1 kills n1 first, and seed 10 kills n2 first.
      */
     private int seedThatKillsAFollowerFirst() {
         ClusterDir dir = kvctl.clusterDir("program");

@@ -129,8 +129,8 @@ final class ProgramMessagesUiIT {
     }
 
     /**
-     * Reads the web UI's event stream until the rule violation has arrived both as an event and in a cluster snapshot,
-     * and returns everything that was read.
+     * Reads the web UI's event stream until the external program's violation of a Raft safety rule has arrived both as
+     * an event and in a cluster snapshot, and returns everything that was read.
      */
     private static String readEventsUntilViolation(String address) throws Exception {
         StringBuilder events = new StringBuilder();

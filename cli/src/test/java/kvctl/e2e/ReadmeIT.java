@@ -358,7 +358,8 @@ final class ReadmeIT {
                 PATH=/nowhere
                 """);
         for (MarkdownPage.CommandBlock block : blocks) {
-            // A command name that contains a slash bypasses the PATH lookup and the not-found handler.
+            // Replace a leading directory in the command name, because a name with a slash would be executed directly
+            // instead of reaching the shell's command-not-found handler.
             block.lines()
                     .forEach(line -> text.append(line.replaceFirst("^\\.?[\\w-]*/", "said "))
                             .append('\n'));
@@ -374,7 +375,8 @@ final class ReadmeIT {
                 .redirectInput(input.toFile())
                 .redirectOutput(out.toFile())
                 .redirectError(ProcessBuilder.Redirect.DISCARD);
-        builder.environment().put("HOME", temp.toString()); // Some lines write to files in the home directory.
+        // Use a temporary home directory, because some documented commands write to files in it.
+        builder.environment().put("HOME", temp.toString());
         builder.start().waitFor();
         return Files.readString(out);
     }

@@ -68,7 +68,10 @@ final class ReleasedJsonIT {
         output.verifyReleasedFields();
     }
 
-    /** Uses TLS, which adds fields to {@code status}. One node keeps the restarts cheap. */
+    /**
+     * Records the JSON output of commands on a TLS cluster, because TLS adds fields to {@code status}. The cluster has
+     * one node to keep restarts cheap.
+     */
     private void recordSingleNodeClusterOutput(JsonOutputRecorder output) throws Exception {
         String topology = "nodes: { n1: {} }\ngroups: { g1: [n1] }\n";
         writeTopology(topology);

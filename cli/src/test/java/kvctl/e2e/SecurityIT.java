@@ -103,10 +103,8 @@ final class SecurityIT {
         assertThat(generated.out()).contains("ca\t", "n3\t", "client\t", "admin.token\t", "data.token\t");
         assertThat(generated.err()).contains("tls: certs", "tokens: certs");
         Files.writeString(topology, nodes + "tls: certs\ntokens: certs\n");
-        kvctl.startCluster(
-                "-f",
-                topology.toString(),
-                "--jvm-arg=-XX:TieredStopAtLevel=1"); // Nodes with TLS would otherwise use both JIT compilers.
+        // Restrict the JIT to C1. Nodes with TLS would otherwise use both compilers, which slows their startup.
+        kvctl.startCluster("-f", topology.toString(), "--jvm-arg=-XX:TieredStopAtLevel=1");
         kvctl.run("put", "k", "v").succeeds();
         String expiryDate = Tls.Ends.day(Tls.ends(temp.resolve("certs"), "n1").certificateMs());
         await().atMost(Duration.ofMinutes(1))

@@ -237,7 +237,8 @@ final class ShardedTestCluster {
                 Response.Reconfigured response = client.await(client.reconfigureAsync(change, 0, false));
                 result[0] = response.after();
             } catch (KvException e) {
-                // A request to a node that then died may have been applied, whatever the next node responds.
+                // An earlier attempt with an unknown outcome may have moved the shard, even if another node rejects the
+                // retry.
                 unknown[0] |= e.outcome() == KvException.Outcome.UNKNOWN;
                 Configuration latest = latestConfiguration();
                 if (unknown[0]

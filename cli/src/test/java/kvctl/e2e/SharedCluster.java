@@ -43,7 +43,8 @@ final class SharedCluster {
             initialState = captureClusterState(next);
             kvctl = next;
         } else {
-            isAcquired = true; // If resuming fails, the next test gets a new cluster.
+            // Set before resuming the nodes, so that the next test gets a new cluster if resuming fails.
+            isAcquired = true;
             kvctl.run("-e", "resume all", "-e", "wait healthy --timeout 90s").succeeds();
         }
         isAcquired = true;

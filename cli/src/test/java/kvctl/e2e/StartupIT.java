@@ -66,7 +66,8 @@ final class StartupIT {
     }
 
     /**
-     * The controller would work without the failed node, but it stores no keys, so a partial start would be useless.
+     * The controller group would work without the failed node, but it stores no keys, so starting only the remaining
+     * nodes would be useless.
      */
     @Test
     void partialStartIsNotSuggestedIfNoDataGroupWouldHaveQuorum() throws Exception {

@@ -83,8 +83,8 @@ final class TcpProgramsIT {
     }
 
     /**
-     * Retries the steps until they pass. On a busy machine the Redis replica may mistake a slow master for a dead one,
-     * and that failover also loses writes.
+     * Retries the given test steps until they pass. On a busy machine the Redis replica may mistake a slow master for a
+     * dead one, and that unplanned failover also loses writes.
      */
     private static void retryUntilPasses(ThrowingRunnable steps) {
         await().atMost(Duration.ofMinutes(2)).pollInSameThread().untilAsserted(steps);

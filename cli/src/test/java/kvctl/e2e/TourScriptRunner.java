@@ -16,7 +16,10 @@ final class TourScriptRunner {
     private static final Pattern LIFECYCLE_COMMAND =
             Pattern.compile("(kill|start|pause|resume|restart) (all|leader-of:(\\S+)).*");
 
-    /** Performs a lifecycle action on a node, with the same effect as the kvctl command of that name. */
+    /**
+     * Performs a lifecycle action, such as starting or pausing a node, with the same effect as the kvctl command of
+     * that name.
+     */
     interface NodeController {
         void performLifecycleAction(String action, String node) throws IOException, InterruptedException;
     }

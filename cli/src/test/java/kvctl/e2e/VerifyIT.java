@@ -101,7 +101,8 @@ final class VerifyIT {
                 .as("piped output is tab-separated")
                 .startsWith("name\tsuite\tverdict\t")
                 .contains("\nReElection\traft\tfail\t")
-                // The second alternative in the pattern matches if the leader was elected between two polls.
+                // The output says "leader within" instead of "one leader among" if the leader was elected between two
+                // polls.
                 .containsPattern("one leader among |leader within ");
         assertThat(result.err()).contains("isolate n", "rerun the failed cases: kvctl verify raft/ReElection");
         assertThat(captureClusterState()).isEqualTo(initialState);
@@ -130,8 +131,8 @@ final class VerifyIT {
         Kvctl.CommandResult result = kvctl.runScript(script).succeeds();
         assertThat(result.out().lines()).hasSize(1);
         assertThat(result.err())
-                // The FollowerFailure test case finishes with all followers isolated and the command's output pipe
-                // closed.
+                // The output pipe is found closed when the FollowerFailure test case finishes, with all followers still
+                // isolated.
                 .contains("raft/FollowerFailure  ")
                 .doesNotContain("raft/ReElection  ");
         assertThat(captureClusterState()).isEqualTo(initialState);

@@ -25,7 +25,7 @@ public final class MinimalLogbackProvider implements SLF4JServiceProvider {
      */
     static LoggerContext loggerContext() {
         System.setProperty(LoggerFactory.PROVIDER_PROPERTY_KEY, MinimalLogbackProvider.class.getName());
-        // Otherwise SLF4J reports the selected provider on stderr.
+        // Lower SLF4J's verbosity, or it would report the selected provider on stderr.
         System.setProperty("slf4j.internal.verbosity", "WARN");
         return (LoggerContext) LoggerFactory.getILoggerFactory();
     }

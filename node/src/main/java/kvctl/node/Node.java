@@ -239,7 +239,7 @@ public final class Node {
         }
     }
 
-    /** Applies changes in the active faults to the messages in flight to and from other nodes. */
+    /** Applies changes in the injected network faults to the messages in flight to and from other nodes. */
     private record LinkFaultApplier(FaultRegistry faults, PeerConnections peers, Inbox inbox)
             implements FaultRegistry.NetworkListener {
         @Override
@@ -368,7 +368,7 @@ public final class Node {
         return server.queuedResponseBytes().get();
     }
 
-    /** Returns the number of connections that have not identified themselves yet. */
+    /** Returns the number of connections that have not yet completed a handshake or a first request. */
     int unauthenticatedConnectionCount() {
         return server.unauthenticatedConnections().count();
     }
@@ -380,7 +380,7 @@ public final class Node {
         networkThreads
                 .shutdownGracefully(0, 500, TimeUnit.MILLISECONDS)
                 .awaitUninterruptibly(Math.max(0, deadlineMs - RealClock.nowMs()));
-        // Shut down last, because the network threads submit DNS lookups to this executor until they exit.
+        // Shut down the background executor last, because the network threads submit DNS lookups to it until they exit.
         backgroundExecutor.shutdown();
     }
 }

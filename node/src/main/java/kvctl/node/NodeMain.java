@@ -79,8 +79,8 @@ public final class NodeMain {
     }
 
     /**
-     * Returns the logger. It is not a static field because {@link NodeLog} must be configured first, and commands that
-     * use this class need no logger.
+     * Returns the logger. It is not a static field because {@link NodeLog} must be configured first, and CLI commands
+     * that only call this class's helpers need no logger.
      */
     private static Logger logger() {
         return LoggerFactory.getLogger(NodeMain.class);

@@ -259,7 +259,8 @@ class ClusterTest {
                     .untilAsserted(() -> assertThat(ownCluster.status(3).replicas())
                             .isNotEmpty()
                             .allMatch(replica -> replica.role().matches("leader|follower") && replica.leaderId() != 0));
-            // Nodes 1 and 2 are both needed until the last step of readmitting node 3 is committed.
+            // Wait before stopping node 1: nodes 1 and 2 are both needed for a quorum until the wiped node 3 has been
+            // fully readmitted.
             awaitEqualLogs(ownCluster);
             ownCluster.stop(1);
             assertThat(ownClient.get("a")).isEqualTo("1");
@@ -368,13 +369,13 @@ class ClusterTest {
         try (TestCluster before = TestCluster.ofThreeNodes(data).startAll();
                 KvClient ownClient = before.createClient(REQUEST_TIMEOUT_MS)) {
             ownClient.put("a", "1");
-            // From now on, each node stores its own copy of the shard map.
+            // This configuration change makes each node store its own copy of the shard map.
             ownClient.await(ownClient.steerMovesAsync(null, 1 << 20));
             configuration = ownClient
                     .await(ownClient.configurationAsync(0))
                     .configuration()
                     .number();
-            // Created while the old ports are still in use, so that it gets different ones.
+            // Create the second cluster while the old ports are still in use, so that it gets different ports.
             onOtherPorts = TestCluster.ofThreeNodes(data);
             assertThat(onOtherPorts.node(1).port()).isNotEqualTo(before.node(1).port());
         }

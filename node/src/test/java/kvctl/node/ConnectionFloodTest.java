@@ -113,7 +113,8 @@ class ConnectionFloodTest {
     }
 
     /**
-     * A corrupt handshake can also result from the node aborting the handshake to free a slot for other connections.
+     * The client must retry after a corrupt TLS handshake, because the same error occurs when the node aborts a
+     * handshake to free a slot for other connections.
      */
     @Test
     void A1_clientRetriesAfterCorruptTlsHandshake() throws Exception {
@@ -191,8 +192,8 @@ class ConnectionFloodTest {
     }
 
     /**
-     * Health checks must succeed on a busy node, or a supervisor would restart it. A client must not be able to use
-     * this exemption for any other request.
+     * Health checks must succeed on a node that is at its connection limit, or a supervisor would restart it. A client
+     * must not be able to use this exemption for any other request.
      */
     @Test
     void A1_healthChecksSucceedAtConnectionLimit() throws Exception {
@@ -241,7 +242,7 @@ class ConnectionFloodTest {
                             .isGreaterThan(1);
                 }
             }
-            // The node may still be rejecting the last of the frames.
+            // Wait for memory use to drop, because the node may still be rejecting the last incomplete frames.
             await().until(() ->
                     ((PooledByteBufAllocator) Server.ALLOCATOR).metric().usedDirectMemory()
                             < 2 * InboundConnection.MAX_PARTIAL_FRAME_BYTES);

@@ -75,9 +75,7 @@ class InMemoryStorageTest {
         int leader = cluster.awaitLeader(1);
         int first = leader % 3 + 1;
         int second = first % 3 + 1;
-        await().atMost(Duration.ofSeconds(
-                        20)) // Wait until the follower has the data. A replica that never had any data has nothing to
-                             // lose.
+        await().atMost(Duration.ofSeconds(20)) // Wait until the follower has data that it can lose.
                 .until(() -> cluster.replica(first, 1).lastApplied()
                         >= cluster.replica(leader, 1).commitIndex());
         cluster.stop(first);

@@ -151,7 +151,8 @@ class LinkFaultsTest {
         }
         awaitWrites(40);
         injector.awaitLinkUp(to, from);
-        // The reverse connection must now be reopened, and its hello gets no response across the cut.
+        // Force the connection in the opposite direction to be reopened. The response to its handshake cannot cross the
+        // cut link.
         proxy.closeConnections(to, from);
         eventually().until(() -> proxy.openConnectionCount(to, from) > 0);
         injector.awaitLinkUp(to, from);
@@ -217,7 +218,8 @@ class LinkFaultsTest {
         long before = injector.sendProbe(leader, follower);
         startLoad();
         awaitWrites(20);
-        eventually().until(() -> injector.faultHitCount(follower, "f1") > 3); // The sender keeps reconnecting.
+        // The hit count grows because the sender keeps reconnecting over the cut link.
+        eventually().until(() -> injector.faultHitCount(follower, "f1") > 3);
         injector.awaitLinkUp(follower, leader);
         for (int i = 0; i < 10; i++) {
             injector.sendProbe(leader, follower);

@@ -64,8 +64,8 @@ class NodeLogTest {
             assertThat(logging.isAlive()).as("still logging").isFalse();
             Thread reading = startDaemonThread(() -> readToEnd(pipeFile));
             NodeLog.close();
-            pipeFile.write(
-                    END_MARKER); // Written while the reader thread is running, because the pipe may still be full.
+            // Write the end marker while the reader thread is running, because the pipe may still be full.
+            pipeFile.write(END_MARKER);
             reading.join();
         }
     }

@@ -191,7 +191,7 @@ final class PeerTrafficProxy implements AutoCloseable {
         try {
             socket.close();
         } catch (IOException e) {
-            // The socket is unusable either way.
+            // Ignore the failure to close, because the socket is no longer used.
         }
     }
 

@@ -16,7 +16,10 @@ import kvctl.check.Call;
 import kvctl.check.Operation;
 import kvctl.node.topology.Topology;
 
-/** A RESP or HTTP connection that sends calls as one pipeline and turns the replies into operations for the checkers. */
+/**
+ * A RESP or HTTP connection that sends requests as one pipeline and turns the replies into history operations for the
+ * linearizability and connection order checkers.
+ */
 final class PipelineConnection implements AutoCloseable {
     private static final int TIMEOUT_MS = 60_000;
 
@@ -50,7 +53,7 @@ final class PipelineConnection implements AutoCloseable {
         return closedByServer;
     }
 
-    /** Sends gets, puts and appends together, and returns their operations in the same order. */
+    /** Sends gets, puts and appends as one pipeline, and returns the resulting history operations in the same order. */
     List<Operation> send(List<Call> calls, RandomGenerator random) throws IOException {
         List<PutCommand> puts = new ArrayList<>();
         StringBuilder requests = new StringBuilder();

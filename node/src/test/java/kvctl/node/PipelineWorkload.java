@@ -103,7 +103,10 @@ final class PipelineWorkload implements AutoCloseable {
             return operations;
         }
 
-        /** Generates runs of similar calls, because the node batches consecutive reads and consecutive writes. */
+        /**
+         * Generates a random pipeline made of sequences of similar operations, because the node batches consecutive
+         * reads and consecutive writes.
+         */
         private List<Call> generatePipeline() {
             long startNs = System.nanoTime();
             List<Call> calls = new ArrayList<>();

@@ -33,7 +33,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 final class PipelineWorkloadTest {
     private static final String SETTINGS = "{ heartbeat: 50ms, election: 300ms, faults: true }\nanswer_within: 400ms";
 
-    /** The number of pipelines that each client sends in a phase in which the cluster is available. */
+    /** The number of pipelines that each client sends in a test phase in which the cluster is available. */
     private static final int PIPELINES_PER_PHASE = 20;
 
     /** The number of pipelines that each client sends in a phase in which some commands time out. */

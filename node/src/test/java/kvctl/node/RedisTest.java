@@ -368,7 +368,7 @@ final class RedisTest {
     @Test
     void connectionSetupCommandsOfClientLibrariesSucceed() throws Exception {
         for (String line : List.of("SET /a 1", "GET /a", "KEYS *")) {
-            // These inline commands look like the start of an HTTP request.
+            // These inline Redis commands must not be mistaken for the start of an HTTP request.
             try (RawClient client = new RawClient(cluster.node(1))) {
                 assertThat(client.sendAndReadToEnd(line + "\r\n")).as(line).doesNotContain("HTTP");
             }

@@ -32,7 +32,7 @@ import org.junit.jupiter.api.io.TempDir;
 final class ReleasedHttpTest {
     private static final String GOLDEN_FILE = "released-http.txt";
 
-    /** The heading under which the golden file lists all routes. */
+    /** The heading under which the golden file of the released HTTP API lists all routes. */
     private static final String ROUTES_HEADING = "routes";
 
     /** The routes that have no JSON fields to check, each mapped to the reason. */
@@ -44,7 +44,10 @@ final class ReleasedHttpTest {
 
     private static final Pattern PATH_PATTERN = Pattern.compile("(?<= )/[a-z0-9/]+");
 
-    /** Matches the end of a replica's non-empty list of peers, which only a leader has. It does not depend on field names. */
+    /**
+     * Matches the end of a replica's non-empty list of peers in the status JSON. Only a leader has such a list. The
+     * pattern does not depend on field names.
+     */
     private static final Pattern LEADER_PEERS_PATTERN = Pattern.compile("(true|false)}]");
 
     private static final Duration TIMEOUT = Duration.ofSeconds(90);
@@ -185,8 +188,8 @@ final class ReleasedHttpTest {
     }
 
     /**
-     * Records the event that terminates a watch that has missed a change. The two events of the transaction exceed the
-     * 4 MiB event buffer of a node with a 32 MiB heap.
+     * Records the event that terminates a watch that has missed a change. To cause this, one transaction produces two
+     * events that together exceed the 4 MiB event buffer of a node with a 32 MiB heap.
      */
     private void recordTerminatedWatch() {
         String value = "x".repeat(2_200_000);

@@ -36,7 +36,8 @@ class SnapshotCatchUpTest {
                     puts.add(client.putAsync(bytes("k" + i % 700), bytes("v" + i)));
                 }
                 puts.forEach(client::await);
-                // The earlier puts to each key were concurrent, so their order is not guaranteed.
+                // Write the key once more to get a known final value, because the earlier puts were concurrent and may
+                // be applied in any order.
                 client.put("k699", "last");
                 int leader = cluster.awaitLeader(1);
                 await("log dropped")

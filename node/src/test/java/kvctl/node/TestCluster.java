@@ -63,7 +63,7 @@ final class TestCluster implements AutoCloseable {
         for (int i = 0; i < nodes; i++) {
             yaml.append("  n%d: { port: %d }%n".formatted(i + 1, ports.get(i)));
         }
-        // The default request timeout allows for a busy machine.
+        // Unless the test sets a request timeout, use one that is long enough for a busy machine.
         yaml.append("groups: ")
                 .append(groups)
                 .append("\nnode: ")

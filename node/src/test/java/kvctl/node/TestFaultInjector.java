@@ -26,8 +26,8 @@ final class TestFaultInjector implements AutoCloseable {
     private final Map<Integer, RawClient> clients = new HashMap<>();
 
     /**
-     * The number of the last probe sent. It starts at the current time so that it exceeds the probe numbers of earlier
-     * injectors, which the nodes may still remember.
+     * The sequence number of the last link probe (a test message between two nodes). It starts at the current time so
+     * that it exceeds the probe numbers of earlier injectors, which the nodes may still remember.
      */
     private long lastProbeNumber = System.currentTimeMillis();
 

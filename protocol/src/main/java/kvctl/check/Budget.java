@@ -13,8 +13,8 @@ import java.util.function.BooleanSupplier;
  */
 public record Budget(long stepsMax, long bytesMax, BooleanSupplier expired) {
     /**
-     * The default budget. It is enough for keys with a few thousand operations at low concurrency, and takes seconds at
-     * worst.
+     * The default resource budget of a linearizability check. It is enough for keys with a few thousand operations at
+     * low concurrency, and takes seconds at worst.
      */
     public static final Budget USUAL = steps(5_000_000);
 

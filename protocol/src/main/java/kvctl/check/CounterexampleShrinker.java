@@ -22,8 +22,8 @@ final class CounterexampleShrinker {
     private static final long MAX_STEPS_PER_ATTEMPT = 100_000;
 
     /**
-     * The step limit per shrinking attempt when {@link StaleValueChecker} found the violation. A few operations are
-     * then enough to show it, and checking them takes few steps.
+     * The limit on search steps for each attempt to shrink a counterexample when {@link StaleValueChecker} found the
+     * violation. A few operations are then enough to show it, and checking them takes few steps.
      */
     private static final long MAX_STEPS_PER_SHORT_ATTEMPT = 5_000;
 

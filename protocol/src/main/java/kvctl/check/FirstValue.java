@@ -12,7 +12,10 @@ import java.util.Set;
  * start out missing, but linearizable with the right initial value. Stateless.
  */
 public final class FirstValue {
-    /** Common initial values. They are tried even if an operation in the history also writes them. */
+    /**
+     * The values that registers commonly start with. They are tried as the initial value of a history even if an
+     * operation in it also writes them.
+     */
     private static final Set<String> COMMON_INITIAL_VALUES = Set.of("0", "");
 
     private static final int MAX_CANDIDATES = 3;

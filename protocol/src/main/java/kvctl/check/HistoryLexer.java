@@ -114,7 +114,7 @@ final class HistoryLexer extends SourceReader {
         int startColumn = column();
         expect('"', "at the beginning of a string");
         StringBuilder string = new StringBuilder();
-        int smartQuote = 0; // The first typographic quote, which looks like a closing quote but is not one.
+        int smartQuote = 0; // The first typographic (curly) quote in the string, or 0. It does not end the string.
         int smartQuoteLine = 0;
         int smartQuoteColumn = 0;
         int c = next();
@@ -128,8 +128,8 @@ final class HistoryLexer extends SourceReader {
             c = next();
         }
         if (smartQuote != 0 && (c == EOF || Character.isLetterOrDigit(peek()))) {
-            // A typographic quote was meant to end this string, so the parser ran on to the next string's opening quote
-            // or to the end of the input.
+            // The user meant a typographic (curly) quote to end this string, so the parser ran on to the next string's
+            // opening quote or to the end of the input.
             throw new HistoryFormatException(
                     smartQuoteLine,
                     smartQuoteColumn,

@@ -116,7 +116,8 @@ public final class Recorder {
 
     private static Operation toOperation(Call call, Result result, long endNs) {
         if (result.mayBeLost()) {
-            return call.unknown(); // A write that may still be lost can take effect at any later time, or never.
+            // A write that is only on the leader's disk may be lost, so it can take effect later or never.
+            return call.unknown();
         }
         // A user's external program, run in place of kvctl's store, reports no versions, only whether the key exists.
         boolean hasVersion =

@@ -24,7 +24,7 @@ record RegisterModel(ValueCertainty known, @Nullable String value, long version,
 
     /** How much the model knows about the register's value. */
     enum ValueCertainty {
-        /** The key's entire value is known. */
+        /** The key's entire value is known, rather than only a suffix. */
         ALL,
         /** The key is known to exist, but only a suffix of its value is known. */
         SUFFIX,

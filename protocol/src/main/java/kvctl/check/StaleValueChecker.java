@@ -82,7 +82,7 @@ final class StaleValueChecker {
     private StaleValueChecker(String key, List<Operation> operations) {
         this.key = key;
         List<Operation> writes = new ArrayList<>(operations);
-        // Model the initially missing key as a delete that precedes all operations.
+        // Model the fact that the key is initially missing as a delete that precedes all operations.
         Call initialDelete = Call.delete(History.INITIAL_STATE_PROCESS, key, Long.MIN_VALUE);
         writes.add(initialDelete.written(Long.MIN_VALUE, Operation.NOT_TOLD));
         this.writeIndex = new WriteIndex(writes);
@@ -153,8 +153,8 @@ final class StaleValueChecker {
     }
 
     /**
-     * Returns writes that can have produced an observed value. Stops after two, or at the first one that is not an
-     * append.
+     * Returns writes that can have produced an observed value. The search stops once it has found two writes, or one
+     * that is not an append.
      */
     private List<Operation> findCandidateWrites(ValueObservation observation) {
         Operation intervening = findInterveningOperation(observation);
@@ -174,8 +174,8 @@ final class StaleValueChecker {
     }
 
     /**
-     * Returns the most recently invoked operation that shows a different value and completed before the observation
-     * started, or null.
+     * Returns the most recently invoked operation that completed before the given observation started and shows that
+     * the key held another value, or null.
      */
     private @Nullable Operation findInterveningOperation(ValueObservation observation) {
         return summaries[countOperationsUpToTime(completed, Operation::endNs, observation.startNs - 1)]

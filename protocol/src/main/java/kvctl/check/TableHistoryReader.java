@@ -23,7 +23,7 @@ final class TableHistoryReader {
     private static final List<String> COLUMNS_WITH_KEY = List.of("process", "type", "f", "key", "value");
     static final String HEADER_HINT = " name them in a header line, such as 'process type f key value'";
 
-    /** The columns that may contain spaces when they are the last column of a space-separated table. */
+    /** The columns whose cells may contain spaces when they are the last column of a space-separated history table. */
     private static final Set<String> FREE_TEXT_COLUMNS = Set.of("value", "error");
 
     /** The columns of a history table that can affect the result of the linearizability check. */

@@ -86,8 +86,8 @@ final class TableTokenizer {
     }
 
     /**
-     * Unquotes the cells if every cell of the row is quoted, because the quotes then say nothing about the type of a
-     * value.
+     * Removes the quotes from the cells if every cell of the row is quoted, because the quotes then do not distinguish
+     * strings from other values.
      */
     static List<String> unquoteIfAllQuoted(List<String> cells) {
         for (String cell : cells) {
@@ -138,7 +138,10 @@ final class TableTokenizer {
         }
     }
 
-    /** Returns whether a cell is a simple token. Most cells are, and they do not need the EDN parser. */
+    /**
+     * Returns whether a table cell is a single plain word or number. Most cells are, and they do not need the EDN
+     * parser.
+     */
     private static boolean isSimpleToken(String cell) {
         for (int i = 0; i < cell.length(); i++) {
             char c = cell.charAt(i);

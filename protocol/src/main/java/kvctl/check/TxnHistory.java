@@ -74,7 +74,10 @@ public record TxnHistory(List<TxnOperation> operations, Clocks clocks) {
         TxnHistoryJsonCodec.write(this, out);
     }
 
-    /** Returns whether the stream starts with the header that {@link #write} produces, without consuming any bytes. */
+    /**
+     * Returns whether the stream starts with the transaction history header that {@link #write} produces, without
+     * consuming any bytes.
+     */
     public static boolean isNext(BufferedInputStream in) throws IOException {
         in.mark(TxnHistoryJsonCodec.HEADER_PREFIX.length());
         boolean matches = TxnOperation.text(in.readNBytes(TxnHistoryJsonCodec.HEADER_PREFIX.length()))

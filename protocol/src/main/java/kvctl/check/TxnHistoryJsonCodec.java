@@ -123,8 +123,8 @@ final class TxnHistoryJsonCodec {
     }
 
     /**
-     * Returns a field that is an array of arrays whose elements have the given types. A missing field is treated as an
-     * empty array.
+     * Returns the value of a JSON field that must be an array of arrays whose elements have the given types. A missing
+     * field is treated as an empty array.
      */
     private List<List<?>> parseTuples(String name, List<Class<?>> types) throws HistoryFormatException {
         List<List<?>> rows = new ArrayList<>();

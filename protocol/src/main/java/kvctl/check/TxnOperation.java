@@ -24,7 +24,10 @@ public record TxnOperation(
         COMMITTED,
         /** A condition of the transaction did not hold. */
         UNMET,
-        /** The transaction was rejected: its conditions held, but an increment was impossible. */
+        /**
+         * The transaction was rejected: its conditions held, but an increment was impossible because the value is not
+         * an integer or the sum overflows.
+         */
         REFUSED,
         /** The operation had no effect and reveals nothing about the keys. */
         FAILED,

@@ -28,12 +28,15 @@ import org.jspecify.annotations.Nullable;
  */
 public final class TxnWorkload {
     /**
-     * The name of the lock key of each hash tag. The lock is acquired if the key is missing, and renewed or released if
-     * it has the holder's value.
+     * The name of the key that the workload uses as a lock, one per hash tag. The lock is acquired if the key is
+     * missing, and renewed or released if it has the holder's value.
      */
     public static final String LOCK = "lock";
 
-    /** The names of the keys of each hash tag. A full key is the tag followed by one of these names. */
+    /**
+     * The names of the keys that the workload uses under each hash tag (the <code>{tag}</code> part of a key, which
+     * selects its shard). A full key is the tag followed by one of these names.
+     */
     public static final List<String> NAMES = List.of(LOCK, "a", "b", "n", "s");
 
     /**
@@ -159,7 +162,10 @@ public final class TxnWorkload {
         };
     }
 
-    /** Generates one random request for a given hash tag and unique value. */
+    /**
+     * Generates one random request on the keys that share a given hash tag. The request writes a given value that is
+     * unique in the history.
+     */
     private final class TxnRequestGenerator {
         final String tag;
         final byte[] value;
@@ -211,8 +217,8 @@ public final class TxnWorkload {
             Txn unchanged = Txn.when(versionUnchangedCondition(a), valueUnchangedCondition(b));
             return switch (random.nextInt(6)) {
                 case 0 -> unchanged;
-                // If {@code b} does not hold an integer, the increment fails and the transaction is rejected after its
-                // put.
+                // If key {@code b} does not hold an integer, the increment fails, which tests a transaction that is
+                // rejected after its first write.
                 case 1 -> Txn.of(Write.put(a, value), Write.incr(b, 1));
                 case 2 ->
                     Txn.of(Write.put(a, value), Write.put(b, value), Write.publish(keyWithHashTag("news"), value));

@@ -20,7 +20,7 @@ final class VersionOrderChecker {
     private static final class VersionEntry {
         /**
          * The write that created this version, or null if the version was observed but its write has yet to be found
-         * among the indeterminate writes.
+         * among the writes with an unknown outcome.
          */
         @Nullable
         Operation write;
@@ -214,8 +214,8 @@ final class VersionOrderChecker {
      * completed before another was invoked never gets a later position.
      */
     private Verdict checkMissingKeyReads() {
-        // For each period in which the key is missing, maps its earliest possible start time to the operation by whose
-        // response the period must have ended.
+        // For each period in which the key does not exist, maps the period's earliest possible start time to the first
+        // completed operation on a later version. The period must have ended when that operation completed.
         TreeMap<Long, Operation> absent = new TreeMap<>();
         // Among the operations that wrote or read a later version of the key, the one that completed first.
         Operation firstCompleted = null;

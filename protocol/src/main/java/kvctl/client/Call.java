@@ -191,8 +191,8 @@ final class Call implements Runnable {
     }
 
     /**
-     * Returns the name of a transaction for error messages: the action of its write if it has exactly one, otherwise
-     * "txn".
+     * Returns the operation name of a transaction for error messages: the action of its write, such as "put", if it has
+     * exactly one, otherwise "txn".
      */
     static String operationName(Txn txn) {
         return txn.writes().size() == 1 ? txn.writes().get(0).action().name().toLowerCase(Locale.ROOT) : "txn";

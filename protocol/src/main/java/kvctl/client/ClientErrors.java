@@ -176,7 +176,8 @@ final class ClientErrors {
     private static KvException readNotServedError(Call call, long nowMs) {
         String prefix =
                 call.isPinnedToNode() ? "" : "No replica of shard " + call.shardId + " is as fresh as requested: ";
-        // Avoid repeating the node's name, which its own messages start with.
+        // The rejection is prefixed with the node's name. Remove the duplicate if the node's own message also starts
+        // with that name.
         String rejection = stripFinalPeriod(call.lastRejection).replaceFirst("^(\\S+): \\1 ", "$1 ");
         return new KvException(
                 errorCodeOf(call.lastRejectionCode),
@@ -334,7 +335,8 @@ final class ClientErrors {
         String waited = formatWaitTime(call, nowMs);
         boolean allUnreachable = down.stream().allMatch(node -> errorCodeOf(node) == KvException.Code.UNREACHABLE);
         if (down.size() == replicas.size() && (allUnreachable || call.lastRejectionCode == null)) {
-            // A node that rejected this call earlier and has since timed out is busy, not unreachable.
+            // Not reported as unreachable if a node rejected this call earlier and has since timed out, because that
+            // node is only busy.
             return KvException.notApplied(
                     KvException.Code.UNREACHABLE,
                     subject + " can't be reached: " + describeNodeProblems(down) + ". " + waited);

@@ -69,7 +69,7 @@ final class ConnectionManager {
 
     private int forwardedNodeId;
 
-    /** Whether a second node has been reached through a forwarded loopback port. */
+    /** Whether at least two remote nodes have been reached through loopback ports that are forwarded to them. */
     private boolean hasMultipleForwards;
 
     ConnectionManager(Transport transport, ClientConfig config, ConnectionListener listener) {
@@ -164,7 +164,8 @@ final class ConnectionManager {
      */
     void updateShardMap(ShardMap received) {
         ShardMap previous = map;
-        // Restarted nodes may listen on different ports, which does not increase the map's revision.
+        // A map with the same revision also counts as newer if a node's address differs, because a restarted node may
+        // listen on a different port without increasing the revision.
         boolean newer = map == null
                 || received.revision() > map.revision()
                 || received.revision() == map.revision() && !areSameNodes(received.nodes(), map.nodes());
@@ -208,8 +209,8 @@ final class ConnectionManager {
     }
 
     /**
-     * Returns the link for the node's address in the shard map, unless a connection to that node is already open under
-     * another address.
+     * Returns the link for the node's address in the shard map. If that link is idle and a connection to the node is
+     * already open under another address, returns the open link instead.
      */
     private NodeLink resolveLink(ShardMap.Node node) {
         NodeLink link = linkByAddress(node.host() + ":" + node.port());

@@ -15,7 +15,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class CursorFuture<T> extends CompletableFuture<T> {
     /**
-     * The result that the watch or scan produced. The future may hold something else if the caller completed it first.
+     * The result that the watch or scan produced. The future holds a different value if the application completed the
+     * future itself first.
      */
     private volatile @Nullable T offered;
 
@@ -37,7 +38,7 @@ final class CursorFuture<T> extends CompletableFuture<T> {
     private final Runnable onClaim;
 
     /**
-     * Creates the future for one read.
+     * Creates the future for one read from a watch or scan.
      *
      * @param onClaim runs when the caller reads the result or attaches a callback
      */
@@ -130,7 +131,10 @@ final class CursorFuture<T> extends CompletableFuture<T> {
         return super.cancel(mayInterruptIfRunning);
     }
 
-    /** Records that the caller has attached a callback: {@code thenApply} and all similar methods call this method. */
+    /**
+     * Records that the caller has attached a callback, which counts as receiving the result. {@code thenApply} and all
+     * similar methods call this method.
+     */
     @Override
     public <U> CompletableFuture<U> newIncompleteFuture() {
         if (!settingTimeout) {

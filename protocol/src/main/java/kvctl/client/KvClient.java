@@ -334,7 +334,8 @@ public final class KvClient implements AutoCloseable {
      */
     public CompletableFuture<Response.Reconfigured> reconfigureAsync(
             Change change, long expectedNumber, boolean planOnly) {
-        // The request factory runs only once, on the event loop, so all retries carry the same id.
+        // The request factory, which generates the change's id, runs only once, on the event loop, so all retries carry
+        // the same id.
         Call.Builder builder = new Call.Builder(
                 planOnly ? "plan" : Call.operationName(change),
                 tag -> new Request.Reconfigure(
@@ -477,7 +478,8 @@ public final class KvClient implements AutoCloseable {
         Request.Scan request = new Request.Scan(shardId, defensiveCopy(prefix), defensiveCopy(from), limit);
         Call.Builder builder = new Call.Builder("scan", tag -> request);
         builder.shardId = shardId;
-        // A node that found only expired keys responds with the key at which to continue.
+        // If a node found only expired keys, it returns no page but the key at which to continue, so fetch the page
+        // from there.
         return startCall(applyReadOptions(builder))
                 .thenCompose(
                         result -> limit != Request.Scan.COUNT && result.response() instanceof Response.Counted skipped

@@ -20,7 +20,7 @@ public final class KvException extends RuntimeException {
         FORBIDDEN(9, false),
         /** The client was closed. */
         CLOSED(4, false),
-        /** The replicas respond, but none of them knows of a leader for the request. */
+        /** The replicas of the request's Raft group respond, but none of them knows of a leader. */
         NO_LEADER(5, true),
         /** Too few replicas respond to form a majority. */
         NO_QUORUM(5, true),
@@ -31,7 +31,7 @@ public final class KvException extends RuntimeException {
          * another change is in progress.
          */
         CONFLICT(7, true),
-        /** Too many requests are pending, either in the client or on the node. */
+        /** The request was rejected because too many requests are pending, either in the client or on the node. */
         BUSY(5, true),
         /** No reachable replica has data that is fresh enough for the read. */
         TOO_OLD(5, true),

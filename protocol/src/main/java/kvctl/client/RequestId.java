@@ -42,7 +42,7 @@ public record RequestId(long sessionMs, long sessionRandom, long seq) {
                 }
             }
         } catch (NumberFormatException notANumber) {
-            // Fall through to the exception below.
+            // Ignore the parse error here; the code below throws the exception for an invalid request id.
         }
         throw KvException.notApplied(
                 KvException.Code.BAD_REQUEST,

@@ -115,7 +115,10 @@ public record Result(
         return relaxed != null && relaxed.level() == Freshness.Level.STALE;
     }
 
-    /** Returns a shard version that includes the state in this response, or 0 if the response reports no version. */
+    /**
+     * Returns a version of the shard that is at least as new as the data in this response, or 0 if the response reports
+     * no version.
+     */
     long shardVersion() {
         long reported = relaxed == null ? response.shardVersion() : relaxed.shardVersion();
         return reported == 0 ? version() : reported;

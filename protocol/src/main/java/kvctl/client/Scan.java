@@ -86,7 +86,10 @@ public final class Scan {
             this.from = from;
         }
 
-        /** Returns a shard cursor with an empty buffer, positioned after the rows that this cursor has buffered. */
+        /**
+         * Returns a new cursor for the same shard, with an empty buffer and positioned after the rows that this cursor
+         * has buffered.
+         */
         ShardCursor copyWithEmptyBuffer() {
             ShardCursor rest = new ShardCursor(shardId, from);
             rest.hasMore = hasMore;
@@ -101,7 +104,8 @@ public final class Scan {
     }
 
     /**
-     * Starts the scan's next read. The scan first advances past the previous read's result if the caller received it.
+     * Starts fetching the scan's next result. The scan first advances past the previous result if the caller received
+     * it.
      */
     private <T> CompletableFuture<T> startRead(boolean counts, Supplier<CompletableFuture<T>> fetch) {
         if (reader != null && reader.finishRead()) {

@@ -27,8 +27,8 @@ public record Seen(long version, Response.@Nullable Accepted accepted) {
     }
 
     /**
-     * Returns whether a log position precedes the client's latest leader-acknowledged write. A position in a later term
-     * never does: either it follows that write, or the write was lost.
+     * Returns whether a Raft log position precedes the client's latest write that was acknowledged by the leader alone.
+     * A position in a later term never does: either it follows that write, or the write was lost.
      */
     private boolean precedesLeaderAckedWrite(int groupId, long term, long index) {
         return accepted != null && accepted.groupId() == groupId && accepted.term() >= term && accepted.index() > index;

@@ -113,8 +113,8 @@ final class SocketTransport implements Transport {
             return false;
         }
         tasks.add(task);
-        // The event loop drains the queue once more after setting "stopped", so either it runs this task or the task is
-        // removed here.
+        // After setting "stopped", the event loop drains the task queue once more, so this task is either run by the
+        // loop or removed here, but never left in the queue.
         if (stopped && tasks.remove(task)) {
             return false;
         }
@@ -195,7 +195,8 @@ final class SocketTransport implements Transport {
         runTasks();
         flushLinks();
         if (stopping) {
-            return; // A thread that is blocked in the selector would keep the process from exiting.
+            // Return without blocking: a thread that is blocked in the selector would keep the process from exiting.
+            return;
         }
         long waitMs = Math.max(0, wakeAtMs - nowMs());
         selecting.set(true);

@@ -52,8 +52,8 @@ public interface Transport {
      * Opens a connection and sends the hello frame. The outcome is reported to the listener.
      *
      * @param address the node's {@code host:port}
-     * @param hello supplies the hello frame once the connection is established, when the owner of the remote port can
-     *     be determined
+     * @param hello supplies the hello frame. It is called only once the connection is established, because whether the
+     *     frame may carry the access token depends on which user owns the remote port
      */
     Link connect(String address, Supplier<Hello> hello, Listener listener);
 

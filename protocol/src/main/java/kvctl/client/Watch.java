@@ -75,7 +75,7 @@ public final class Watch implements AutoCloseable {
      */
     private @Nullable EventBatch batch;
 
-    /** The shards whose latest request failed and is being retried. */
+    /** The watched shards whose latest poll failed and is being retried. */
     private final BitSet unavailable = new BitSet();
 
     private KvException lastFailure;
@@ -277,7 +277,10 @@ public final class Watch implements AutoCloseable {
         }
     }
 
-    /** Clears {@link #resumedShard} if it is the given shard, and returns whether it was. */
+    /**
+     * Clears the record of the shard that is being polled again after a dropped response ({@link #resumedShard}) if it
+     * is the given shard, and returns whether it was.
+     */
     private boolean clearRepolledShard(int shardIndex) {
         boolean wasResumed = resumedShard == shardIndex;
         resumedShard = wasResumed ? NO_SHARD : resumedShard;
@@ -299,7 +302,8 @@ public final class Watch implements AutoCloseable {
         if (isTransient && elapsedMs >= pollTimeoutMs && awaitingFirstResponse.isEmpty()) {
             unavailable.set(shardIndex);
             lastFailure = failure;
-            // Other shards that are waiting to be polled again must not wait for this shard to recover.
+            // Let another shard whose response was dropped be polled again now, so that it does not have to wait for
+            // this unavailable shard to recover.
             clearRepolledShard(shardIndex);
             repollPostponedShard();
             pollShard(shardIndex);
@@ -316,8 +320,8 @@ public final class Watch implements AutoCloseable {
             takeBatch(responses.peek());
         }
         if (reader == null || reader.isDone()) {
-            // The read may be complete by now: takeBatch() sends a poll, and if that fails immediately, this method is
-            // re-entered.
+            // Check the pending read again, because it may have completed meanwhile: takeBatch() sends a poll, and if
+            // that fails immediately, this method is re-entered.
             return;
         }
         if (batch != null) {

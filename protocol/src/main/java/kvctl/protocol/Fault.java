@@ -45,7 +45,10 @@ public sealed interface Fault {
         int node();
     }
 
-    /** A one-way network partition: no data crosses the link. TCP's own acknowledgements cannot be blocked. */
+    /**
+     * A one-way network partition: no application data crosses the link. Only TCP's own acknowledgements still pass,
+     * because the fault cannot block them.
+     */
     record Cut(int from, int to) implements OfLink {
         public Cut {
             FaultRuleFormat.checkLinkEndpoints(from, to);

@@ -21,7 +21,10 @@ public record FaultStatus(String id, String description, long seed, long ageMs, 
      */
     public record Rule(Fault fault, long hits, long lost) {}
 
-    /** Returns the total number of hits of all rules of this fault on this node. */
+    /**
+     * Returns how often the rules of this fault have been applied on this node, in total, to messages, stream chunks or
+     * disk syncs.
+     */
     public long hits() {
         return rules.stream().mapToLong(Rule::hits).sum();
     }

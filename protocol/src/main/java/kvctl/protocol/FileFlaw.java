@@ -53,7 +53,7 @@ public record FileFlaw(boolean isOpen, String path, String owner, String user) {
             return Optional.of(root);
         }
         try (Stream<Path> children = Files.list(root)) {
-            // The root of a file system contains lost+found, which is owned by root.
+            // Skip lost+found, which exists at the top of a file system and is owned by the root user.
             return children.limit(MAX_FILES_PER_DIRECTORY)
                     .filter(path -> !path.endsWith("lost+found") && !Files.isSymbolicLink(path))
                     .flatMap(path -> findInaccessiblePath(path).stream())

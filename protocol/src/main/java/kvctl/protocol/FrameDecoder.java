@@ -33,7 +33,8 @@ public final class FrameDecoder extends LengthFieldBasedFrameDecoder {
      * @param helloTimeoutMs the time allowed from connecting until the hello is complete
      */
     public FrameDecoder(long helloTimeoutMs) {
-        // The superclass's frame limit is fixed, so the current limit is checked in getUnadjustedFrameLength.
+        // The frame size limit of LengthFieldBasedFrameDecoder cannot change, so pass the maximum here. The lower limit
+        // before the handshake is checked in getUnadjustedFrameLength.
         super(Limits.MAX_FRAME_BYTES + Frames.HEADER_BYTES, 0, 4, 4, 0);
         this.helloTimeoutMs = helloTimeoutMs;
     }

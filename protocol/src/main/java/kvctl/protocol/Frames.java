@@ -187,7 +187,8 @@ public final class Frames {
         out.varint(hello.incarnation());
         out.varint(hello.minVersion());
         out.varint(hello.maxVersion());
-        // Unused trailing fields are omitted, so that a hello without them keeps its original encoding.
+        // Omit the hello frame's optional trailing fields if they are unused, so that such a frame keeps its original
+        // encoding.
         if (hello.at() != 0 || !hello.token().isEmpty()) {
             out.varint(hello.at());
         }

@@ -37,8 +37,8 @@ public record Hello(
     public static final int CHANGES_MEMBERS = 2;
 
     /**
-     * The first protocol version in which nodes accept frames with a check value in the length field (see
-     * {@link Frames#addLengthChecks}).
+     * The first protocol version in which nodes accept frames whose length field includes a check value, which detects
+     * a corrupt length (see {@link Frames#addLengthChecks}).
      */
     public static final int SEALS = 3;
 
@@ -71,47 +71,47 @@ public record Hello(
         CLIENT
     }
 
-    /** Creates the hello that a client sends. {@code clusterId} may be empty. */
+    /** Creates the handshake message that a client sends. {@code clusterId} may be empty. */
     public static Hello ofClient(String clusterId, String name) {
         return new Hello(Role.CLIENT, clusterId, 0, name, 0, OLDEST_VERSION, VERSION, 0, "");
     }
 
-    /** Creates the hello that a node sends to a peer. */
+    /** Creates the handshake message that a node sends to a peer. */
     public static Hello ofPeer(String clusterId, int nodeId, String name, long incarnation) {
         return new Hello(Role.PEER, clusterId, nodeId, name, incarnation, OLDEST_VERSION, VERSION, 0, "");
     }
 
     /**
-     * Returns a copy of this hello that marks the sending node as a late joiner. Such a node holds no state that could
-     * conflict with votes or writes that it acknowledged with a previous data directory, so it may be admitted with its
-     * current one.
+     * Returns a copy of this handshake message that marks the sending node as not yet admitted to the cluster, for
+     * example after it lost its disk. Such a node holds no state that could conflict with votes or writes that it
+     * acknowledged with a previous data directory, so it may be admitted with its current one.
      */
     public Hello fromLate() {
         return placedAt(nodeId);
     }
 
     /**
-     * Returns whether the sending node declared, with {@link #fromLate}, that it is joining late and holds no state
-     * that conflicts with a previous data directory.
+     * Returns whether the sending node declared, with {@link #fromLate}, that it has not been admitted to the cluster
+     * yet and holds no state that conflicts with a previous data directory.
      */
     public boolean late() {
         return role == Role.PEER && at == nodeId;
     }
 
     /**
-     * Returns a copy of this hello for a client that is co-located with the given node, for the purposes of fault
-     * injection.
+     * Returns a copy of this handshake message for a client that is co-located with the given node, so that faults
+     * injected on that node's links also affect the client.
      */
     public Hello placedAt(int colocatedNodeId) {
         return new Hello(role, clusterId, nodeId, name, incarnation, minVersion, maxVersion, colocatedNodeId, token);
     }
 
-    /** Returns a copy of this hello with the given access token. An empty string means no token. */
+    /** Returns a copy of this handshake message with the given access token. An empty string means no token. */
     public Hello withToken(String secret) {
         return new Hello(role, clusterId, nodeId, name, incarnation, minVersion, maxVersion, at, secret);
     }
 
-    /** Returns a description of this hello that omits the token, so that it is safe to log. */
+    /** Returns a description of this handshake message that omits the access token, so that it is safe to log. */
     @Override
     public String toString() {
         return String.format(Locale.ROOT, "Hello of %s %d '%s' to cluster '%s'", role, nodeId, name, clusterId);

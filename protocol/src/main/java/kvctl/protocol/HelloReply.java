@@ -35,14 +35,17 @@ public sealed interface HelloReply extends Frame {
         /** The two sides have no protocol version in common. */
         WRONG_VERSION,
         /**
-         * The connecting node is not in the topology, or its data directory's incarnation id is known to be obsolete.
+         * The connecting node is not in the topology, or its incarnation id, which identifies its data directory, is
+         * known to be obsolete.
          */
         WRONG_IDENTITY,
         /** The node rejects the connection because it has too many open connections. */
         BUSY,
         /** The node rejects the connection because it is shutting down. */
         STOPPING,
-        /** The sender's credentials do not grant the access that it needs. */
+        /**
+         * The handshake is rejected because the connecting side's credentials do not grant the access that it needs.
+         */
         FORBIDDEN
     }
 }

@@ -35,8 +35,8 @@ public record ListeningSocket(String address, long userId, String inode) {
     private static final String LOOPBACK_REGEX = "(0{16}FFFF0000)?.{6}7F|0{24}01000000";
 
     /**
-     * The buffer size for reading the socket tables in {@code /proc/net}. It is smaller than one line, because the
-     * kernel looks up as many sockets as it takes to fill the buffer.
+     * The buffer size for reading the socket tables in {@code /proc/net}. It is deliberately smaller than one line,
+     * because the kernel looks up as many sockets as it takes to fill the buffer, and that is slow.
      */
     private static final int READ_BUFFER_BYTES = 128;
 
@@ -70,7 +70,7 @@ public record ListeningSocket(String address, long userId, String inode) {
         Map<String, Integer> ports = new HashMap<>();
         for (Path table : List.of(TCP4_TABLE, TCP6_TABLE)) {
             try (InputStream in = new BufferedInputStream(new FileInputStream(table.toFile()), READ_BUFFER_BYTES)) {
-                readLine(in); // Skip the header line.
+                readLine(in); // Skip the header line of the socket table.
                 for (String line = readLine(in); line.contains(" " + STATE_LISTEN + " "); line = readLine(in)) {
                     ListeningSocket socket = parseListener(line, "");
                     String[] addressAndPort = socket.address.split(":", 2);
@@ -108,7 +108,7 @@ public record ListeningSocket(String address, long userId, String inode) {
         String suffix = String.format(Locale.ROOT, ":%04X", port);
         for (Path table : List.of(TCP6_TABLE, TCP4_TABLE)) {
             try (InputStream in = new BufferedInputStream(new FileInputStream(table.toFile()), READ_BUFFER_BYTES)) {
-                readLine(in); // Skip the header line.
+                readLine(in); // Skip the header line of the socket table.
                 for (String line = readLine(in); line.contains(" " + STATE_LISTEN + " "); line = readLine(in)) {
                     ListeningSocket socket = parseListener(line, suffix);
                     if (socket != null && socket.address.endsWith(hexAddress)) {
@@ -147,7 +147,7 @@ public record ListeningSocket(String address, long userId, String inode) {
             return isOwnedByUserOrRoot(
                     currentUserId, exact == null ? findListeners(port) : List.of(exact), address.getAddress());
         } catch (UnknownHostException e) {
-            // The host name cannot be resolved, so the access token cannot be sent to an untrusted process.
+            // The host name cannot be resolved, so no connection will be made and the access token cannot leak.
             return true;
         } catch (IOException e) {
             return false;

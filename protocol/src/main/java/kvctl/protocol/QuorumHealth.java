@@ -45,7 +45,8 @@ public record QuorumHealth(int leaderId, int connectedVoters, int memberCount, i
                 group.nodeIds().size(),
                 leader != null && replicas.get(leader).term() == 0
                         ? 1
-                        // A leader in term 0 was not elected (a Redis master is an example), so it needs no majority.
+                        // A leader in term 0 was not elected (for example, a Redis master run as an external program),
+                        // so its quorum size is 1.
                         : group.majority(),
                 allRolesUnknown(replicas.values()));
     }

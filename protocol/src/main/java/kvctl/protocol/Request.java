@@ -206,7 +206,7 @@ public sealed interface Request {
      * @param waitMs how long to wait for the first event before responding with an empty list
      */
     record Watch(int shardId, KeyEvent.Scope scope, byte[] watched, long afterVersion, long waitMs) implements Request {
-        /** A value for {@code afterVersion} that means the shard's current version. */
+        /** A value for a watch request's {@code afterVersion} that means the shard's current version. */
         public static final long NOW = -1;
 
         @Override
@@ -345,7 +345,10 @@ public sealed interface Request {
     record Reconfigure(long idMs, long idRandom, long expectedNumber, boolean planOnly, Change change)
             implements Request {}
 
-    /** Reads the configuration with the given number linearizably. The number 0 selects the latest configuration. */
+    /**
+     * Reads the cluster configuration with the given number linearizably. The number 0 selects the latest
+     * configuration.
+     */
     record GetConfiguration(long number) implements Request {}
 
     /**

@@ -18,8 +18,8 @@ public sealed interface Response {
     }
 
     /**
-     * Returns the shard version, which lets clients order responses from the same shard. Returns 0 if the key's version
-     * serves that purpose or the response has no version.
+     * Returns the shard version, a counter of the shard's changes that lets clients order responses from the same
+     * shard. Returns 0 if the key's version serves that purpose or the response has no version.
      */
     default long shardVersion() {
         return 0;
@@ -36,7 +36,7 @@ public sealed interface Response {
      * @param ttlMs the remaining time until the key expires, or 0 if it has no TTL
      */
     record Value(byte[] value, long version, int groupId, long index, long ttlMs) implements Response {
-        /** Creates the response for a key that has no TTL. */
+        /** Creates the response to a read of an existing key that has no TTL. */
         public Value(byte[] value, long version, int groupId, long index) {
             this(value, version, groupId, index, 0);
         }
@@ -197,7 +197,7 @@ public sealed interface Response {
     record Reconfigured(Configuration before, Configuration after, String why) implements Response {}
 
     /**
-     * A configuration, in response to {@link Request.GetConfiguration}.
+     * A cluster configuration, in response to {@link Request.GetConfiguration}.
      *
      * @param movesLeft the number of shard migrations and group membership changes still in progress; 0 if the
      *     configuration is fully applied or is not the latest one
@@ -251,9 +251,8 @@ public sealed interface Response {
         }
 
         /**
-         * Returns the earliest time, in epoch milliseconds, at which a client session may have been opened without
-         * counting as evicted from the shard's session table. Returns 0 if an older node did not report it. Valid only
-         * for SESSION_EXPIRED.
+         * Returns the earliest start time, in epoch milliseconds, of a client session that the shard does not treat as
+         * evicted from its session table. Returns 0 if an older node did not report it. Valid only for SESSION_EXPIRED.
          */
         public long rememberedFromMs() {
             return leaderId * MINUTE_MS;
@@ -275,7 +274,10 @@ public sealed interface Response {
         BAD_REQUEST(4, true),
         /** The client's timeout elapsed before the request was proposed. */
         EXPIRED(5, true),
-        /** The session was evicted from the session table, so it is unknown whether an earlier attempt was applied. */
+        /**
+         * The client's session was evicted from the shard's deduplication table, so it is unknown whether an earlier
+         * attempt of the write was applied.
+         */
         SESSION_EXPIRED(6, false),
         /** The node lost leadership while the write was in flight, so the write may or may not be applied. */
         LOST_LEADERSHIP(7, false),
@@ -286,7 +288,7 @@ public sealed interface Response {
          * another change is in progress. Nothing was changed.
          */
         CONFLICT(9, true),
-        /** The token in the client's hello does not authorize this request. Nothing was changed. */
+        /** The access token in the client's handshake does not authorize this request. Nothing was changed. */
         FORBIDDEN(10, true),
         /**
          * This replica's data is too stale for the requested freshness. Another replica may be able to serve the read.

@@ -30,11 +30,12 @@ public record ShardMap(
         List<Group> groups,
         List<Node> nodes,
         Steering steering) {
-    /** The id of the controller group, which stores the configurations and owns no shards. */
+    /** The id of the controller group, the Raft group that stores the cluster's configurations and owns no shards. */
     public static final int CONTROLLER = 0;
 
     /**
-     * The group id that means "no group". It reuses the controller's id, because the controller can never own a shard.
+     * The group id that means "no group". It reuses the id of the controller group, because the controller can never
+     * own a shard.
      */
     public static final int NO_GROUP = 0;
 

@@ -164,8 +164,8 @@ public final class Tls {
             return load(directory, null);
         }
         try {
-            // Check for expiry on the client, because nodes would reject an expired certificate without giving a
-            // reason.
+            // Check the client certificate's expiry locally, because nodes would reject an expired certificate without
+            // giving a reason.
             readCertificates(certificateFile).get(0).checkValidity();
             return load(directory, CLIENT);
         } catch (CertificateExpiredException e) {
@@ -224,7 +224,7 @@ public final class Tls {
     static PrivateKey parsePrivateKey(String content, Path file, String algorithm) throws IOException {
         String text = content.replaceFirst(
                         "(?s)^.*?(?=-----BEGIN [A-Z ]*PRIVATE KEY)",
-                        "") // "openssl pkcs12" writes attributes before the key.
+                        "") // Skip the text before the key, because "openssl pkcs12" writes attributes there.
                 .replaceFirst("(?s)-----END .*", "")
                 .replaceAll("-----[A-Z ]+-----|\\s", "");
         try {

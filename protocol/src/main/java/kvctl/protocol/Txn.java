@@ -128,8 +128,8 @@ public record Txn(List<Condition> conditions, List<Write> writes) {
         APPEND,
         DELETE,
         /**
-         * Adds the number to the key's value, which must be a decimal 64-bit integer. A missing key counts as 0. The
-         * TTL is unchanged.
+         * Increments the key's value, which must be a decimal 64-bit integer, by the write's number. A missing key
+         * counts as 0. The TTL is unchanged.
          */
         INCR,
         /** Sets the TTL of an existing key in milliseconds. A TTL of 0 removes the expiry. */

@@ -10,7 +10,7 @@ import java.util.List;
  * @param steps the steps in chronological order; empty if the node does not know the request
  */
 public record Way(int groupId, long index, long term, List<Step> steps) {
-    /** The empty trace, which is returned for a request that the node never saw or no longer remembers. */
+    /** The empty request trace, which is returned for a request that the node never saw or no longer remembers. */
     public static final Way UNKNOWN = new Way(0, 0, 0, List.of());
 
     public Way {

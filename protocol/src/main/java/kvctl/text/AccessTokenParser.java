@@ -12,8 +12,8 @@ public final class AccessTokenParser {
     private AccessTokenParser() {}
 
     /**
-     * Returns the first token in the file, which is the one to present when connecting, or an empty string if there is
-     * none.
+     * Returns the first access token in the token file, which is the one to present when connecting, or an empty string
+     * if there is none.
      */
     public static String parseFirst(String text) {
         List<String> tokens = parseAll(text);
@@ -21,8 +21,8 @@ public final class AccessTokenParser {
     }
 
     /**
-     * Returns all tokens in the file, each of which is accepted. Avoids streams to keep startup fast, because every
-     * one-shot command calls this method.
+     * Returns all access tokens in the token file, each of which is accepted. Avoids streams to keep startup fast,
+     * because every one-shot command calls this method.
      */
     public static List<String> parseAll(String text) {
         String[] lines = text.strip().split("\n", -1);

@@ -50,7 +50,7 @@ public final class AtomicFile {
     public static void sync(Path path) throws IOException {
         if (FileSystems.getDefault()
                 .supportedFileAttributeViews()
-                .contains("posix")) { // Directories can be opened only on POSIX file systems.
+                .contains("posix")) { // Skip the fsync on non-POSIX file systems, where directories cannot be opened.
             try (FileChannel channel = FileChannel.open(path, StandardOpenOption.READ)) {
                 channel.force(true);
             }

@@ -131,7 +131,8 @@ public final class Bytes {
                 return 0;
             }
         }
-        // The range of the second byte excludes overlong forms, surrogates and code points above U+10FFFF (RFC 3629).
+        // Restrict the second byte of the UTF-8 sequence to exclude overlong forms, surrogates and code points above
+        // U+10FFFF (RFC 3629).
         int second = bytes[offset + 1] & 0xff;
         int min = b == 0xe0 ? 0xa0 : b == 0xf0 ? 0x90 : 0x80;
         int max = b == 0xed ? 0x9f : b == 0xf4 ? 0x8f : 0xbf;

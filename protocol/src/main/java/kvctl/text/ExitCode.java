@@ -13,7 +13,7 @@ public enum ExitCode {
     USAGE(2, "invalid command, option, quoting, format or size"),
     /** The key does not exist. */
     NOT_FOUND(3, "the key does not exist (get, delete --must-exist)"),
-    /** No node responded. */
+    /** The command could not reach the cluster or the node that it needed. */
     UNREACHABLE(4, "the cluster or a node can't be reached"),
     /** No leader was available before the timeout, and it is certain that nothing was changed. */
     NO_QUORUM(5, "no leader or majority in time; nothing was applied"),
@@ -24,7 +24,7 @@ public enum ExitCode {
      * progress.
      */
     CONFLICT(7, "version mismatch, name in use, or another change in progress"),
-    /** The topology, a port or a data directory cannot be used. */
+    /** The command failed because the topology is invalid, a port is in use, or a file or directory is unusable. */
     CONFIG(8, "invalid topology, port in use, unusable file or directory"),
     /** The command was rejected because the user did not confirm it or does not have the required token. */
     UNSAFE(
@@ -35,7 +35,10 @@ public enum ExitCode {
     EXPECTATION(10, "an expectation or a verify case failed, or doctor found a problem"),
     /** A consistency check found that the recorded history violates a guarantee. */
     VIOLATED(11, "the client history violates a guarantee (check, verify)"),
-    /** A consistency check was inconclusive. */
+    /**
+     * The consistency check of a recorded history reached no verdict, because there was too little load or the search
+     * was abandoned.
+     */
     UNDECIDED(12, "no verdict: too little load, or the search was abandoned"),
     /** All or part of the command's output could not be written. */
     OUTPUT(

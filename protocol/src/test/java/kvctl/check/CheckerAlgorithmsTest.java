@@ -100,7 +100,10 @@ class CheckerAlgorithmsTest {
         }
     }
 
-    /** When another group responds to a retried write, the response carries an index from the original group's log. */
+    /**
+     * If a write is retried after its shard has moved, the new group's response carries an index from the original
+     * group's log, so log order can differ from the real order.
+     */
     @Test
     void E7_mismatchedLogOrderIsNotAViolation() {
         List<Operation> history = List.of(

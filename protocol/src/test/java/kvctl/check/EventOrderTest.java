@@ -66,7 +66,10 @@ class EventOrderTest {
         assertThat(verdictKind(read(python))).as("without a zone").isEqualTo(Verdict.Kind.OK);
     }
 
-    /** Ordered by timestamp, the read would be concurrent with the write, which would hide the violation. */
+    /**
+     * Line order must be kept when an event is logged slightly late. Ordered by timestamp, this test's read would be
+     * concurrent with the write, which would hide the violation.
+     */
     @Test
     void lineOrderIsKeptWhenEventIsLoggedMicrosecondsLate() throws IOException {
         String late = formatOperationEvents(1, "write", "5", 10, 20_000)
@@ -87,7 +90,10 @@ class EventOrderTest {
         assertThat(read(WRITER_EVENTS.replace("MS", "")).remark()).isNull();
     }
 
-    /** The read starts and ends while the write is in flight, so it may or may not observe the write. */
+    /**
+     * The order in which history files are given must not affect the verdict. Here one file has a read that runs
+     * entirely during the other file's write, so it may or may not observe the write.
+     */
     @ParameterizedTest
     @ValueSource(strings = {"000000", ".0"})
     void fileOrderDoesNotAffectVerdict(String unitSuffix) throws IOException {

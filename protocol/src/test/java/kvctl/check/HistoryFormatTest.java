@@ -26,7 +26,9 @@ class HistoryFormatTest {
         return out.toString();
     }
 
-    /** Uses the format that Maelstrom's lin-kv workload and Jepsen's etcd suite produce. */
+    /**
+     * Tests reading a multi-key history in the format that Maelstrom's lin-kv workload and Jepsen's etcd suite produce.
+     */
     @Test
     void readsJepsenHistoryWithMultipleKeys() throws IOException {
         History history = read("""

@@ -83,8 +83,9 @@ class ThirdPartyHistoriesTest {
     }
 
     /**
-     * Only the user knows the initial value of the register. The second column is the initial value that would make the
-     * history linearizable, or {@code -} if none should be suggested.
+     * A history does not record the register's initial value, so the checker can only suggest one. In each test case,
+     * the second column is the initial value that would make the history linearizable, or {@code -} if none should be
+     * suggested.
      */
     @ParameterizedTest
     @CsvSource(delimiter = '|', nullValues = "-", textBlock = """
@@ -203,8 +204,8 @@ class ThirdPartyHistoriesTest {
     }
 
     /**
-     * Rejects ambiguous printed Go structs, and JSON with unexpected fields or with no fields because the Go fields
-     * were unexported.
+     * Tests that the Porcupine history reader rejects ambiguous printed Go structs, and JSON with unexpected fields or
+     * with no fields because the Go fields were unexported.
      */
     @ParameterizedTest
     @CsvSource(delimiter = '|', quoteCharacter = '`', textBlock = """
@@ -221,7 +222,7 @@ class ThirdPartyHistoriesTest {
                 .hasMessageStartingWith(message);
     }
 
-    /** Covers tables as saved by spreadsheets and old editors. */
+    /** Tests reading history tables in the layouts that spreadsheets and old editors save. */
     @ParameterizedTest
     @ValueSource(
             strings = {
@@ -321,7 +322,10 @@ class ThirdPartyHistoriesTest {
                 .isEqualTo(Verdict.Kind.VIOLATED);
     }
 
-    /** Also covers Jepsen log lines in which an editor replaced the hyphen with a typographic dash. */
+    /**
+     * Tests that Markdown code fences around a history are ignored, and that Jepsen log lines are read even if an
+     * editor replaced their hyphen with a typographic dash.
+     */
     @Test
     void markdownCodeFencesAreIgnored() throws IOException {
         String log = TABS.lines()

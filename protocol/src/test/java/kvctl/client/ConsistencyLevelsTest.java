@@ -101,8 +101,8 @@ class ConsistencyLevelsTest {
     }
 
     /**
-     * After a migration, the source group may still have the deleted key, and it knows nothing of the target group's
-     * log.
+     * A stale read from a migration's source group must not return a key that was deleted afterwards. That group may
+     * still have the key, and it knows nothing of the target group's log.
      */
     @Test
     void C10_deletedKeyDoesNotReappearAfterMigration() {

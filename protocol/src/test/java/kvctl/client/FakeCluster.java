@@ -54,7 +54,10 @@ class FakeCluster {
     int appliedWrites;
     int duplicateWrites;
 
-    /** Computes the responses of the controller's leader. */
+    /**
+     * Computes the responses to requests that reach the leader of the controller group, which manages the shard
+     * assignment.
+     */
     Function<Request, Response> controller = request -> new Response.Ok();
 
     /** The replication lag by node id: the number of writes that the node has not applied yet. */

@@ -106,7 +106,8 @@ final class FakeSocketNode implements AutoCloseable {
     public void close() throws IOException {
         server.close();
         try {
-            acceptor.join(); // The kernel may still accept connections until the acceptor thread exits.
+            // Wait for the acceptor thread, because the kernel may still accept connections until it exits.
+            acceptor.join();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

@@ -76,8 +76,8 @@ class KvClientTest {
     }
 
     /**
-     * Models a client on one of three hosts, where the local port that matches a remote node's port is either unused or
-     * held by another process.
+     * Models a client on one of three hosts without port forwarding: on the client's host, the port number of a remote
+     * node is either unused or held by another process.
      */
     @Test
     void fallsBackToShardMapAddressWhenPortIsNotForwarded() {

@@ -154,7 +154,10 @@ class ShardMigrationRoutingTest {
         assertThat(net.nowMs - startMs).isLessThan(30);
     }
 
-    /** Models a network partition that heals, or a paused node that is killed and restarted. */
+    /**
+     * Models a leader that becomes reachable again after its connection closes: a network partition heals, or a paused
+     * node is killed and restarted.
+     */
     @Test
     void unresponsiveLeaderIsRetriedOnceItsConnectionCloses() {
         connectToAllNodes();
@@ -202,8 +205,10 @@ class ShardMigrationRoutingTest {
                 .matches("Shard " + shard + " is moving from g1 to g2 \\(last response: n\\d: shard " + shard
                         + " is not here\\)\\. Waited 2\\.0 s\\.");
         assertThat(e.hint()).contains("kvctl migrations");
-        assertThat(net.sentRequests - before).isLessThan(21 * 100); // Each call retries at intervals of up to 50 ms.
-        assertThat(maps).hasValueLessThan(2000 / 50 + 2); // All calls share the same map refreshes.
+        // Limit the number of requests: the retry interval of each call backs off to at most 50 ms.
+        assertThat(net.sentRequests - before).isLessThan(21 * 100);
+        // The calls share shard map refreshes instead of each sending its own.
+        assertThat(maps).hasValueLessThan(2000 / 50 + 2);
         assertThat(net.awaitFailure(client.pageAsync(shard, utf8(""), utf8(""), 1)))
                 .hasMessageContaining("is moving from g1 to g2");
     }

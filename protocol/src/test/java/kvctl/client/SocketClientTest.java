@@ -143,8 +143,8 @@ class SocketClientTest {
     }
 
     /**
-     * Code that removes injected faults relies on this distinction: a process that has exited enforces no faults, but
-     * an unresponsive one may.
+     * A timeout must be distinguishable from an unreachable node, because the code that removes injected faults relies
+     * on it: a process that has exited enforces no faults, but an unresponsive one may.
      */
     @Test
     void unresponsiveNodeIsReportedAsTimedOutNotUnreachable() throws Exception {

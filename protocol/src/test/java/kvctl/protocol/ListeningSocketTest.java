@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 
-/** Tests the check that prevents a token from being sent to a local port that another user owns. */
+/** Tests the check that prevents an access token from being sent to a local port that another user owns. */
 class ListeningSocketTest {
     private static final byte[] LOOPBACK = {127, 0, 0, 1};
     private static final String LOOPBACK_IPV4_HEX = "0100007F";

@@ -17,10 +17,10 @@ public interface ElectionTimeoutSource {
     default void rerandomize() {}
 
     /**
-     * Returns a jitter source that gives all replicas of a node the same election timeout until it is re-randomized.
-     * Groups that lose their leader together therefore elect the same node again. When all nodes share a machine, a
-     * single node that leads all groups needs half the CPU time of several leaders, because each event-loop iteration
-     * handles a larger batch.
+     * Returns an election timeout source that gives all replicas of a node the same timeout until it is re-randomized.
+     * Groups that lose their leader together therefore elect the same node again. This saves CPU when all nodes share a
+     * machine: a single node that leads all groups needs half the CPU time of several leaders, because each event-loop
+     * iteration handles a larger batch.
      */
     static ElectionTimeoutSource createSharedByReplicas(RandomGenerator random) {
         return new ElectionTimeoutSource() {

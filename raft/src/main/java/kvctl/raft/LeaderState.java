@@ -67,8 +67,8 @@ final class LeaderState {
     private long leaseRoundStartMs;
     private long leaseRoundIndex;
     /**
-     * The start time of the lease, which is that of the latest renewing heartbeat round that a quorum has acknowledged.
-     * No other node had become leader by that time.
+     * The start time of the leader lease, which is when the latest quorum-acknowledged heartbeat round for lease
+     * renewal began. No other node had become leader by that time.
      */
     private long leaseStartMs = ReadFreshness.NEVER;
 
@@ -437,7 +437,8 @@ final class LeaderState {
             // log further in the meantime.
             progress.becomeSnapshot(++lastSnapshotTransferId);
         } else if (progress.mode == FollowerProgress.Mode.PROBE && reply.round() > progress.requestRound) {
-            // The follower answered a later heartbeat round, so the probing AppendEntries was lost.
+            // The follower answered a later heartbeat round, so the AppendEntries that probed for its log position was
+            // lost.
             progress.awaitingReply = false;
         }
     }
@@ -450,7 +451,7 @@ final class LeaderState {
             progress.becomeSnapshot(++lastSnapshotTransferId);
         }
         if (nextOffset != 0 && nextOffset <= progress.transferOffset && replyRound < progress.requestRound) {
-            return; // Ignore a delayed reply to an earlier chunk (HAZARDS A5).
+            return; // Ignore a delayed reply to an earlier snapshot chunk (HAZARDS A5).
         }
         progress.transferOffset = nextOffset;
         progress.awaitingReply = false;

@@ -317,8 +317,8 @@ public final class MultiRaft {
                 replica.finishingRecovery = false;
                 replica.raft.eligibility.finishRecovery();
             } else if (replica.raft.canFinishRecovery()) {
-                // Persist the end of recovery first. Otherwise a crash would put the replica back into recovery,
-                // possibly at the same time as another replica.
+                // Persist the end of recovery before the replica votes or counts toward quorums again. Otherwise a
+                // crash would put the replica back into recovery, possibly at the same time as another replica.
                 replica.finishingRecovery = true;
                 store.markRecovered(replica.groupId);
             }

@@ -32,12 +32,12 @@ final class Raft {
     private final RaftConfig config;
     private final ElectionTimer electionTimer;
 
-    // Persistent state (Figure 2). It is saved before any message that depends on it is sent.
+    // Persistent Raft state (Raft paper, Figure 2). It is saved before any message that depends on it is sent.
     private long currentTerm;
     private int votedFor;
     final RaftLog log;
 
-    // Volatile state (Figure 2).
+    // Volatile Raft state (Raft paper, Figure 2).
     private long commitIndex;
     private Role role = Role.FOLLOWER;
     private int leaderId = HardState.NO_NODE;
@@ -70,8 +70,8 @@ final class Raft {
     private StateMachine.@Nullable SnapshotSink pendingSnapshot;
     private List<OutgoingMessage> afterSave = new ArrayList<>();
 
-    // Completed reads for ReadCoordinator to drain: those confirmed by a heartbeat round, and those that failed because
-    // leadership was lost.
+    // Linearizable reads for ReadCoordinator to complete: those confirmed by a heartbeat round, and those that failed
+    // because leadership was lost.
     final List<LeaderState.PendingRead> confirmedReads = new ArrayList<>();
     final List<CompletionCallback> failedReads = new ArrayList<>();
 
@@ -445,8 +445,8 @@ final class Raft {
         }
         onLeaderContact(chunk.leaderId(), nowMs);
         if (chunk.lastIncludedIndex() <= commitIndex || pendingSnapshot != null) {
-            // The snapshot is already covered by the commit index, or another one is being installed. Skip it, but
-            // reply with success (HAZARDS S4).
+            // The snapshot is already covered by the commit index, or another one is being installed. Skip the chunk,
+            // but reply with success (HAZARDS S4).
             verifiedIndex = Math.max(verifiedIndex, Math.min(chunk.lastIncludedIndex(), commitIndex));
             acknowledgeEntries(from, chunk.round());
             return false;
@@ -582,8 +582,8 @@ final class Raft {
                 || hasEntriesToApply(lastApplied);
     }
 
-    // --- time including process pauses, for leases and staleness; timers use nowMs, which may exclude them (HAZARDS
-    // C7, C9) ---
+    // --- time including process pauses, used for leases and staleness; timers use nowMs, which may exclude pauses
+    // (HAZARDS C7, C9) ---
 
     void addProcessPauseTime(long ms) {
         skippedMs += ms;

@@ -16,10 +16,13 @@ public record ReadFreshness(long sinceLeaderContactMs, long ageMs, boolean isFul
     /** The maximum assumed difference between the clock rates of any two nodes. */
     public static final int MAX_CLOCK_DRIFT_PERCENT = 10;
 
-    /** The timestamp of an event that has not happened yet. */
+    /** The sentinel timestamp for something that has never happened, such as contact with a leader. */
     static final long NEVER = Long.MIN_VALUE;
 
-    /** The margin for rounding, because both ends of an interval are measured in whole milliseconds. */
+    /**
+     * The margin added to an elapsed time for rounding errors, because both ends of the interval are measured in whole
+     * milliseconds.
+     */
     private static final int ROUNDING_MARGIN_MS = 2;
 
     /**

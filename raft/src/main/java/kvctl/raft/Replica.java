@@ -445,8 +445,8 @@ final class Replica {
         if (last < included || transfer.lastRetainedIndex < raft.log.logStart().index()) {
             return null;
         }
-        // Send no more than the follower applies in one iteration, or unapplied entries would accumulate in its log
-        // (HAZARDS A1).
+        // Send no more entries than the follower applies in one event-loop iteration, or unapplied entries would
+        // accumulate in its log (HAZARDS A1).
         long maxBytes =
                 Math.min(config.limits().maxMessageBytes(), config.limits().maxApplyBytes());
         List<Entry> entries = transfer.source.readRetainedEntries(last + 1, maxBytes);
@@ -515,8 +515,8 @@ final class Replica {
         }
 
         /**
-         * Returns true if the chunk is a delayed one from a transfer that the leader has abandoned. Transfer ids
-         * increase within a term.
+         * Returns true if the snapshot chunk is a delayed one from a transfer that the leader has abandoned. Transfer
+         * ids increase within a term.
          */
         boolean supersedes(Message.InstallSnapshot chunk) {
             return term == chunk.term() && transferId > chunk.transferId();

@@ -74,12 +74,12 @@ public interface StateMachine {
         void write(byte[] chunk);
 
         /**
-         * Replaces the state with the received snapshot, whose last included index becomes the last applied index.
-         * Called by {@link Store#save} inside its commit.
+         * Replaces the state machine's state with the received snapshot, whose last included index becomes the last
+         * applied index. Called by {@link Store#save} inside its commit.
          */
         void install();
 
-        /** Discards the chunks received so far. */
+        /** Discards the snapshot chunks received so far. */
         void abort();
     }
 }

@@ -107,8 +107,8 @@ final class VoterEligibility {
     }
 
     /**
-     * Resets the recovery target at the start of a new term, because the new leader's log may differ from the previous
-     * leader's.
+     * Resets the log index that a recovering replica must reach, because in a new term the leader's log may differ from
+     * the previous leader's.
      */
     void onNewTerm() {
         catchUpIndex = -1;

@@ -19,7 +19,10 @@ final class ClientResultChecker {
     private final Set<Long> rejectedIds = new HashSet<>();
     /** Maps a virtual time in microseconds to the highest log index that had been acknowledged to a client by then. */
     private final TreeMap<Long, Long> acknowledgedAt = new TreeMap<>();
-    /** Maps a node id to its applied index at the last time the node reported its state as readable. */
+    /**
+     * Maps a node id to its applied index when the node last reported that its state was fully restored and could serve
+     * local reads.
+     */
     private final Map<Integer, Long> lastReadableIndex = new HashMap<>();
 
     private long lastId;

@@ -25,7 +25,7 @@ public record Fault(Kind kind, String description, List<Step> steps) {
         KILL("kill"),
         /** All processes are killed at the same time. */
         POWER_CUT("power-cut"),
-        /** A process terminated and lost some of the writes that it had not yet synced. */
+        /** A fault in which a process terminates and loses some of the writes that it had not yet synced. */
         LOST_WRITES("lost-writes"),
         /**
          * A disk loses writes that it had reported as durable. The fault is active until all replicas have recovered.
@@ -35,9 +35,9 @@ public record Fault(Kind kind, String description, List<Step> steps) {
         DISK_ERROR("disk-error"),
         /** Durable writes to a disk have a high latency. */
         SLOW_DISK("slow-disk"),
-        /** A disk is full or nearly full. */
+        /** A fault that makes a disk full or nearly full. */
         FULL_DISK("full-disk"),
-        /** A process is paused. */
+        /** A fault that pauses a process. */
         PAUSE("pause"),
         /** The clocks of the processes run fast or slow. */
         CLOCK("clock"),
@@ -59,13 +59,13 @@ public record Fault(Kind kind, String description, List<Step> steps) {
         REORDER("reorder"),
         /** Some messages are delayed by several election timeouts. */
         LATE("late"),
-        /** Old messages are delivered again. */
+        /** A fault that delivers old messages again. */
         REPLAY("replay"),
         /** A client cannot reach some of the nodes. */
         CLIENT_CUT("client-cut"),
-        /** Client connections are dropped. */
+        /** A fault that drops client connections. */
         CLIENT_DROP("client-drop"),
-        /** Client requests and responses are delayed. */
+        /** A fault that delays client requests and responses. */
         CLIENT_DELAY("client-delay"),
         /**
          * An ordinary administrative request, such as a leadership transfer. It is scheduled like a fault but is not

@@ -29,7 +29,7 @@ public record FaultRates(
         int transferMs) {
     private static final double MAX_LEASE_SAFE_DRIFT = 0.05;
 
-    /** Generates random fault rates for a seed. */
+    /** Generates random fault rates for one simulation run. */
     public static FaultRates generateRandom(RandomConfigPicker random) {
         return new FaultRates(
                 5 * random.electionTimeoutMs(),

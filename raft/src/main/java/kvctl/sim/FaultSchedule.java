@@ -95,7 +95,7 @@ public final class FaultSchedule {
     }
 
     List<InjectionAttempt> faultSeriesAt(int number) {
-        // The run being replayed failed before it started this series of faults.
+        // The series is missing if the recorded run failed before it started this series of faults.
         return number < allSeries.size() ? allSeries.get(number) : List.of();
     }
 

@@ -24,7 +24,7 @@ public record LinkFaults(
         double reorder,
         double longReorder,
         double replay) {
-    /** A healthy local network. */
+    /** The link settings of a healthy local network: a short delay and no faults. */
     public static final LinkFaults NONE = new LinkFaults(200, 300, 0, 0, 0, 0, 0);
 
     /**
@@ -33,7 +33,7 @@ public record LinkFaults(
      */
     public static final LinkFaults UNRELIABLE = new LinkFaults(100, 9_000, 0.1, 0, 1, 0, 0);
 
-    /** Generates random link faults for a seed. */
+    /** Generates random link faults for one simulation run. */
     public static LinkFaults generateRandom(RandomConfigPicker random) {
         return new LinkFaults(
                 random.pickOneOf(random.scaleToElectionTimeout(50, 200, 2_000)),

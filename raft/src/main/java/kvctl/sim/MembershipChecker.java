@@ -95,7 +95,8 @@ final class MembershipChecker {
                 : (next.isJoint() ? next.outgoing() : next.voters()).equals(committedMembers.voters());
         InvariantChecker.require(
                 isValidStep, RaftProperty.MEMBERS_IN_STEPS, "membership %s follows %s", next, committedMembers);
-        // A sole voter commits an entry in the same step in which it appends it, so it is exempt from this check.
+        // The only voter of a group commits an entry in the same step in which it appends it, so it is exempt from the
+        // check that the previous membership change was committed first.
         boolean isLeadersOwnChange = status.role() == RaftStatus.Role.LEADER
                 && entry.term() == status.currentTerm()
                 && next.voters().size() > 1;

@@ -193,7 +193,7 @@ final class MembershipFuzzer {
         public void onFailure(Failure reason) {}
     }
 
-    // --- final repair ---
+    // --- making all nodes voters at the end of the run ---
 
     /** Makes every node a voter with its current replica id, and fails if that takes longer than {@code limitMs}. */
     void makeAllNodesVoters(long limitMs) {

@@ -29,7 +29,7 @@ public record RandomConfigPicker(RandomGenerator random, int electionTimeoutMs) 
     }
 
     /**
-     * Scales values that were chosen for election timeouts of 300 to 600 ms in proportion to the actual election
+     * Scales durations that were chosen for election timeouts of 300 to 600 ms in proportion to the actual election
      * timeout.
      */
     public int[] scaleToElectionTimeout(int... values) {

@@ -30,7 +30,7 @@ public record RandomizedRunConfig(
     /** The minimum election timeout. The maximum is twice as long. */
     static final int MIN_ELECTION_TIMEOUT_MS = 300;
 
-    /** Generates the random configuration of a seed. */
+    /** Generates the random configuration of one simulation run. */
     public static RandomizedRunConfig generateRandom(int nodes, RandomGenerator random) {
         RandomConfigPicker choices = new RandomConfigPicker(random, MIN_ELECTION_TIMEOUT_MS);
         return new RandomizedRunConfig(

@@ -54,24 +54,27 @@ public final class SeedRun {
                 changeMembership ? new MembershipFuzzer(cluster.withInitialMembers(nodes / 2 + 1)) : null;
     }
 
-    /** Runs a seed on {@code nodes} nodes. If it fails, the result includes the end of the trace. */
+    /**
+     * Runs the simulation with the given seed on {@code nodes} nodes. If it fails, the result includes the end of the
+     * trace.
+     */
     public static SeedResult run(long seed, int nodes) {
         SeedResult result = new SeedRun(seed, nodes, false).run(0);
         return result.violation() == null ? result : runWithTrace(seed, nodes, 200);
     }
 
-    /** Runs a seed and keeps the last {@code rows} rows of its trace. */
+    /** Runs the simulation with the given seed and keeps the last {@code rows} rows of its trace. */
     public static SeedResult runWithTrace(long seed, int nodes, int rows) {
         return new SeedRun(seed, nodes, false).run(rows);
     }
 
-    /** Runs a seed like {@link #run}, but with continuous membership changes. */
+    /** Runs the simulation like {@link #run}, but with continuous membership changes. */
     public static SeedResult runWithMembershipChanges(long seed, int nodes) {
         SeedResult result = new SeedRun(seed, nodes, true).run(0);
         return result.violation() == null ? result : runWithMembershipChangesAndTrace(seed, nodes, 200);
     }
 
-    /** Runs a seed like {@link #runWithTrace}, but with continuous membership changes. */
+    /** Runs the simulation like {@link #runWithTrace}, but with continuous membership changes. */
     public static SeedResult runWithMembershipChangesAndTrace(long seed, int nodes, int rows) {
         return new SeedRun(seed, nodes, true).run(rows);
     }

@@ -448,7 +448,7 @@ public final class SimCluster {
 
     /** The protocol used to serve a linearizable read. */
     public enum ReadMode {
-        /** The leader confirms its leadership with a majority (ReadIndex). */
+        /** The leader serves the read after confirming its leadership with a majority (ReadIndex). */
         READ_INDEX,
         /** The leader serves the read without contacting other nodes while its lease is valid. */
         LEASE,

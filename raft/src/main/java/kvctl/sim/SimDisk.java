@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  * the latest hard state, which is kept separately from the data, and reports its replicas as recovering (HAZARDS D4).
  */
 public final class SimDisk implements Store {
-    /** The maximum number of durable commits that a rollback can undo. */
+    /** The maximum number of durable disk transactions that a simulated disk rollback can undo. */
     private static final int MAX_ROLLBACK_COMMITS = 12;
 
     /** Thrown when a simulated write fails. The caller cannot know whether the data reached the disk (HAZARDS D8). */
@@ -48,18 +48,18 @@ public final class SimDisk implements Store {
 
     /** The state in which a disk is found after a crash. */
     public enum CrashOutcome {
-        /** All durable commits are still on the disk. */
+        /** All writes that had become durable are still on the disk after the crash. */
         INTACT,
         /**
-         * Some durable commits are lost, but the separately stored hard state and the marker that reveals the rollback
-         * survive (HAZARDS D4).
+         * Some durable writes are lost in the crash, but the separately stored hard state and the marker that reveals
+         * the rollback survive (HAZARDS D4).
          */
         ROLLED_BACK,
         /** The disk is empty, so a node started on it has a new replica id (HAZARDS D11). */
         WIPED,
         /**
-         * Some durable commits are lost and the node cannot detect it. No correct system survives this; it exists to
-         * test the invariant checks.
+         * Some durable writes are lost in the crash and the node cannot detect the loss. No correct system survives
+         * this; it exists to test the invariant checks.
          */
         ROLLED_BACK_UNDETECTED
     }
@@ -76,7 +76,10 @@ public final class SimDisk implements Store {
 
     private final DiskImage durable = new DiskImage();
     private final DiskImage current = new DiskImage();
-    /** The commits made after {@link #oldest}. The first {@link #durableCommits} of them are durable. */
+    /**
+     * The disk transactions committed after the image {@link #oldest}. The first {@link #durableCommits} of them are
+     * durable.
+     */
     private final ArrayList<List<DiskImage.GroupChange>> commits = new ArrayList<>();
 
     private int durableCommits;
@@ -99,7 +102,7 @@ public final class SimDisk implements Store {
         this.listener = listener;
     }
 
-    // --- contents ---
+    // --- accessors for the disk's contents ---
 
     /** Returns the number of saves that have become durable. */
     public long saveCount() {
@@ -142,7 +145,7 @@ public final class SimDisk implements Store {
         return rolledBackGroups.contains(groupId) && !recoveredButUnsaved.contains(groupId);
     }
 
-    /** Returns true from the time of a rollback until the replica's recovery has been saved durably. */
+    /** Returns true from the time of a disk rollback until the end of the replica's recovery has been saved durably. */
     boolean isRecoveringOnDisk(int groupId) {
         return rolledBackGroups.contains(groupId);
     }
@@ -272,7 +275,7 @@ public final class SimDisk implements Store {
 
     @Override
     public void close() {
-        // There is nothing to release, and the contents must remain for the next start.
+        // A simulated disk holds no resources, and its contents must remain for the node's next start.
     }
 
     private void maybeFailWrite() {
@@ -315,8 +318,8 @@ public final class SimDisk implements Store {
     }
 
     /**
-     * Simulates a process crash by deciding which commits remain on the disk. Returns a description of the outcome for
-     * the trace.
+     * Simulates a process crash by deciding which of the written transactions remain on the disk. Returns a description
+     * of the outcome for the trace.
      */
     String crash(CrashOutcome outcome) {
         int survivors = durableCommits + random.nextInt(commits.size() - durableCommits + 1);

@@ -48,7 +48,10 @@ public final class SimNetwork<P extends SimNetwork.Packet> {
         boolean cut;
         int pendingDrops;
         long lastArrivalUs;
-        /** The number of times the connection has been closed. Messages in flight when it closes are dropped. */
+        /**
+         * The number of times the link's simulated connection has been closed. Messages in flight when it closes are
+         * dropped.
+         */
         int connectionEpoch;
     }
 

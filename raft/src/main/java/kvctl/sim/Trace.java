@@ -10,7 +10,7 @@ import java.util.function.Supplier;
  * recording is enabled. The columns are explained in raft/README.md.
  */
 public final class Trace {
-    /** The maximum number of rows retained. The oldest rows are discarded first. */
+    /** The maximum number of text rows that the trace retains. The oldest rows are discarded first. */
     private static final int MAX_ROWS = 20_000;
 
     private final ArrayDeque<String> rows = new ArrayDeque<>();
@@ -26,8 +26,8 @@ public final class Trace {
     }
 
     /**
-     * Starts recording rows of text. Each node has a column that shows the result of {@code nodeStateFormatter}
-     * whenever it changes.
+     * Starts recording the trace as rows of text. Each node has a column that shows the result of
+     * {@code nodeStateFormatter} whenever it changes.
      */
     public void startRecording(int nodeCount, IntFunction<String> nodeStateFormatter) {
         recording = true;
@@ -52,8 +52,8 @@ public final class Trace {
     }
 
     /**
-     * Adds a row without changing the hash, if recording is enabled. Used for information that follows from events that
-     * are already hashed.
+     * Adds a text row to the trace without changing the trace hash, if recording is enabled. Used for information that
+     * follows from events that are already hashed.
      */
     public void addComment(long timeUs, Supplier<String> text) {
         if (recording) {
@@ -74,7 +74,7 @@ public final class Trace {
         }
     }
 
-    /** Returns the recorded rows, preceded by a header line with the column names. */
+    /** Returns the recorded rows of the trace, preceded by a header line with the column names. */
     public String format() {
         StringBuilder text = new StringBuilder(String.format("%10s ", "ms"));
         for (int nodeId = 1; nodeId <= nodes; nodeId++) {
@@ -85,7 +85,7 @@ public final class Trace {
         return text.toString();
     }
 
-    /** Removes and returns the rows recorded since the last call, without a header line. */
+    /** Removes and returns the trace rows recorded since the last call, without a header line. */
     String drainRows() {
         StringBuilder text = new StringBuilder();
         rows.forEach(row -> text.append(row).append('\n'));
@@ -93,7 +93,7 @@ public final class Trace {
         return text.toString();
     }
 
-    /** Discards all but the last {@code count} rows and returns those, preceded by the header line. */
+    /** Discards all but the last {@code count} rows of the trace and returns those, preceded by the header line. */
     public String truncateAndFormat(int count) {
         while (rows.size() > count) {
             rows.remove();

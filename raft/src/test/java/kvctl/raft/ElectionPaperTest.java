@@ -342,8 +342,8 @@ class ElectionPaperTest {
     }
 
     /**
-     * A replica created by a message would take its membership from that message, which could produce two disjoint
-     * majorities.
+     * Verifies that a message for an unknown group creates no replica. Such a replica would take its membership from
+     * the message, which could produce two disjoint majorities.
      */
     @Test
     void M7_messageForUnknownGroupDoesNotCreateReplica() {

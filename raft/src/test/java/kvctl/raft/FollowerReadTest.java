@@ -193,7 +193,10 @@ class FollowerReadTest {
                 .isEqualTo(CompletionCallback.Failure.TOO_OLD);
     }
 
-    /** The follower's ReadIndex requests are lost, while the leader's heartbeats still arrive. */
+    /**
+     * Verifies that a follower read times out if the follower's ReadIndex requests are lost, even though the leader's
+     * heartbeats still arrive.
+     */
     @Test
     void C11_unansweredFollowerReadFailsAfterElectionTimeout() {
         RaftHarness harness = startFollower();

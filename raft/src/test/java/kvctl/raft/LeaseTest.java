@@ -91,8 +91,8 @@ class LeaseTest {
     }
 
     /**
-     * A delayed TimeoutNow can start an election much later, even while followers still hear from this leader (HAZARDS
-     * C7).
+     * Verifies that a leader gives up its lease once it sends TimeoutNow. If delayed, that message can start an
+     * election much later, even while followers still hear from this leader (HAZARDS C7).
      */
     @Test
     void R14_C7_sendingTimeoutNowRevokesLeaseForRestOfTerm() {
@@ -136,7 +136,10 @@ class LeaseTest {
 
     // --- the basis of the lease: a replica that recently heard from the leader does not vote ---
 
-    /** A restarted replica cannot know whether it heard from a leader just before the restart. */
+    /**
+     * Verifies that a restarted replica refuses to vote at first, because it cannot know whether it heard from a leader
+     * just before the restart.
+     */
     @Test
     void C6_restartedReplicaRefusesToVoteForMinElectionTimeout() {
         for (long term : new long[] {0, 1}) {
@@ -214,7 +217,10 @@ class LeaseTest {
         assertThat(harness.replicaFreshness()).isEqualTo(new ReadFreshness(90, 102, true));
     }
 
-    /** After a restart, previously applied entries are still in the log but may be missing from the state machine. */
+    /**
+     * Verifies that a restarted replica reports its state as incomplete until it has reapplied its log, because
+     * previously applied entries may be missing from the state machine.
+     */
     @Test
     void C4_restartedReplicaIsNotFullyRestoredUntilLogIsReapplied() {
         RaftHarness harness =
@@ -255,8 +261,8 @@ class LeaseTest {
     }
 
     /**
-     * A new leader must first apply the entries of earlier terms, because a previous leader may have migrated the shard
-     * to another group.
+     * Verifies that a new leader does not acknowledge writes without a quorum until it has applied the entries of
+     * earlier terms, because a previous leader may have migrated the shard to another group.
      */
     @Test
     void leaderOnlyAckFallsBackToQuorumUntilNoopIsApplied() {

@@ -250,8 +250,8 @@ class MembersPaperTest {
     }
 
     /**
-     * A learner still grants votes, because the candidate may know that the learner has been promoted and may need its
-     * vote.
+     * Verifies that a learner never starts an election. It still grants votes, because the candidate may know that the
+     * learner has been promoted and may need its vote.
      */
     @Test
     void M4_learnerDoesNotStartElection() {
@@ -286,8 +286,8 @@ class MembersPaperTest {
     }
 
     /**
-     * Regression test for a simulator finding: the leader and a replica with an empty log were both voters, and neither
-     * could win the other's vote.
+     * Regression test for a deadlock found by the simulator: a replica with an empty log was promoted to voter before
+     * it knew that it was a member, and neither it nor the leader could win the other's vote.
      */
     @Test
     void M5_learnerIsNotPromotedUntilItKnowsItIsAMember() {
@@ -331,7 +331,10 @@ class MembersPaperTest {
         assertThat(harness.sent).as("it disturbs nobody").hasSize(sent);
     }
 
-    /** A voter whose removal is uncommitted may be the only one that has all entries (thesis §4.2.2). */
+    /**
+     * Verifies that a voter whose removal is uncommitted can still be elected, because it may be the only one that has
+     * all entries (thesis §4.2.2).
+     */
     @Test
     void M5_removedNodeCanStillWinElectionUntilRemovalCommits() {
         Members first = Members.ofInitialVoters(List.of(1, 2, 3));
@@ -360,7 +363,10 @@ class MembersPaperTest {
 
     // --- replica identity ---
 
-    /** Node 1 was wiped, so it has lost its votes and may have fewer entries than it had acknowledged. */
+    /**
+     * Verifies that the replacement for a wiped replica votes only once it is added to the configuration. The wiped
+     * node has lost its votes and may have fewer entries than it had acknowledged.
+     */
     @Test
     void D11_M6_replacementReplicaVotesOnlyOnceAddedToConfiguration() {
         RaftHarness harness =
@@ -493,8 +499,8 @@ class MembersPaperTest {
     }
 
     /**
-     * A committed configuration entry that follows the snapshot arrives in the same event-loop iteration as the
-     * snapshot.
+     * Verifies that installing a snapshot does not override a later, committed configuration entry that arrives in the
+     * same event-loop iteration.
      */
     @Test
     void M8_snapshotDoesNotOverrideLaterConfigurationEntry() {

@@ -158,7 +158,7 @@ final class RaftHarness implements Outbox, Store {
     }
 
     final ListStateMachine machine = new ListStateMachine();
-    /** All sent messages and saves, in the order in which they happened. */
+    /** All messages that the replica sent and all state updates that it saved, in chronological order. */
     final List<Object> events = new ArrayList<>();
 
     final List<SentMessage> sent = new ArrayList<>();
@@ -331,7 +331,10 @@ final class RaftHarness implements Outbox, Store {
         return callback;
     }
 
-    /** Returns the current membership configuration in its short form, such as {@code 1,2,3>1,2,4+5}. */
+    /**
+     * Returns the current membership configuration in its short form. For example, {@code 1,2,3>1,2,4+5} is a change
+     * from voters 1,2,3 to voters 1,2,4, with learner 5.
+     */
     String members() {
         return status().members().toString();
     }

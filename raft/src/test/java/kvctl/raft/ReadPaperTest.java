@@ -70,9 +70,9 @@ class ReadPaperTest {
     }
 
     /**
-     * Regression test for a simulator finding. A server leads term 4 and then term 5. A follower in term 5 rejects a
-     * delayed term 4 message that has a high heartbeat round. If the rejection counted as an acknowledgement of that
-     * round, it would keep confirming reads even after the leader was deposed.
+     * Regression test for a bug that the simulator found. A server leads term 4 and then term 5. A follower in term 5
+     * rejects a delayed term 4 message that has a high heartbeat round. If the rejection counted as an acknowledgement
+     * of that round, it would keep confirming reads even after the leader was deposed.
      */
     @Test
     void C2_rejectionOfOldTermMessageDoesNotConfirmRead() {

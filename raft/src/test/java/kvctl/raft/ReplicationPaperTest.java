@@ -70,8 +70,8 @@ class ReplicationPaperTest {
     }
 
     /**
-     * On an idle cluster, followers would learn the new commit index only from the next heartbeat, and would lag until
-     * then.
+     * In an idle cluster, the leader can announce a new commit index immediately. Otherwise followers would learn it
+     * only from the next heartbeat, and would lag until then.
      */
     @Test
     void idleLeaderCanAnnounceCommitBeforeNextHeartbeat() {

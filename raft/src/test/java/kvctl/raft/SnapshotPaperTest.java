@@ -67,7 +67,7 @@ class SnapshotPaperTest {
                 .isEqualTo(21);
     }
 
-    /** The log also needs a limit in bytes, because a few large commands can fill a disk. */
+    /** Compaction needs a limit in bytes as well as in entries, because a few large commands can fill a disk. */
     @Test
     void S12_logIsCompactedWhenByteLimitIsExceeded() {
         int maxLogBytes = 1_000;
@@ -272,8 +272,9 @@ class SnapshotPaperTest {
     }
 
     /**
-     * Retained entries are limited to a multiple of the log's size limit. Beyond that, the follower is sent a new
-     * snapshot, which is expected to be smaller than the entries that follow the first one.
+     * The log entries that the leader retains for a follower during a snapshot transfer are limited to a multiple of
+     * the log's size limit. Beyond that, the follower is sent a new snapshot, which is expected to be smaller than the
+     * entries that follow the first one.
      */
     @Test
     void A1_entriesRetainedForFollowerHaveByteLimit() {
@@ -343,8 +344,8 @@ class SnapshotPaperTest {
     }
 
     /**
-     * A follower may be unresponsive because its disk is busy with received chunks. That must not cause gigabytes to be
-     * sent again.
+     * A follower may be unresponsive because its disk is busy with received snapshot chunks. That must not restart the
+     * transfer, which could resend gigabytes.
      */
     @Test
     void S6_transferResumesAfterFollowerIsBrieflyUnresponsive() {
@@ -395,8 +396,8 @@ class SnapshotPaperTest {
     }
 
     /**
-     * The follower has received the first chunk, but its acknowledgement was lost. When it responds again, the leader
-     * has a newer snapshot.
+     * The follower has received the first snapshot chunk, but its acknowledgement was lost. When it responds again, the
+     * leader has a newer snapshot and must use a new transfer id.
      */
     @Test
     void S10_abortedTransferRestartsWithNewTransferId() {

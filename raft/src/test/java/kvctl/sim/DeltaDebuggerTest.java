@@ -28,8 +28,8 @@ class DeltaDebuggerTest {
     }
 
     /**
-     * Uses failures that are triggered by either of two subsets, or suppressed by an extra element. Removing any single
-     * element from the result must make the failure disappear.
+     * Minimizes inputs that fail if they contain either of two subsets, or whose failure is suppressed by an extra
+     * element. Removing any single element from the result must make the failure disappear.
      */
     @Test
     void noSingleElementCanBeRemovedFromResult() {

@@ -159,7 +159,8 @@ class MembershipScenariosTest {
     }
 
     /**
-     * The remaining nodes have a new leader within one election timeout, and the removed node does not disrupt them.
+     * After the leader removes itself, the remaining nodes have a new leader within one election timeout, and the
+     * removed node does not disrupt them.
      */
     @ForEachSeed
     void M5_removedLeaderTransfersLeadership(long seed) {
@@ -174,7 +175,10 @@ class MembershipScenariosTest {
         awaitMembers(cluster, "2,3,4");
     }
 
-    /** Three of five nodes are removed without learning of it, and two of them restart with empty disks. */
+    /**
+     * Three of five nodes are removed without learning of it, and two of them restart with empty disks. The removed
+     * nodes must not elect a leader.
+     */
     @ForEachSeed
     void M6_removedReplicasCannotElectLeader(long seed) {
         SimCluster cluster = startCluster(seed, 5, 5, 1);

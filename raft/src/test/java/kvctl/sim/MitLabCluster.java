@@ -150,7 +150,7 @@ final class MitLabCluster {
         return followers > size / 2;
     }
 
-    // --- commands ---
+    // --- submitting and committing commands ---
 
     /** Submits one command to a server, without retrying. */
     SimCluster.Proposal submit(int nodeId) {

@@ -399,7 +399,7 @@ class RaftFaultsTest {
         cluster.awaitConvergence(10 * ELECTION_TIMEOUT_MS);
     }
 
-    // --- load ---
+    // --- tests under load ---
 
     /**
      * A follower that reads no messages for a minute does not make the leader's log exceed its size limit, and does not

@@ -34,7 +34,7 @@ final class ScenarioScript {
     private int preferredNodeId;
     private final StringBuilder logOutput = new StringBuilder();
 
-    /** Runs a block of commands and returns the resulting trace. */
+    /** Runs a block of scenario script commands and returns the resulting trace. */
     String run(List<String> commands) {
         for (String command : commands) {
             executeCommand(command.trim().split("\\s+"));

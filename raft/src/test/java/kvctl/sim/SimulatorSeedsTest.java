@@ -41,8 +41,8 @@ class SimulatorSeedsTest {
     }
 
     /**
-     * Checks every property while the membership changes and disks are wiped. {@code -Dkvctl.members=SEED} runs a
-     * single seed and prints its trace.
+     * Checks all of the simulator's correctness properties while the membership changes and disks are wiped.
+     * {@code -Dkvctl.members=SEED} runs a single seed and prints its trace.
      */
     @Tag("slow")
     @Test

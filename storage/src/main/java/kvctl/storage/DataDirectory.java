@@ -49,8 +49,8 @@ final class DataDirectory implements AutoCloseable {
             files.recoverLogEnd();
             boolean hasLogsInEngine = hardStateFile != null && hardStateFile.formatVersion() <= Format3Upgrader.FORMAT;
             if (hasLogsInEngine && files.hasCorruptTail()) {
-                // Mark the replicas before opening Xodus, which truncates its corrupt log and so makes the data loss
-                // undetectable.
+                // Mark the replicas as recovering before opening Xodus, which truncates its corrupt log and so makes
+                // the data loss undetectable.
                 hardStateFile.markAllRecovering();
             }
             XodusEngine engine = new XodusEngine(env, config, files);
@@ -97,7 +97,8 @@ final class DataDirectory implements AutoCloseable {
             directory.resources.push(DirectoryLock.acquire(dir, config.lockWaitMs()));
             directory.metadataStore = new FileMetadataStore(dir, faults);
             directory.resources.push(directory.metadataStore);
-            // Read before opening the engine, so that a newer format is not modified.
+            // Read the hard state file before opening the engine, so that a directory in a newer format is rejected
+            // without being modified.
             directory.hardStateFile = HardStateFile.read(directory.metadataStore);
             engineOpener.open(directory);
             return directory;
@@ -151,7 +152,8 @@ final class DataDirectory implements AutoCloseable {
             try {
                 resources.pop().close();
             } catch (Exception e) {
-                // Acknowledged writes are already durable, and only the first failure is reported.
+                // Ignore a failure to close: acknowledged writes are already durable, and only the first storage
+                // failure is reported.
             }
         }
     }

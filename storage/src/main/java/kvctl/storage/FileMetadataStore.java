@@ -140,7 +140,7 @@ final class FileMetadataStore implements MetadataStore {
         try {
             file.close();
         } catch (IOException e) {
-            // Every write has already been synced.
+            // A failure to close is harmless, because every write has already been synced.
         }
     }
 

@@ -146,7 +146,7 @@ final class FileWalSegments implements WalSegments {
         close();
         try {
             for (int number = files.size() - 1; number >= 0; number--) {
-                // Delete in reverse order, so that a crash leaves no gap in the numbers.
+                // Delete in reverse order, so that a crash leaves no gap in the segment file numbers.
                 Files.delete(path(number));
             }
             files.clear();
@@ -162,7 +162,7 @@ final class FileWalSegments implements WalSegments {
             try {
                 file.close();
             } catch (IOException e) {
-                // Every write was already durable.
+                // A failure to close is harmless, because every write was already durable.
             }
         }
     }

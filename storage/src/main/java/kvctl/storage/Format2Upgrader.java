@@ -78,8 +78,8 @@ final class Format2Upgrader {
             file.setLength(XodusLogFiles.FILE_BYTES + ChecksumTrailer.BYTES);
             int tailCrc = ChecksumTrailer.computeChecksum(bytes, tail, length - tail);
             trailer.writeNextVersion(file, length, tailCrc);
-            // Write the checksum trailer twice, because recovery assumes that a file's first trailer may belong to an
-            // interrupted sync.
+            // Write the checksum trailer twice: if a file has only its first trailer and a checksum does not match,
+            // recovery drops the file as never synced instead of reporting corruption.
             trailer.writeNextVersion(file, length, tailCrc);
             file.getFD().sync();
         }
@@ -96,12 +96,13 @@ final class Format2Upgrader {
         if (address + marked == markedEnd
                 && marked > tail
                 && ChecksumTrailer.computeChecksum(bytes, tail, marked - tail) != markedTailCrc) {
-            // Synced data is corrupt. Xodus continues from the preceding page, and the loss is detected later.
+            // Synced data is corrupt, so end the log at the preceding page. Xodus continues from there, and the data
+            // loss is detected later.
             return tail;
         }
         int end = bytes.length;
         while (end > 0 && bytes[end - 1] == 0) {
-            end--; // A Xodus commit never ends with a zero byte.
+            end--; // Trailing zeros are not log data, because a Xodus commit never ends with a zero byte.
         }
         return end;
     }

@@ -18,8 +18,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class GroupLogIndex {
     /**
-     * The replay buffer is trimmed to this size by dropping applied entries. The applied entries that fit are retained
-     * for followers that lag slightly.
+     * The buffer of entries replayed from the WAL is trimmed to this many bytes by dropping applied entries. The
+     * applied entries that fit are retained for followers that lag slightly.
      */
     private static final long MAX_RETAINED_BYTES = 4 << 20;
 

@@ -21,7 +21,10 @@ public final class GroupTables {
         this.group = group;
     }
 
-    /** Returns the generation of the tables, which changes whenever an installed snapshot replaces their content. */
+    /**
+     * Returns the generation (version number) of the tables, which changes whenever an installed snapshot replaces
+     * their content.
+     */
     public long generation() {
         return group.stateGeneration;
     }

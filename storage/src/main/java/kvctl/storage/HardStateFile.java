@@ -143,7 +143,7 @@ final class HardStateFile {
                         && a.votedFor() != b.votedFor());
     }
 
-    /** Writes the hard state to both slots. It is durable on return. */
+    /** Writes the hard state to both slots of the hard state file. It is durable on return. */
     void write() {
         write(false);
     }

@@ -8,10 +8,13 @@ import org.jspecify.annotations.Nullable;
  * position up to which the write-ahead log is durable), and small named values.
  */
 interface MetadataStore extends AutoCloseable {
-    /** Returns the content of slot 0 or 1, or null if the slot was never written or is unreadable. */
+    /** Returns the content of hard state slot 0 or 1, or null if the slot was never written or is unreadable. */
     byte @Nullable [] readSlot(int slot);
 
-    /** Replaces the content of a slot durably. A crash can leave this slot unreadable, but never the other one. */
+    /**
+     * Durably replaces the content of one of the two hard state slots. A crash can leave this slot unreadable, but
+     * never the other one.
+     */
     void writeSlot(int slot, byte[] content);
 
     /** Returns the value stored under the name, or null if there is none. */

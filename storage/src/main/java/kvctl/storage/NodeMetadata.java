@@ -34,7 +34,7 @@ public final class NodeMetadata {
         if (first == null && second == null) {
             return null;
         }
-        // Writes update the first copy before the second, so the first is never the older one.
+        // Prefer the first copy of the value: writes update it before the second, so it is never the older one.
         byte[] value = decode(name, first);
         value = value == null ? decode(name, second) : value;
         if (value == null) {

@@ -24,7 +24,7 @@ final class RowSizeCache {
 
     private final int maxCapacity;
 
-    /** The hash of table and key in each slot, or 0 if the slot is free. */
+    /** The hash of the table name and key stored in each cache slot, or 0 if the slot is free. */
     private long[] hashes = new long[MIN_CAPACITY + ASSOCIATIVITY];
 
     private int[] lengths = new int[MIN_CAPACITY + ASSOCIATIVITY];

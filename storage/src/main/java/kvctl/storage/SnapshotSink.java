@@ -4,9 +4,9 @@ import java.util.TreeSet;
 import kvctl.raft.StateMachine;
 
 /**
- * Receives a snapshot and stages it in tables of a new generation. Each chunk is committed separately. Nothing refers
- * to the staged tables until {@link #install}, so a crash leaves the old state intact, and the next startup deletes
- * them (HAZARDS S5).
+ * Receives a snapshot and stages it in a new set of tables, with a new generation number. Each chunk is committed
+ * separately. Nothing refers to the staged tables until {@link #install}, so a crash leaves the old state intact, and
+ * the next startup deletes them (HAZARDS S5).
  */
 final class SnapshotSink implements StateMachine.SnapshotSink, SnapshotChunk.RecordListener {
     private final Storage storage;

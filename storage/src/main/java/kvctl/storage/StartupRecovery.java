@@ -53,7 +53,10 @@ final class StartupRecovery implements WriteAheadLog.ReplayListener {
         getOrCreateLogIndex(groupId).replayEntry(prevLogTerm, entry, segment, groups.apply(groupId).lastApplied);
     }
 
-    /** Replays a log start record. Entries up to a log start are committed and are never replaced. */
+    /**
+     * Replays a log start record, which names the entry after which a group's log begins. Entries up to that one are
+     * committed and are never replaced.
+     */
     @Override
     public void onLogStart(int groupId, LogStart start) {
         StoredGroup group = groups.apply(groupId);

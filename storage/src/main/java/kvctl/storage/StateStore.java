@@ -19,7 +19,7 @@ final class StateStore {
     /** Backpressure limit: the event loop blocks when the memtables exceed the flush threshold by more than this. */
     private static final long MAX_BACKLOG_BYTES = 6 << 20;
 
-    /** Under heavy write load, the periodic flush happens only on every n-th call to {@link #runMaintenance}. */
+    /** Under heavy write load, the memtable is flushed only once per this many calls to {@link #runMaintenance}. */
     private static final int MAX_FLUSH_DEFERRALS = 4;
 
     /**
@@ -199,7 +199,8 @@ final class StateStore {
         if (active.sizeBytes() <= flushThresholdBytes / LIGHT_LOAD_DIVISOR || ++flushDeferrals >= MAX_FLUSH_DEFERRALS) {
             startFlush();
         }
-        // Otherwise the read transaction of an idle node would pin files that Xodus's log cleaner has emptied.
+        // End the read transaction, which on an idle node would otherwise pin files that Xodus's log cleaner has
+        // emptied.
         engine.refreshReadView();
         if (maintenanceTask == null || maintenanceTask.isDone()) {
             if (maintenanceTask != null) {

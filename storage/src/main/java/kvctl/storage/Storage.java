@@ -306,8 +306,8 @@ public final class Storage implements Store {
     }
 
     /**
-     * Installs the received snapshots and makes them durable. This must happen before the log records that it starts
-     * after them.
+     * Installs the received snapshots and makes them durable. This must happen before the WAL records the new start of
+     * each group's log.
      */
     private void installSnapshots(List<StateUpdate> saves) {
         if (saves.stream().anyMatch(save -> save.snapshot() != null)) {
@@ -652,7 +652,7 @@ public final class Storage implements Store {
         try {
             resources.close();
         } catch (Exception e) {
-            // All acknowledged writes are already durable.
+            // A failure to close is harmless, because all acknowledged writes are already durable.
         }
         if (failure == null) {
             failure = new IllegalStateException("it is closed");

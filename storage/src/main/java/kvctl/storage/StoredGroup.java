@@ -20,8 +20,8 @@ final class StoredGroup {
     long commitIndex;
 
     /**
-     * The generation of the tables that hold the current state. An incoming snapshot is staged under a different
-     * generation.
+     * The generation (version number) of the set of tables that holds the group's current state. An incoming snapshot
+     * is staged under a different generation.
      */
     long stateGeneration;
 

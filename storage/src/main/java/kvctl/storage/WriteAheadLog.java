@@ -209,7 +209,7 @@ public final class WriteAheadLog {
         while (at <= limit - HEADER_BYTES) {
             long position = readBatchPosition(bytes, at);
             if (position == 0 && (long) LONG.get(bytes, at + 16) == 0) {
-                // Skip the zeros: a position field that starts in this range would be 0, which is invalid.
+                // Skip the run of zeros: a batch header there would have the log position 0, which is invalid.
                 at = Math.max(at + 9, skipZeros(bytes, at + 24, limit) - 15);
             } else if (isExpectedPosition(position, number, at) && isValidBatch(bytes, at, limit)) {
                 return at;

@@ -88,17 +88,18 @@ final class XodusEngine implements StorageEngine {
         return new EnvironmentConfig()
                 .setMemoryUsage(config.cacheBytes())
                 .setLogCacheShared(false)
-                .setLogDurableWrite(false) // Syncs are explicit; see sync().
-                .setLogFileSize(XodusLogFiles.FILE_BYTES >> 10) // The file size is in KiB; a 4 MiB value must fit.
+                .setLogDurableWrite(false) // Xodus need not sync each commit, because sync() is called explicitly.
+                // Xodus expects the log file size in KiB. A file must have room for a 4 MiB value.
+                .setLogFileSize(XodusLogFiles.FILE_BYTES >> 10)
                 .setLogCachePageSize(ChecksumTrailer.PAGE_BYTES)
                 .setManagementEnabled(false)
                 .setEnvGatherStatistics(false)
-                // Xodus's transaction monitor would abort an idle node's read transaction.
+                // Disable Xodus's transaction timeout, which would abort an idle node's read transaction.
                 .setEnvMonitorTxnsExpirationTimeout(0)
                 .setEnvCloseForcedly(true)
                 .setEnvTxnReplayMaxCount(0)
                 .setGcMinUtilization(MIN_UTILIZATION_PERCENT)
-                // The log cleaner's start delay, in ms; it begins by reading all data.
+                // The start delay of Xodus's log cleaner, in ms. The cleaner begins by reading all data.
                 .setGcStartIn(isSpaceLow ? 0 : 10_000)
                 // The interval of Xodus's log cleaner, in seconds; it also runs when there are no writes.
                 .setGcRunEvery(10)
@@ -266,7 +267,7 @@ final class XodusEngine implements StorageEngine {
                     .setGcRunPeriod(isSpaceLow ? 500 : 5_000)
                     .setGcFilesDeletionDelay(isSpaceLow ? 0 : 5_000);
         }
-        // Open read views pin all files, so garbage collection would only fill the disk.
+        // Open read views keep Xodus from deleting any file, so its log cleaner would only fill the disk with copies.
         boolean suspendCleaner = isSpaceLow && openViewCount.get() > 0;
         if (suspendCleaner && !env.getGC().isSuspended()) {
             env.suspendGC();

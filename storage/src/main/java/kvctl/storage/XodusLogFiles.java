@@ -65,7 +65,7 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
     /** The address after the last byte of the Xodus log. */
     private volatile long endAddress;
 
-    /** The running checksum of the partially written last page. */
+    /** The running checksum of the partially written last page of the Xodus log. */
     private final CRC32C pageCrc = new CRC32C();
 
     private final AtomicLong removedBytes = new AtomicLong();
@@ -112,7 +112,8 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
                 ballast.adjustToFreeSpace(free);
             }
             freeBytes = isReported ? free : Long.MAX_VALUE;
-            // Set the timestamp last, because another thread may read the cached free space.
+            // Update the cache timestamp after the value, so that another thread never takes the old free space for
+            // fresh.
             freeSpaceCheckedNs = nowNs;
         }
         return faults.reportedFreeBytes(freeBytes);
@@ -151,7 +152,9 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
         ChecksumTrailer found = last < 0 ? null : findDurableTrailer(all.get(last));
         if (found == null && last > 0) {
             found = findDurableTrailer(all.get(--last));
-            if (found == null) { // A file is created only after the previous one has been synced.
+            if (found == null) {
+                // Xodus creates a log file only after syncing the previous one, so this file must have a checksum
+                // trailer.
                 throw new StorageException(path(all.get(last)) + " is not a complete file of this log; restore the "
                         + dir + " that belongs here");
             }
@@ -315,7 +318,8 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
         try {
             Files.writeString(dir.resolve(CORRUPTION_MARKER_FILE), address + " " + position);
         } catch (IOException e) {
-            // Without the marker file, the corruption is detected again when the page is next read.
+            // If the corruption marker file cannot be written, the corruption is detected again when the page is next
+            // read.
         }
         return failOnCorruption(path(address) + " is corrupt near byte " + position);
     }

@@ -320,7 +320,10 @@ class DiskCorruptionTest extends DiskFixture {
         }
     }
 
-    /** A node that lost track of its replicas would recreate them from scratch and could vote twice. */
+    /**
+     * The node metadata lists the node's replicas. A node that lost it would recreate them from scratch and could vote
+     * twice.
+     */
     @Test
     void D11_corruptOrMissingMetadataIsRestoredFromItsCopy() throws IOException {
         Storage storage = open(dir);

@@ -207,7 +207,8 @@ class DiskHazardsTest extends DiskFixture {
         Set<String> operations = new TreeSet<>(ioCalls);
         assertThat(operations)
                 .contains("writeJournal", "syncJournal", "write", "sync", "open", "trailer", "syncDirectory");
-        operations.remove("allocateJournal"); // A failed preallocation is retried when the file is needed.
+        // A failed WAL segment preallocation is not fatal: it is retried when the file is needed.
+        operations.remove("allocateJournal");
         for (String operation : operations) {
             for (int nth = 1; nth <= 2; nth++) {
                 assertErrorIsFatal(operation, nth);

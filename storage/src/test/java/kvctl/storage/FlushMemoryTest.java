@@ -22,8 +22,8 @@ class FlushMemoryTest extends DiskFixture {
     private static final int VALUE_BYTES = 1_000;
 
     /**
-     * The distance between rows that guarantees that they are on different pages, because a page holds fewer rows than
-     * this.
+     * The distance in key order that guarantees that two rows are on different Xodus pages, because a page holds fewer
+     * rows than this.
      */
     private static final int STRIDE = 64;
 
@@ -117,8 +117,8 @@ class FlushMemoryTest extends DiskFixture {
             putRows(storage, KEYS / STRIDE, i -> key(i * STRIDE, ""), 1);
             putRows(storage, KEYS / STRIDE, i -> key(i * STRIDE, "/child"), 1);
             putRows(storage, KEYS, i -> key(i, ""), VALUE_BYTES);
-            // Overwriting rows with short values turns the first file into garbage, and enough of the other files to
-            // start Xodus's log cleaner.
+            // Overwriting rows with short values makes almost all of the first Xodus file garbage, and creates enough
+            // garbage in the other files to start Xodus's log cleaner.
             putRows(storage, KEYS / 10, i -> key(i, ""), 1);
             putRows(storage, KEYS / 4, i -> key(i * 4 + 1, ""), VALUE_BYTES);
             await().atMost(Duration.ofSeconds(20)).until(() -> {

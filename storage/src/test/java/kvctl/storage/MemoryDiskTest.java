@@ -226,8 +226,8 @@ class MemoryDiskTest {
     }
 
     /**
-     * Without rewriting, a few entries of a group that has no majority would pin every segment that the other groups
-     * write.
+     * Uncommitted entries must be copied to a newer WAL segment. Otherwise a few entries of a group that has no
+     * majority would pin every segment that the other groups write.
      */
     @Test
     void S12_uncommittedEntriesDoNotPinTheWholeWal() {
@@ -400,7 +400,10 @@ class MemoryDiskTest {
         }
     }
 
-    /** Rows have to be read to be deleted, and reading 256 values of 4 MiB at once would stall or crash the node. */
+    /**
+     * Rows have to be read to be deleted, and reading a full deletion batch of 256 values of 4 MiB at once would stall
+     * or crash the node.
+     */
     @Test
     void largeRowsOfADroppedTableAreDeletedAFewAtATime() {
         Storage storage = open(disk);

@@ -163,7 +163,7 @@ class PowerCutTest {
         if (call.equals("sync")) {
             Map<String, byte[]> now = readFilesWithRetry(dir);
             now.keySet().removeIf(name -> !name.startsWith("env"));
-            syncedFiles.putAll(now); // Only the last file has changed since it was last synced.
+            syncedFiles.putAll(now); // All Xodus files are now durable, because only the last one had unsynced changes.
         } else if (call.equals("syncPromises")) {
             syncedFiles.put("promises", Files.readAllBytes(dir.resolve("promises")));
         } else if (call.equals("syncDirectory")) {

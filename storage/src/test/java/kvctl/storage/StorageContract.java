@@ -216,7 +216,8 @@ abstract class StorageContract {
     }
 
     /**
-     * Covers rows in the memtable, rows in the engine, and a row in the engine whose deletion has not been flushed yet.
+     * Checks the value length of rows in the memtable, of rows in the storage engine, and of a row in the engine whose
+     * deletion has not been flushed yet.
      */
     @Test
     void valueLengthReflectsLatestWrite() {

@@ -71,7 +71,10 @@ class VolatileStorageTest {
         }
     }
 
-    /** In-memory storage has no write-ahead log with a second copy of the vote, so both slots must contain it. */
+    /**
+     * In-memory storage has no write-ahead log with a second copy of the vote, so both slots of the hard state file
+     * must contain the vote.
+     */
     @Test
     void D4_voteSurvivesOneCorruptHardStateSlot() throws IOException {
         open();

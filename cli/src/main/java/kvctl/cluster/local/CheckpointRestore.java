@@ -36,7 +36,8 @@ public final class CheckpointRestore implements AutoCloseable {
             staging.fillFromCheckpoint(checkpoint, topology);
             ClusterDir.writeAtomically(
                     checkpointNameFile(staging.root()), checkpoint.name().getBytes(StandardCharsets.UTF_8));
-            staging.sync(); // Syncing is the slowest step, so do it while the nodes are still running.
+            // Syncing the staged files is the slowest step of a restore, so do it while the nodes are still running.
+            staging.sync();
         } catch (IOException | RuntimeException e) {
             close();
             throw e;
@@ -73,8 +74,8 @@ public final class CheckpointRestore implements AutoCloseable {
         try {
             return VersionFloor.read(dir.dataDir(node.name()));
         } catch (IOException e) {
-            // The restore replaces the corrupt file, and the lowest key version to assign can still be derived from the
-            // clock.
+            // An unreadable minimum-version file can be ignored: the restore replaces it, and the lowest key version to
+            // assign can still be derived from the clock.
             return 0;
         }
     }

@@ -262,7 +262,9 @@ public record ClusterDir(Path root) {
      */
     public boolean forgetData(String node) throws IOException {
         if (Files.exists(dataDir(node).resolve("env"))) {
-            return false; // The node has an on-disk store. Keep it; the node will report that the topology has changed.
+            // Keep the data of a node that has an on-disk store. The node itself will report that the topology has
+            // changed.
+            return false;
         }
         List<Path> entries = new ArrayList<>();
         try (DirectoryStream<Path> paths =

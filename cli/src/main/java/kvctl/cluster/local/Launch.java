@@ -14,7 +14,10 @@ import java.util.Properties;
  * @param insecure whether nodes may listen on addresses that other machines can reach even without TLS and tokens
  */
 public record Launch(Optional<ProcessRef> launcher, List<String> jvmArgs, boolean insecure) {
-    /** The default launch options: detached, with no extra JVM arguments and without {@code insecure}. */
+    /**
+     * The default launch options: nodes are detached, get no extra JVM arguments, and need TLS and tokens to listen on
+     * addresses that other machines can reach.
+     */
     public static final Launch PLAIN = new Launch(Optional.empty(), List.of(), false);
 
     public Launch {
@@ -22,8 +25,8 @@ public record Launch(Optional<ProcessRef> launcher, List<String> jvmArgs, boolea
     }
 
     /**
-     * Returns a copy of these launch options, without the launcher process if it has exited, because a node that must
-     * not outlive that process would stop immediately.
+     * Returns a copy of these launch options that omits the launcher process if it has exited. Otherwise a node, which
+     * must not outlive its launcher, would stop immediately.
      */
     public Launch now() {
         return new Launch(launcher.filter(ref -> ref.life() != ProcessRef.Life.GONE), jvmArgs, insecure);

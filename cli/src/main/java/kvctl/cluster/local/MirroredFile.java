@@ -98,7 +98,7 @@ final class MirroredFile {
             }
             return;
         }
-        // Removing whole lines counts as a deliberate edit, not as corruption.
+        // A file that is cut off at a line boundary counts as deliberately edited, not as truncated by corruption.
         boolean isTruncated =
                 mismatchIndex == current.length && (mismatchIndex == 0 || current[mismatchIndex - 1] != '\n');
         boolean isOneByteChanged = current.length == backup.length

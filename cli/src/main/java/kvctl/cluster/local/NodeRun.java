@@ -26,7 +26,7 @@ public record NodeRun(ProcessRef process, State state, long sinceMs, List<Change
     public enum State {
         RUNNING,
         PAUSED,
-        /** A command shut the node down gracefully. */
+        /** The node was shut down gracefully by a kvctl command. */
         STOPPED,
         /** A command killed the node with SIGKILL. */
         KILLED,

@@ -138,7 +138,7 @@ public record ProcessRef(long pid, long startMs, String born) {
      */
     public void signalGroup(String name) throws IOException {
         try {
-            // The process may not lead a process group yet.
+            // Fall back to signaling only the process, because it may not lead a process group yet.
             sendSignal(name, "kill -s \"$1\" -- \"-$2\" 2>/dev/null || " + SIGNAL_PROCESS_SCRIPT);
         } catch (IOException e) {
             if (life() != Life.GONE) {

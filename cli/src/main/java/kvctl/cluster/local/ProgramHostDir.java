@@ -89,7 +89,8 @@ public record ProgramHostDir(Path root) {
      *     earlier cluster's data stored elsewhere
      */
     public long allocateConsistencyCheckId(long first) throws IOException {
-        synchronized (ProgramHostDir.class) { // A JVM cannot hold two locks on the same file.
+        synchronized (ProgramHostDir.class) {
+            // Threads must take turns, because a JVM cannot hold two file locks on the same file.
             try (FileChannel file = FileChannel.open(
                     root.resolve("checks"),
                     StandardOpenOption.CREATE,

@@ -32,8 +32,8 @@ public final class StagingDirectory implements AutoCloseable {
     private static final int BLOCK_BYTES = 64 << 10;
 
     /**
-     * Files smaller than this are copied again on every pass, because the modification time of a memory-mapped file
-     * does not reflect every change.
+     * Files smaller than this are copied again each time the staging directory is updated, because the modification
+     * time of a memory-mapped file does not reflect every change.
      */
     private static final int MIN_INCREMENTAL_BYTES = 1 << 20;
 
@@ -159,7 +159,7 @@ public final class StagingDirectory implements AutoCloseable {
         try (DirectoryStream<Path> paths = Files.newDirectoryStream(directory)) {
             paths.forEach(entries::add);
         } catch (NoSuchFileException e) {
-            return entries; // The node has never run, or it has just deleted this directory.
+            return entries; // The directory is missing because the node has never run or has just deleted it.
         }
         return entries;
     }
@@ -180,7 +180,7 @@ public final class StagingDirectory implements AutoCloseable {
             bytesByFile.put(to, copyContent(in, to, writeZeros));
             Files.setLastModifiedTime(to, isMtimeReliable ? attributes.lastModifiedTime() : FileTime.fromMillis(0));
         } catch (NoSuchFileException e) {
-            return; // The node is still running and has just deleted the file.
+            return; // The running node deleted the file while its directory was being copied.
         }
     }
 
@@ -221,7 +221,8 @@ public final class StagingDirectory implements AutoCloseable {
                 position += length;
             }
             if (out.size() < position) {
-                out.write(zeros.clear().limit(1), position - 1); // Preserve the file's length if it ends with a hole.
+                // Preserve the file's length if it ends with a sparse-file hole (zeros that were not written).
+                out.write(zeros.clear().limit(1), position - 1);
             }
         }
         return bytes;

@@ -64,8 +64,8 @@ public final class CdsArchive {
             List.of("put a 1", "append a 2", "get a", "delete a", "get a");
 
     /**
-     * The topology of the temporary cluster. The first node records the classes that it loads; the second ensures that
-     * these include the classes for peer connections and elections.
+     * The topology of the temporary cluster that is run to build the CDS archives. The first node records the classes
+     * that it loads; the second ensures that these include the classes for peer connections and elections.
      */
     private static final String TOPOLOGY_TEMPLATE = """
             cluster: setup
@@ -96,8 +96,8 @@ public final class CdsArchive {
     }
 
     /**
-     * Returns the archive for the {@link #FAST_PATH_COMMANDS}. It contains only their classes, because everything in it
-     * is loaded at each start, whether needed or not.
+     * Returns the class data sharing (CDS) archive for the single-key commands in {@link #FAST_PATH_COMMANDS}. It
+     * contains only their classes, because everything in it is loaded at each start, whether needed or not.
      */
     public Path keyCommandArchivePath() {
         return archivePath("data");
@@ -107,7 +107,10 @@ public final class CdsArchive {
         return dir.resolve(kind + "-" + System.getProperty("java.version") + ".jsa");
     }
 
-    /** Returns the JVM option that makes a node use its archive, or empty if there is no up-to-date archive. */
+    /**
+     * Returns the JVM option that makes a node use its class data sharing (CDS) archive, or empty if there is no
+     * up-to-date archive.
+     */
     public Optional<String> nodeJvmFlag() {
         return isNewerThanJar(nodeArchivePath())
                 ? Optional.of("-XX:SharedArchiveFile=" + nodeArchivePath())
@@ -160,7 +163,7 @@ public final class CdsArchive {
     }
 
     /**
-     * Builds the archives by briefly running a two-node cluster and sending requests to it.
+     * Builds the class data sharing (CDS) archives by briefly running a two-node cluster and sending requests to it.
      *
      * @throws IOException if the build fails; the message is a single line
      */
@@ -229,8 +232,8 @@ public final class CdsArchive {
     }
 
     /**
-     * Runs a command that locates its cluster in the normal way and records the classes that it loads. The exit code is
-     * ignored, because a lookup may find nothing.
+     * Runs a kvctl command that finds its cluster in the state directory, as a user's command would, and records the
+     * classes that it loads. The exit code is ignored, because the command may read a missing key.
      */
     private void recordCommandClasses(Path temp, Path list, String... command) throws IOException {
         List<String> args =
@@ -292,7 +295,7 @@ public final class CdsArchive {
         }
     }
 
-    /** Creates an archive from a class list and moves it into place atomically. */
+    /** Creates a class data sharing (CDS) archive from a class list and moves it into place atomically. */
     private void dumpArchive(Path classList, Path archive, Path temp, String... options) throws IOException {
         ClusterDir.createDirectories(archive.getParent());
         // Include the pid, so that concurrent builds do not write to the same file.

@@ -165,7 +165,8 @@ final class ExternalProgramSupervisor {
                     .mapToLong(File::length)
                     .sum();
         } catch (IOException | UncheckedIOException e) {
-            return 0; // The external program is modifying its files concurrently.
+            // The size is unknown, because the external program changed its files while they were being counted.
+            return 0;
         }
     }
 

@@ -96,8 +96,8 @@ public final class NodeLauncher {
         if (launch.insecure()) {
             args.add("--insecure");
         }
-        // Omit the launcher's start time. Each process derives start times from the wall clock at its own start, so two
-        // processes may disagree.
+        // Pass the node only the pid of the launcher process, not its start time. Each process derives start times from
+        // the wall clock at its own start, so two processes may disagree.
         launch.launcher().ifPresent(ref -> args.addAll(List.of("--launcher", ref.pid() + ":0")));
         return args;
     }
@@ -115,7 +115,7 @@ public final class NodeLauncher {
             args.addAll(C1_ONLY_FLAGS);
         }
         if (launch.jvmArgs().stream().anyMatch(arg -> arg.matches(HEAP_OPTION_PATTERN))) {
-            // The default initial heap size may exceed the user's maximum heap size.
+            // Drop the default initial heap size (-Xms), because it may exceed the maximum heap size that the user set.
             args.removeIf(flag -> flag.startsWith("-Xms"));
         }
         new CdsArchive(env, jarPath()).nodeJvmFlag().ifPresent(args::add);

@@ -112,7 +112,7 @@ public final class NodeStartupCoordinator {
         }
     }
 
-    /** Returns short descriptions of what prevents a leader election, if the wait for leaders was abandoned. */
+    /** Returns short descriptions of what prevents a leader election, if that made startup stop waiting for leaders. */
     public List<String> leaderElectionBlockers() {
         return obstacles;
     }

@@ -169,8 +169,8 @@ public final class ProcessManager {
             } else {
                 run.process().resume();
             }
-            List<ProcessRef.Life> finalStates =
-                    List.of(life, ProcessRef.Life.GONE); // Signals take effect asynchronously.
+            // Signals take effect asynchronously, so poll for the new state.
+            List<ProcessRef.Life> finalStates = List.of(life, ProcessRef.Life.GONE);
             Poll.until(SIGNAL_TIMEOUT_MS, POLL_INTERVAL_MS, run.process()::life, finalStates::contains);
         }
     }

@@ -133,8 +133,8 @@ public record ReadinessTracker(Survey survey, ShardMap map, Set<String> started,
         if (waiting.stream().anyMatch(node -> shouldWaitForRecovery(group, node))) {
             return null;
         }
-        // The sets of nodes that need connectivity: a majority of the voters if there is no leader, otherwise each
-        // waiting node and its leader.
+        // The sets of nodes that must be able to communicate for the group to become ready: a majority of the voters if
+        // there is no leader, otherwise each node that is not ready yet paired with the leader.
         List<List<Integer>> requiredSets = leader == null
                 ? List.of(voters.stream().map(this::nodeId).toList())
                 : waiting.stream()

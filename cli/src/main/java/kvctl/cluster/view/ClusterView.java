@@ -231,7 +231,8 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> acti
     /** Returns the number of shards whose group has a leader. */
     public int servedShardCount() {
         if (map.isOfPrograms() && quorumHealth(map.groups().get(0)).rolesUnknown()) {
-            return 1; // The external program reports no roles, so assume that it serves its shard.
+            // The external program does not report which node is the leader, so assume that it serves its only shard.
+            return 1;
         }
         int served = 0;
         for (int groupId : map.shardGroups()) {
@@ -295,7 +296,8 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> acti
                         || replica.leaderId() != leaderId
                         || NetworkPartitions.isLinkBlocked(
                                 NetworkPartitions.blockingRules(activeFaults, false), leaderId, nodeId)) {
-                    // A follower whose link from the leader is blocked will soon notice that it is cut off.
+                    // A follower whose link from the leader is blocked counts as not following, because it will soon
+                    // notice that it is cut off.
                     return (node == null ? "node " + nodeId : node.info().name()) + " does not follow "
                             + leader.info().name() + " in " + group.name();
                 }

@@ -188,7 +188,8 @@ class ClusterDirTest {
     }
 
     /**
-     * New clusters all use the same default ports, and a command that selects its cluster by address may delete data.
+     * An address must select only the cluster that is running there, because new clusters all use the same default
+     * ports and the command may delete data.
      */
     @Test
     void addressSelectsTheClusterRunningAtThatAddress() throws IOException {

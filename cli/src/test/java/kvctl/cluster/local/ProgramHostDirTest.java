@@ -22,7 +22,10 @@ class ProgramHostDirTest {
         hostDir.writeProcess(ProcessRef.self());
     }
 
-    /** If the host were not found through a symbolic link, the next node start would launch a second host. */
+    /**
+     * If the running program host were not found when the state directory is reached through a symbolic link, the next
+     * node start would launch a second host.
+     */
     @Test
     void hostIsFoundThroughSymlinkToStateDirectory() throws IOException {
         ProgramHostDir linked = hostDirIn(Files.createSymbolicLink(temp.resolve("link"), temp.resolve("home")));

@@ -112,7 +112,7 @@ class ReadinessTrackerTest {
                 .hasSize(1);
         addReplica("n3", "g1", "candidate", 0);
         assertThat(newTrackerForStartedNodes("n1").findElectionBlockers(List.of(cut), false))
-                .isEmpty(); // n3 can win the election.
+                .isEmpty(); // Nothing blocks the election any more, because n3 can win it.
     }
 
     @Test
@@ -126,8 +126,8 @@ class ReadinessTrackerTest {
     }
 
     /**
-     * Startup must wait for the recovery, because 'cluster repair' reports afterwards that the node has all of its
-     * data.
+     * Startup must wait until the node has recovered its lost data, because 'cluster repair' reports afterwards that
+     * the node has all of its data.
      */
     @Test
     void waitsForNodeThatIsRecoveringLostData() {

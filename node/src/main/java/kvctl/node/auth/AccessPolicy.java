@@ -17,7 +17,7 @@ import kvctl.text.TextDecoder;
  * class is immutable.
  */
 public final class AccessPolicy {
-    /** The names of the files that contain each role's {@link AccessTokenParser}. */
+    /** The names of the files that contain each role's access tokens, which {@link AccessTokenParser} parses. */
     public static final String ADMIN_TOKEN_FILE = "admin.token";
 
     public static final String DATA_TOKEN_FILE = "data.token";

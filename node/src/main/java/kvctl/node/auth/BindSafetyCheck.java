@@ -62,8 +62,8 @@ public final class BindSafetyCheck {
         if (ownAddress == null || !ownAddress.isLoopbackAddress()) {
             return null;
         }
-        // Stop at the first name that is remote or does not resolve, so that a slow DNS lookup can delay only a failed
-        // start, not a successful one.
+        // Stop at the first peer host name that is remote or does not resolve, so that a slow DNS lookup can delay only
+        // a failed start, not a successful one.
         return topology.present().stream()
                 .filter(other -> !isLocalAddress(resolveOrNull(other)))
                 .findFirst()

@@ -13,14 +13,14 @@ public final class RejectionLogLimiter {
     static final long REPEAT_INTERVAL_MS = 600_000;
 
     /**
-     * The limit on distinct reasons that are tracked, because unauthenticated clients control part of their text.
-     * Further reasons share one counter.
+     * The maximum number of distinct rejection reasons that are tracked. It is limited because unauthenticated clients
+     * control part of a reason's text. Further reasons share one counter.
      */
     static final int MAX_REASONS = 64;
 
     /**
-     * The minimum interval between two log lines, whatever their reasons. A peer whose rejection is suppressed is
-     * logged when it retries.
+     * The minimum interval between two log lines about rejected connections, whatever their reasons. A peer whose
+     * rejection is suppressed is logged when it retries.
      */
     static final long MIN_LOG_INTERVAL_MS = 1000;
 
@@ -34,7 +34,7 @@ public final class RejectionLogLimiter {
     private final Map<String, ReasonStats> reasons = new HashMap<>();
     private long suppressUntilMs = Long.MIN_VALUE;
 
-    /** Records a rejection and returns the line to log, or null if logging is suppressed. */
+    /** Records a rejected connection and returns the line to log, or null if logging is rate-limited. */
     public synchronized @Nullable String recordRejection(String reason, long nowMs) {
         if (!reasons.containsKey(reason) && reasons.size() >= MAX_REASONS) {
             reasons.values().removeIf(stats -> nowMs - stats.lastLoggedMs >= 2 * REPEAT_INTERVAL_MS);

@@ -33,14 +33,14 @@ public final class DiskWatermarks {
     public static final long DISK_LOW_WATERMARK_BYTES = 64 << 20;
 
     /**
-     * The low watermark is divided by this to get the threshold for {@link Level#NONE}. That reserve is enough for a
-     * few event-loop iterations of all nodes on one machine.
+     * The low disk space watermark is divided by this to get the threshold below which the disk counts as full
+     * ({@link Level#NONE}). That reserve is enough for a few event-loop iterations of all nodes on one machine.
      */
     private static final int CRITICAL_WATERMARK_DIVISOR = 8;
 
     /**
-     * The low watermark is divided by this to get the number of bytes, including storage overhead, that a node still
-     * accepts from other leaders at {@link Level#NONE}.
+     * The low disk space watermark is divided by this to get the number of bytes, including storage overhead, that a
+     * nearly full node ({@link Level#NONE}) still accepts from other leaders.
      */
     static final int CRITICAL_BUDGET_DIVISOR = 32;
 
@@ -106,8 +106,8 @@ public final class DiskWatermarks {
     }
 
     /**
-     * Updates the local level from the current free space. Called in every event-loop iteration. Reports the level to
-     * the other nodes when it changes, and periodically while space is low.
+     * Updates this node's free-space level from the number of free bytes. Called in every event-loop iteration. Reports
+     * the level to the other nodes when it changes, and periodically while space is low.
      */
     public void updateLocalSpaceLevel(long free, ShardMap map, long now) {
         nowMs = now;

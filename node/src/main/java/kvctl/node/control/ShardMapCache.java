@@ -36,8 +36,8 @@ public final class ShardMapCache {
     public static final String METADATA_KEY = "map";
 
     /**
-     * One in this many polls goes to an arbitrary node, because all controller nodes that this node knows may have been
-     * removed.
+     * One in this many shard map polls goes to an arbitrary node instead of a controller node, because all controller
+     * nodes that this node knows may have been removed.
      */
     private static final int ANY_NODE_POLL_PERIOD = 8;
 
@@ -157,7 +157,7 @@ public final class ShardMapCache {
         if (!candidates.isEmpty()) {
             int next = anyNode
                     ? pollCount / ANY_NODE_POLL_PERIOD
-                    : pollCount - pollCount / ANY_NODE_POLL_PERIOD; // Round-robin over the candidates.
+                    : pollCount - pollCount / ANY_NODE_POLL_PERIOD; // Poll the candidate nodes in round-robin order.
             sender.send(candidates.get(next % candidates.size()), new ControlMessage.MapWanted(map.revision()));
         }
     }

@@ -109,8 +109,8 @@ public final class Controller implements StateMachine {
     }
 
     /**
-     * Returns whether the change affects nodes or replica placement. Older releases cannot decode the log entry for
-     * such a change.
+     * Returns whether the change adds or removes nodes or changes replica placement. Older releases cannot decode the
+     * log entry for such a change.
      */
     public static boolean isMembershipChange(Change change) {
         return ReplicaPlacementPlanner.isMembershipChange(change);

@@ -69,7 +69,8 @@ public final class ShardBalancer {
         SortedMap<Integer, Integer> counts = new TreeMap<>();
         shares.forEach(share -> counts.put(share.groupId, share.floor));
         int leftover = shards - shares.stream().mapToInt(IdealShare::floor).sum();
-        // The fractional parts add up to the number of leftover shards, so at least that many shares can be rounded up.
+        // The fractional parts of the groups' ideal shard counts add up to the number of leftover shards, so at least
+        // that many groups can be rounded up.
         shares.stream()
                 .filter(share -> share.remainder > 0)
                 .sorted(IdealShare.ROUND_UP_PRIORITY)

@@ -7,7 +7,7 @@ import kvctl.protocol.Configuration;
 import kvctl.protocol.ShardMap;
 
 /**
- * Builds the one-line explanation of why a configuration change needs no fewer shard moves than planned. The controller
+ * Builds the one-line explanation of why a configuration change cannot be made with fewer shard moves. The controller
  * stores this text in its replicated state, so it must be identical in all releases.
  */
 final class ShardMoveExplainer {
@@ -16,8 +16,8 @@ final class ShardMoveExplainer {
     private ShardMoveExplainer() {}
 
     /**
-     * Returns the explanation for a change. It is empty if a join or leave moves no shards, whereas an explicit move
-     * that changes nothing is reported as such.
+     * Returns the explanation of the shard moves that a configuration change needs. It is empty if a join or leave
+     * moves no shards, whereas an explicit move that changes nothing is reported as such.
      */
     static String explain(Configuration before, Configuration after, Change change) {
         List<Configuration.Move> moves = before.movesTo(after);
@@ -50,8 +50,9 @@ final class ShardMoveExplainer {
     }
 
     /**
-     * Returns the minimum number of shards that these groups own in any balanced configuration. That is the sum of
-     * their rounded-down shares, or what the other groups cannot take if that is more.
+     * Returns the minimum number of shards that the given groups own in any balanced configuration. That is the sum of
+     * their weight-proportional shares, each rounded down, or the number of shards that the other groups cannot take if
+     * that is more.
      */
     private static long minShardsOwnedBy(List<Configuration.Group> groups, Configuration after) {
         long shards = after.shardGroups().length;

@@ -130,7 +130,8 @@ public final class NodeCore {
         this.storage = dependencies.storage();
         if (storage.metadata().get(ShardMapCache.METADATA_KEY) == null
                 && storage.groupIds().stream().anyMatch(groupId -> storage.replicaId(groupId) != 0)) {
-            // Without the stored map, the node would delete these replicas and start them again empty (HAZARDS D11).
+            // The stored shard map is missing. Without it, the node would delete its replicas and start them again
+            // empty (HAZARDS D11).
             throw storage.newLostFileException(ShardMapCache.METADATA_KEY);
         }
         this.transport = dependencies.transport();
@@ -336,7 +337,8 @@ public final class NodeCore {
     /** Performs periodic housekeeping. Call it about once a second. */
     public void runMaintenance(long nowMs) {
         if (watermarks.shouldDropPartialSnapshots()) {
-            // A partial snapshot may fill the disk. Its remaining chunks may need the very space that it occupies.
+            // Drop partly received snapshots, because they may be what fills the disk and leaves no space for their
+            // remaining chunks.
             raft.abortIncomingSnapshots();
         }
         views.closeIdleSnapshots(nowMs);

@@ -199,8 +199,8 @@ final class NodeStatusReporter {
     }
 
     /**
-     * Returns a placeholder status for a replica that is assigned to this node but cannot start until the node's disk
-     * is admitted to the cluster.
+     * Returns a placeholder status for a replica that is assigned to this node but cannot start until the cluster has
+     * accepted the node with its current disk.
      */
     private static NodeStatus.Replica placeholderReplicaStatus(ShardMap.Group group, Role role) {
         return new NodeStatus.Replica(group.groupId(), group.name(), role.word(), 0, 0, 0, 0, 0, 1, 0, 0, List.of());

@@ -93,7 +93,8 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
         if (isEmpty
                 && storage.metadata().get(BOOTSTRAPPED_KEY) == null
                 && storage.metadata().get(EMPTY_DISK_KEY) == null) {
-            // Record the empty disk before any peer can tell this node about the cluster.
+            // Persist the fact that this node started with an empty disk before it receives any cluster state from a
+            // peer.
             storage.metadata().put(EMPTY_DISK_KEY, new byte[] {1});
         }
         byte[] bootstrapRecord = storage.metadata().get(BOOTSTRAPPED_KEY);
@@ -101,7 +102,10 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
         this.isBootstrapMember = bootstrapRecord != null || storage.metadata().get(EMPTY_DISK_KEY) == null;
     }
 
-    /** Returns whether one node should lead all groups where possible. */
+    /**
+     * Returns whether the same node should lead all Raft groups where possible, instead of spreading the leaders over
+     * the nodes.
+     */
     boolean prefersColocatedLeaders() {
         return sharedJitter != null;
     }
@@ -114,7 +118,7 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
         return topology.service();
     }
 
-    /** Returns a live view of the state machines of the local data groups, by group id. */
+    /** Returns a live view of the state machines of this node's replicas, excluding the controller, by group id. */
     @Override
     public SortedMap<Integer, KvStateMachine> stateMachinesByGroup() {
         return machines;
@@ -226,7 +230,7 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
         return nowMs;
     }
 
-    // --- Admission of this node's disk to the cluster ---
+    // --- Cluster bootstrap, and readmission of this node after a disk loss ---
 
     /**
      * Returns whether this node has been admitted to the cluster with its current disk. If not, the node takes no part

@@ -269,7 +269,8 @@ final class RequestRouter {
         if (versionFloor.isFloorPending(groupId, shardId)) {
             return restoreInProgressRejection(shardId);
         }
-        // Reject without proposing, because clients keep retrying until the shard has reached its new group.
+        // If the group does not serve the shard, reject the write without proposing it, because clients keep retrying
+        // until the shard has reached its new group.
         return machine.serves(shardId) ? checkDiskSpace(groupId, isSmall) : shardNotServedRejection(groupId, shardId);
     }
 
@@ -392,8 +393,8 @@ final class RequestRouter {
         int groupId = view.shardId() < shardCount() ? groupOf(view.shardId()) : ShardMap.NO_GROUP;
         boolean isLocal = replicaManager.stateMachinesByGroup().containsKey(groupId);
         if (isLocal && pending.freshness() != null && pending.freshness().level() == Freshness.Level.STALE) {
-            // A stale read does not involve the leader, because a group that has lost most of its disks cannot elect
-            // one.
+            // A stale read does not involve the leader, so that it works even if the group has lost most of its disks
+            // and cannot elect one.
             newCallback(pending, groupId).onSuccess(0, null);
         } else if (isLocal) {
             raft.readOnAnyReplica(groupId, newCallback(pending, groupId));
@@ -482,7 +483,7 @@ final class RequestRouter {
                 && versionFloor.isFloorPending(callback.groupId(), shardIdOfRead(request))) {
             pending.respond(restoreInProgressRejection(shardIdOfRead(request)));
         } else if (request instanceof Request.Get get) {
-            // A read waits for at most one log entry that expires keys.
+            // A get of an expired key waits at most once for the log entry that deletes the key.
             boolean mayWait = reply == null && callback.relaxedLevel() != Freshness.Level.STALE;
             serveGet(callback, get, mayWait);
         } else if (request instanceof Request.Watch watch) {
@@ -641,7 +642,8 @@ final class RequestRouter {
             return leaders.notLeaderRejection(groupId);
         }
         if (isMemberResponsive(groupId, transfer.toNodeId())) {
-            // Skip an unresponsive target, because writes are blocked until the target has caught up.
+            // Do not transfer leadership to an unresponsive node, because writes are blocked until the target has
+            // caught up.
             raft.transferLeadership(groupId, transfer.toNodeId(), nowMs);
         }
         return new Response.Ok();

@@ -45,7 +45,8 @@ final class ShardSnapshotRegistry {
         if (view == null) {
             return new Refused(Code.WRONG_GROUP, "Shard " + shardId + " is not served here.", 0);
         }
-        long id = random.nextLong() | 1; // Never 0, because a request with id 0 opens a new snapshot.
+        // The snapshot id is never 0, because a request with id 0 opens a new snapshot.
+        long id = random.nextLong() | 1;
         openViews.put(id, new OpenSnapshot(view, nowMs));
         return readPage(id, new byte[0], nowMs);
     }

@@ -20,8 +20,8 @@ final class ShardUpgradePolicy {
     }
 
     /**
-     * Returns the command to propose: the given command, wrapped in an {@link ShardUpgradeCommand} if its shard should now
-     * switch to the rules of protocol version 6.
+     * Returns the command to propose: the given command, wrapped in a {@link ShardUpgradeCommand} if its shard should
+     * now be upgraded to the format of protocol version 6, which older releases cannot read.
      */
     byte[] wrapCommandIfUpgradeDue(int groupId, int shardId, byte[] command, boolean isTransaction) {
         boolean isDue = !replicaManager.stateMachinesByGroup().get(groupId).isShardFormatUpgraded(shardId)
@@ -31,7 +31,8 @@ final class ShardUpgradePolicy {
 
     private boolean mayUpgrade(boolean isTransaction) {
         if (replicaManager.stateMachinesByGroup().values().stream().anyMatch(KvStateMachine::hasHeldUpgradedShard)) {
-            // A node that has been down since this one started must not delay the upgrade of the remaining shards.
+            // Once one shard is upgraded, only a node known to be outdated blocks the rest. A node that has been down
+            // since this node started must not delay them.
             return reporter.findOutdatedNode(Hello.SHARD_UPGRADE_VERSION, false) == null;
         }
         return (isTransaction || replicaManager.wasBootstrappedWithVersion(Hello.SHARD_UPGRADE_VERSION))

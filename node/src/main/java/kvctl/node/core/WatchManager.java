@@ -74,8 +74,8 @@ final class WatchManager {
             nextMs = Math.min(nextMs, watcher.deadlineMs);
             return false;
         }
-        // Before sending any rejection, report the version that the watch has reached: the events since its original
-        // version may be gone when the client retries.
+        // If the watch has advanced, send an empty response with its current version instead of the rejection, because
+        // the events since its original version may be gone when the client retries.
         boolean hasAdvanced =
                 response instanceof Response.Refused && watcher.afterVersion != watcher.watch.afterVersion();
         Response toSend =

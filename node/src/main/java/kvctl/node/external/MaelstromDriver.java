@@ -65,8 +65,8 @@ final class MaelstromDriver implements ExternalProgramDriver {
         private volatile @Nullable String lastLine;
 
         /**
-         * The first error in an output line that the program intended as a message or, until there is one, the first
-         * error in any output line.
+         * The first error in an output line that the program intended as a Maelstrom message. Until such an error
+         * occurs, this is the first error in any other output line.
          */
         private volatile @Nullable String firstError;
 
@@ -216,7 +216,8 @@ final class MaelstromDriver implements ExternalProgramDriver {
             state.firstError = text;
             state.isErrorInMessage = isInMessage;
         }
-        // Wait before failing, because a log line may mention init_ok just before the real message.
+        // Delay the startup failure, because the program may print debug output that mentions init_ok just before the
+        // real init_ok message.
         if (state.isErrorInMessage && state.lastLine.contains("init_ok")) {
             Runnable failInit =
                     () -> state.initResult.complete(node + " has sent no valid init_ok. " + state.firstError);
@@ -338,8 +339,8 @@ final class MaelstromDriver implements ExternalProgramDriver {
     }
 
     /**
-     * Schedules a warning for the case that the program has still written nothing since {@code init_ok}. A program that
-     * ignores a request cannot be distinguished from one that has not flushed its reply.
+     * Schedules a warning that is issued if the external program has still written nothing since its {@code init_ok}
+     * message. A program that ignores a request cannot be distinguished from one that has not flushed its reply.
      */
     private void scheduleNoOutputCheck(ExternalProgramNode programNode, ProcessState state, String type) {
         long lineCountBefore = state.lineCount;

@@ -49,7 +49,8 @@ final class ProgramDiagnosticLog {
                     file,
                     diagnostics.stream().map(each -> each.toTsvLine() + "\n").collect(Collectors.joining()));
         } catch (IOException e) {
-            // Fall back to the stderr of this process, which hosts the external programs.
+            // The diagnostics file cannot be written, so print the diagnostic to the stderr of this process, which
+            // hosts the external programs.
             System.err.println(diagnostic.formatWithTime() + " (" + e + ")");
         }
         return true;

@@ -15,7 +15,10 @@ import org.jspecify.annotations.Nullable;
  * waits for the response to the first attempt. Confined to the program host's thread.
  */
 final class WriteDeduplicator {
-    /** Number of writes to remember. This is far more than clients can send while one write is being retried. */
+    /**
+     * Number of recent writes remembered for deduplication. This is far more than clients can send while one write is
+     * being retried.
+     */
     private static final int MAX_TRACKED_WRITES = 1 << 17;
 
     private record WriteId(long sessionMs, long sessionRandom, long seq) {}

@@ -5,7 +5,7 @@ package kvctl.node.fault;
  * {@code base + (real - since) * rate + jump}. Changing the rate does not make the clock jump.
  */
 record ClockSkew(long sinceMs, long baseMs, int ratePermille, long jumpMs) {
-    /** The mapping for a clock without skew. */
+    /** The identity mapping from real time to skewed time, for a clock without skew. */
     static final ClockSkew NONE = new ClockSkew(0, 0, 1000, 0);
 
     long toSkewedMs(long realMs) {

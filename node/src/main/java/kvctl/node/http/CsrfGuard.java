@@ -29,7 +29,7 @@ import kvctl.node.topology.Topology;
 final class CsrfGuard {
     private static final String FETCH_SITE_HEADER = "Sec-Fetch-Site";
 
-    /** The headers with which browsers mark prefetch requests. Only the first is still current. */
+    /** The headers with which browsers mark prefetch requests. All but the first are legacy headers. */
     private static final List<String> PREFETCH_HEADERS = List.of("Sec-Purpose", "Purpose", "X-Moz", "X-Purpose");
 
     private CsrfGuard() {}

@@ -323,7 +323,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
         }
         ShardMap map = gateway.cluster().shardMap();
         int shardId = Shards.forKey(keyRequest.key(), map.shardGroups().length);
-        // During a migration, it is unknown which of the two groups serves the shard.
+        // Do not redirect during a migration, because either of the two groups may be serving the shard.
         boolean isMigrating = map.movingTo()[shardId] != ShardMap.NO_GROUP;
         boolean mayRedirect = keyRequest.allowsRedirect()
                 && (keyRequest.parameters().containsKey("route")
@@ -417,7 +417,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
     }
 
     private void rejectForLackOfMemory() {
-        body = null; // The body will not be read, and a client that expects 100 Continue might never send it.
+        body = null; // Do not wait for the body, because a client that expects 100 Continue might never send it.
         respond(HttpException.serviceUnavailable("Too many large requests are being processed.")
                 .toReply(acceptsJson()));
     }
@@ -474,8 +474,8 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
         FullHttpResponse response = new DefaultFullHttpResponse(HttpVersion.HTTP_1_1, reply.status(), content);
         HttpReply.addStandardHeaders(response.headers().set(reply.headers()));
         if (!reply.status().equals(HttpResponseStatus.NOT_MODIFIED)) {
-            // In a 304 response, a cache would take Content-Length for the length of the stored value.
-            // ApacheBench (ab) recognizes the header only with this capitalization.
+            // Omit Content-Length from a 304 response, because a cache would take it for the length of the stored
+            // value. ApacheBench (ab) recognizes the header only with this capitalization.
             response.headers().setInt("Content-Length", reply.contentLength());
         }
         boolean close = closeAfterWrite

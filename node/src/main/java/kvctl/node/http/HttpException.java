@@ -82,7 +82,8 @@ final class HttpException extends Exception {
         if (id == null) {
             return new HttpException(UNKNOWN_OUTCOME, message);
         } else if (hasClientId) {
-            // Omit the internal id, because the client knows the write by the id that it supplied.
+            // Omit the internal request id from the error message, because the client knows the write by the id that it
+            // supplied.
             String plain = message.replace(" (request " + id + ")", "");
             return new HttpException(
                     HttpResponseStatus.GATEWAY_TIMEOUT,

@@ -25,7 +25,10 @@ import org.jspecify.annotations.Nullable;
 final class Json {
     private static final JsonFactory FACTORY = new JsonFactory();
 
-    /** The largest value that is escaped in advance. A longer value is escaped in chunks while it is written. */
+    /**
+     * The size of the largest value that is JSON-escaped in memory before it is sent. A longer value is escaped in
+     * chunks while it is written.
+     */
     private static final int MAX_INLINE_VALUE_BYTES = 4 << 10;
 
     private final JsonGenerator out;
@@ -45,7 +48,9 @@ final class Json {
         return bytes.toByteArray();
     }
 
-    /** Returns the object as a {@link StreamedJsonDocument} if its field {@code value} is large; otherwise null. */
+    /**
+     * Returns the JSON object as a {@link StreamedJsonDocument} if its field {@code value} is large; otherwise null.
+     */
     static @Nullable StreamedJsonDocument toStreamedJsonIfLarge(Map<String, Object> fields) {
         if (!(fields.get("value") instanceof byte[] value) || value.length <= MAX_INLINE_VALUE_BYTES) {
             return null;

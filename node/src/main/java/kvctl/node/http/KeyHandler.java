@@ -63,9 +63,9 @@ final class KeyHandler {
     }
 
     /**
-     * Writes on the condition that the key has one of the expected versions, preferably the current one. A retry is
-     * rejected as a different write unless it picks the same version as its first attempt, so after such a rejection
-     * the other versions are tried.
+     * Writes on the condition that the key has one of the expected versions, trying the key's current version first if
+     * it is among them. A retry that picks a different version than its first attempt is rejected for reusing the
+     * request id, so after such a rejection the other versions are tried.
      */
     private static CompletableFuture<Result> writeIfAnyVersionMatches(
             KeyRequest request, KvClient client, long current) {
@@ -170,8 +170,8 @@ final class KeyHandler {
         if (result.ttlMs() > 0) {
             reply.withHeader("Kvctl-Ttl-Ms", result.ttlMs());
         }
-        // During a rolling upgrade, a PERSIST (TTL removal) that changes nothing still reports the shard's version, not
-        // the key's.
+        // A PERSIST (TTL removal) gets no ETag, because during a rolling upgrade one that changes nothing still reports
+        // the shard's version, not the key's.
         boolean hasEtag = result.version() != 0
                 && request.operation() != Operation.DELETE
                 && request.operation() != Operation.PERSIST;

@@ -299,8 +299,8 @@ record KeyRequest(
         if (id == null) {
             return null;
         }
-        // The fingerprint of existing operations must stay the same across releases, because a retry may arrive after
-        // an upgrade.
+        // An operation's fingerprint, the hash that detects a reused request id, must stay the same across releases,
+        // because a retry may arrive after an upgrade.
         HashStream64 fingerprint = Hashing.xxh3_64()
                 .hashStream()
                 .putString(operation.name())
@@ -316,8 +316,8 @@ record KeyRequest(
     }
 
     /**
-     * Derives a write's request id from the client's idempotency key {@code id} and the data key that selects the
-     * write's shard.
+     * Derives a write's request id from the client's idempotency key {@code id} and the key that determines the write's
+     * shard.
      */
     static RequestId toRequestId(String id, byte[] key, long fingerprint, long epochMs) {
         if (GENERATED_ID_PATTERN.matcher(id).matches()) {

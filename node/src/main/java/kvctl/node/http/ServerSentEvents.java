@@ -33,7 +33,8 @@ final class ServerSentEvents {
         DefaultHttpResponse head = new DefaultHttpResponse(HttpVersion.HTTP_1_1, HttpResponseStatus.OK);
         HttpReply.addStandardHeaders(head.headers())
                 .set(HttpHeaderNames.CONTENT_TYPE, CONTENT_TYPE)
-                .set("X-Accel-Buffering", "no") // Otherwise nginx holds events back until its buffer is full.
+                // Without this header, an nginx reverse proxy holds events back until its buffer is full.
+                .set("X-Accel-Buffering", "no")
                 .set(HttpHeaderNames.CONNECTION, HttpHeaderValues.CLOSE);
         ctx.writeAndFlush(head);
     }
@@ -58,7 +59,7 @@ final class ServerSentEvents {
                 Unpooled.wrappedBuffer(encodeEventPrefix(kind, id), Json.encode(data), END_OF_EVENT)));
     }
 
-    /** Sends an event whose field {@code value} may be large. */
+    /** Sends a server-sent event for a key change. The event's field {@code value} may be large. */
     static ChannelFuture sendChangeEvent(
             ChannelHandlerContext ctx, String kind, String id, Map<String, Object> fields) {
         StreamedJsonDocument large = Json.toStreamedJsonIfLarge(fields);

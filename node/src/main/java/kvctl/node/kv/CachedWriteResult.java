@@ -30,8 +30,9 @@ record CachedWriteResult(int kind, long number, long index, long detail, int fin
     static final int TXN_TOO_LARGE = 8;
 
     /**
-     * The number of possible indexes of a failed transaction condition. It is the multiplier that packs the shard
-     * version and a condition index into one number, so it is part of the on-disk session format.
+     * The upper bound on the index of a failed condition in a transaction. A cached result stores
+     * {@code shardVersion * MAX_CONDITIONS + conditionIndex} as one number, so this constant is part of the on-disk
+     * session format.
      */
     private static final int MAX_CONDITIONS = 1024;
 

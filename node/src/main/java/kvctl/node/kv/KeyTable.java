@@ -36,8 +36,8 @@ final class KeyTable {
     private final WatchEventBuffer events;
 
     /**
-     * The total size of all rows read so far. It is used to limit batches, because a small log entry that reads a large
-     * row may also rewrite it.
+     * The total size of all rows read so far. It limits how many log entries are applied in one batch, because a small
+     * log entry that reads a large row may also rewrite it.
      */
     long totalBytesRead;
 
@@ -75,8 +75,8 @@ final class KeyTable {
     }
 
     /**
-     * Writes a value without a TTL under the shard's next version. The old row is read only if the shard may contain
-     * keys with a TTL.
+     * Writes a value without a TTL and gives it the shard's next version. The old row is read only if the shard may
+     * contain keys with a TTL.
      */
     void put(Shard shard, byte[] key, byte[] value) {
         if (shard.hasExpiringKeys()) {
@@ -90,7 +90,7 @@ final class KeyTable {
     }
 
     /**
-     * Writes a value under the shard's current version.
+     * Writes a key's value and gives it the shard's current version, without incrementing that version.
      *
      * @param old the previous row, as returned by {@link #readForUpdate}
      */
@@ -107,7 +107,7 @@ final class KeyTable {
         events.add(shard, KeyEvent.Kind.PUT, key, row, KvRowCodec.valueOffset(row), shard.version);
     }
 
-    /** Deletes a row and records the deletion under the shard's current version. */
+    /** Deletes a row and publishes a watch event for the deletion, with the shard's current version. */
     void delete(Shard shard, byte[] key, byte[] old) {
         delete(shard, key, old, KeyEvent.Kind.DELETE);
     }
@@ -151,7 +151,10 @@ final class KeyTable {
         return new CachedWriteResult(CachedWriteResult.WRITTEN, shard.version, index, added);
     }
 
-    /** Restores a key as older releases did, so that their log entries replay to the same state. */
+    /**
+     * Restores a key from a backup with its saved version, as older releases did, so that their log entries replay to
+     * the same state.
+     */
     private void restoreWithSavedVersion(Shard shard, byte[] key, Response.Row saved) {
         byte[] row = rows.encodeRow(key, saved.version(), shard.expiryForTtl(saved.ttlMs()), saved.value());
         kv.put(key, row);

@@ -65,8 +65,8 @@ public final class KvStateMachine implements StateMachine {
             0);
 
     /**
-     * A batch ends once it has read this many bytes, because everything that it writes stays in memory until it ends
-     * (HAZARDS A1).
+     * A batch of log entries ends once applying it has read this many bytes, because everything that the batch writes
+     * stays in memory until it ends (HAZARDS A1).
      */
     private static final int MAX_BATCH_READ_BYTES = 4 << 20;
 
@@ -365,8 +365,8 @@ public final class KvStateMachine implements StateMachine {
             advanceShardClock(shard, command.timestampMs());
         }
         if (shard.nextExpiryMs <= shard.timeMs) {
-            // Sweeping one more key than the command writes deletes expired rows at least as fast as new ones are
-            // written.
+            // Delete up to one more expired key than the command writes, so that expired rows are removed at least as
+            // fast as new rows are added.
             keys.sweepExpired(shard, command.keys().size() + 1);
         }
         return command instanceof TxnCommand txn
@@ -448,8 +448,8 @@ public final class KvStateMachine implements StateMachine {
         ScanPageReader page = readPage(shard, scan, Math.min(scan.limit(), Limits.MAX_PAGE_ROWS), false);
         return page.hasMore()
                         && page.count
-                                == 0 // An unfinished scan without rows is not a page: clients resume after a page's
-                // last row.
+                                == 0 // A scan that has found no rows yet cannot return a page, because clients resume
+                                     // after a page's last row.
                 ? new Response.Counted(0, page.nextKey, shard.version, groupId, lastApplied)
                 : new Response.Page(page.pageRows, page.hasMore(), shard.version, groupId, lastApplied);
     }
@@ -579,7 +579,7 @@ public final class KvStateMachine implements StateMachine {
         if (write.op() == Op.APPEND) {
             byte[] old = kv.get(Shard.rowKey(shardId, write.key()));
             int sizeBytes = write.value().length + (old == null ? 0 : old.length);
-            // Leave a margin, because other appends to this key may be in flight.
+            // Stay well below the value size limit, because other appends to this key may be in flight.
             return sizeBytes < Limits.MAX_VALUE_BYTES / 2;
         }
         return write.op() == Op.PUT || write.op() == Op.DELETE && write.expectedVersion() == 0;

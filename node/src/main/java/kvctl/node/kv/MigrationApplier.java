@@ -174,8 +174,8 @@ final class MigrationApplier {
             return conflictResponse(shard, drop);
         }
         if (!shard.dropping) {
-            // Flush the sessions first, so that the rows left for the next DROP do not depend on batch boundaries
-            // (HAZARDS R15).
+            // Write the cached sessions to their table first, so that the rows left for the next DROP command do not
+            // depend on how log entries are batched (HAZARDS R15).
             sessions.flush();
             sessions.clearCache(shard);
             shard.dropping = true;

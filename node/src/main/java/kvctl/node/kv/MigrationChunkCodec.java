@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  * keys, so a chunk cannot modify another shard.
  */
 final class MigrationChunkCodec {
-    /** The record type codes are stored in logs on disk, so a code must never be reused. */
+    /** The type codes of migration chunk records are stored in Raft logs on disk, so a code must never be reused. */
     private static final int KEY = 1;
 
     private static final int DELETED_KEY = 2;

@@ -47,7 +47,7 @@ final class MigrationChunkReader {
     }
 
     /**
-     * Reads the chunk that starts at the cursor {@code from}.
+     * Reads the chunk of a migrating shard that starts at the cursor {@code from}.
      *
      * @param before the encoded form of {@code from}
      */
@@ -56,8 +56,8 @@ final class MigrationChunkReader {
         out.u32(0);
         MigrationCursor cursor = from;
         if (cursor.phase() != MigrationCursor.Phase.CHANGES) {
-            // Changes that this replica has already applied need not be copied again, unless an earlier chunk was read
-            // from an older state.
+            // The rows read from this replica include the changes that it has applied, so the catch-up phase can skip
+            // those changes, unless an earlier chunk was read from an older state.
             cursor = cursor.withChangeNumber(Math.min(cursor.changeNumber(), shard.lastChangeNumber));
         }
         if (cursor.phase() == MigrationCursor.Phase.KEYS) {
@@ -153,7 +153,7 @@ final class MigrationChunkReader {
     }
 
     /**
-     * Removes the record written at {@code start} and returns true if that record makes the chunk exceed
+     * Removes the record written at {@code start} and returns true if that record makes the migration chunk exceed
      * {@code maxBytes}. The first record of a chunk is never removed.
      */
     private static boolean rollBackIfTooLarge(BytesWriter out, int start, int maxBytes) {

@@ -34,7 +34,7 @@ record MigrationCursor(Phase phase, long changeNumber, long copiedBytes, byte[] 
         return new MigrationCursor(phase, changeNumber, newCopiedBytes, newPosition);
     }
 
-    /** Returns a cursor at the start of a later phase. */
+    /** Returns a migration cursor at the start of a later phase of the shard copy. */
     MigrationCursor startPhase(Phase nextPhase, long newCopiedBytes) {
         return new MigrationCursor(nextPhase, changeNumber, newCopiedBytes, EMPTY);
     }

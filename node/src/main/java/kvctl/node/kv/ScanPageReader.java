@@ -14,7 +14,10 @@ import kvctl.storage.RowVisitor;
 final class ScanPageReader implements RowVisitor {
     private static final byte[] EMPTY = new byte[0];
 
-    /** The bytes counted against a page's skip limit for each expired row, in addition to the row's size. */
+    /**
+     * The fixed cost in bytes that a scan adds to the size of each expired row that it skips. The total counts against
+     * the page's limit on skipped bytes.
+     */
     private static final int SKIPPED_ROW_OVERHEAD_BYTES = 200;
 
     final List<Response.Row> pageRows = new ArrayList<>();

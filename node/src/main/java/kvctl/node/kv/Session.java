@@ -16,7 +16,10 @@ import org.jspecify.annotations.Nullable;
 final class Session {
     private static final int INITIAL_CAPACITY = 4;
 
-    /** The bit in a stored result's kind byte that indicates that a write fingerprint follows the result. */
+    /**
+     * The bit in a stored result's kind byte that indicates that the result is followed by the write's fingerprint, a
+     * hash that detects a reused request id.
+     */
     private static final int HAS_FINGERPRINT = 0x80;
 
     final SessionId id;

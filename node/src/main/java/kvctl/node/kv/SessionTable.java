@@ -61,8 +61,9 @@ final class SessionTable {
      * in that session. The shard must have capacity for another session.
      *
      * <p>The start time is later than the session floor, the highest evicted session id. If the floor is ahead of the
-     * client's clock, the start time is considerably later, as for the sessions that clients open themselves. Otherwise
-     * the session would be the next one to be evicted, and a retry would be applied again.
+     * client's clock, the start time exceeds it by a wide margin, as for the sessions that clients open themselves.
+     * Otherwise the session would be the next one to be evicted, because the lowest id is evicted first, and a retry
+     * would be applied again.
      */
     Request.Tag registerIdempotencyKey(Shard shard, Request.Tag tag) {
         long clientLagMs = shard.sessionFloorMs - tag.sentMs();
@@ -112,11 +113,11 @@ final class SessionTable {
     }
 
     /**
-     * Evicts the lowest session if the shard has reached its session limit.
+     * Evicts the session with the lowest id if the shard has reached its session limit.
      *
      * @return the ids of the deleted rows: none, or the session's row plus its idempotency key row if it had one. The
-     *     latter is listed only if it existed, because releases without idempotency keys must assign the same migration
-     *     change numbers.
+     *     caller records each as a numbered change for a migration, so a missing row must not be listed: releases
+     *     without idempotency keys must arrive at the same numbers.
      */
     List<SessionId> evictIfFull(Shard shard) {
         if (shard.sessionCount < maxPerShard) {
@@ -172,7 +173,7 @@ final class SessionTable {
         }
     }
 
-    /** Discards all cached sessions. Called when the tables have been replaced. */
+    /** Discards all cached sessions. Called when the group's storage tables have been replaced. */
     void clearCache() {
         cache.clear();
         dirty.clear();

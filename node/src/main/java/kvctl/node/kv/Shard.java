@@ -47,7 +47,9 @@ final class Shard {
     /** The id of the group that this shard is migrating to or from, or 0 if there is none. */
     int peerGroupId;
 
-    /** The position at which the next chunk must start while the shard is being received. */
+    /**
+     * While the shard is being received from another group, the position at which the next migration chunk must start.
+     */
     byte[] cursor = EMPTY;
 
     long copiedBytes;
@@ -66,7 +68,10 @@ final class Shard {
     /** True once the shard follows the rules of protocol version 6, which older releases cannot decode. */
     boolean isUpgraded;
 
-    /** The version that the last checkpoint restore gave to all keys; 0 if there was none. Rows still hold their older versions. */
+    /**
+     * The minimum key version, set by the last restore from a checkpoint; 0 if there was none. Stored rows keep their
+     * older versions, but clients see at least this one.
+     */
     long versionFloor;
 
     long keyCount;

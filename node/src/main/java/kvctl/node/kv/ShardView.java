@@ -11,7 +11,10 @@ import kvctl.storage.TablesView;
 public final class ShardView implements AutoCloseable {
     private static final byte[] EMPTY = new byte[0];
 
-    /** Expired keys are never deleted from a point-in-time view, so a page must be able to skip any number of them. */
+    /**
+     * Expired keys are never deleted from a point-in-time view, so the scan for one page must be able to skip any
+     * number of them.
+     */
     private static final ScanPageReader.PageLimits PAGE_BOUNDS =
             new ScanPageReader.PageLimits(Limits.MAX_PAGE_ROWS, Long.MAX_VALUE, false);
 

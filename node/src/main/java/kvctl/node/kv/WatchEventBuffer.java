@@ -147,8 +147,8 @@ public final class WatchEventBuffer {
          */
         RecentEventBatch recentEventBatch(int maxBytes) {
             ArrayDeque<BufferedEvent> tail = newestEvents(completeAfter, maxBytes);
-            // If older events were cut off to fit the size limit, the oldest remaining version may be incomplete, so it
-            // is left out.
+            // If older events were cut off to fit the size limit, some events of the oldest remaining version may be
+            // missing, so that version is left out.
             boolean isComplete = tail.size() == buffered.size();
             long after = isComplete ? completeAfter : tail.isEmpty() ? lastVersion : tail.element().version;
             return new RecentEventBatch(

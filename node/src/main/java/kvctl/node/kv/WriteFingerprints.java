@@ -15,7 +15,10 @@ import kvctl.protocol.Txn;
  * leader's timestamp. Fingerprints are stored in session rows, so the hash function and its input must never change.
  */
 final class WriteFingerprints {
-    /** The fingerprint of a result that was stored before its shard was upgraded to record fingerprints. */
+    /**
+     * The placeholder fingerprint of a write result that was stored before its shard was upgraded to record
+     * fingerprints.
+     */
     static final int NONE = 0;
 
     private WriteFingerprints() {}

@@ -106,7 +106,8 @@ public final class Inbox {
             isLoopWaiting = false;
             wakeUpExecutor.execute(this::signalNotEmpty);
         } else if (requests.size() >= MAX_BATCH_REQUESTS || logBytes + requestBytes >= MAX_BATCH_BYTES) {
-            // The batch is full, so wake the loop now: small urgent messages need not wait for the rest of the burst.
+            // A full batch of input is queued, so wake the loop now: small urgent messages need not wait for the rest
+            // of the burst.
             notEmpty.signal();
         }
     }

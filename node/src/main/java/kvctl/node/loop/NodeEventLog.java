@@ -85,8 +85,8 @@ public final class NodeEventLog implements Outbox {
             add("steps-down", current.groupId(), before.currentTerm(), 0, 0, reason);
         }
         boolean abandonedLeader = startedElection || current.role() != RaftStatus.Role.FOLLOWER;
-        // An election that starts before the election timeout is a leadership transfer, not a sign of an unresponsive
-        // leader.
+        // An election that starts before the election timeout is a leadership transfer, so it is not recorded as an
+        // unresponsive leader.
         if (abandonedLeader && !wasLeader && before.leaderId() != 0 && nowMs >= before.electionDeadlineMs()) {
             long silentMs = nowMs - before.electionDeadlineMs() + before.electionTimeoutMs();
             add("silence", current.groupId(), before.currentTerm(), before.leaderId(), silentMs, "");
@@ -101,7 +101,10 @@ public final class NodeEventLog implements Outbox {
         }
     }
 
-    /** Sets the vote activity flag if this incoming or outgoing message is a vote request or a vote reply. */
+    /**
+     * Sets the flag that {@link #getAndClearVoteActivity} returns, if this incoming or outgoing message is a vote
+     * request or a vote reply.
+     */
     void observeMessage(Message message) {
         hasVoteActivity |= message instanceof Message.PreVote
                 || message instanceof Message.PreVoteReply

@@ -128,7 +128,7 @@ public final class NodeLoop {
 
     private void run() {
         try {
-            // Record the initial state, or an election in the first iteration would not be seen as a change.
+            // Record the initial replica states, or an election in the first iteration would not be logged as a change.
             stateLogger.logChanges(clock.advanceAndGetMs(RealClock.nowMs(), 0));
             lastIterationMs = RealClock.nowMs();
             while (!stopping) {
@@ -190,7 +190,8 @@ public final class NodeLoop {
         tracer.onPhaseCompleted(RequestTracer.Phase.RESPONDED);
         outputs.flushResponses().run();
         if (eventLog.getAndClearVoteActivity() || realMs - lastStatePollMs >= STATE_POLL_INTERVAL_MS) {
-            // Uses real time, because an injected clock slowdown must not delay updates for diagnostics clients.
+            // The poll interval is measured in real time, because an injected clock slowdown must not delay updates for
+            // diagnostics clients.
             lastStatePollMs = realMs;
             if (stateLogger.logChanges(now)) {
                 core.refreshLeaderHints();

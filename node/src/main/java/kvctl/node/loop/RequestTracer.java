@@ -20,15 +20,15 @@ import org.jspecify.annotations.Nullable;
 final class RequestTracer {
     /** The phases of an event-loop iteration. The tracer inspects the Raft state at the end of each phase. */
     enum Phase {
-        /** The messages from other nodes have been processed. */
+        /** The phase that ends when the messages from other nodes have been processed. */
         RECEIVED,
-        /** The messages that need not wait for the disk write have been sent. */
+        /** The phase that ends when the Raft messages that need not wait for the disk write have been sent. */
         SENT,
-        /** The log entries of this iteration are durable. */
+        /** The phase that ends when the log entries of this iteration are durable. */
         SAVED,
-        /** Committed entries have been applied, and their responses have been created. */
+        /** The phase that ends when committed entries have been applied and their responses have been created. */
         APPLIED,
-        /** The responses are about to be flushed to clients. */
+        /** The last phase, which ends just before the responses are flushed to clients. */
         RESPONDED
     }
 
@@ -199,8 +199,8 @@ final class RequestTracer {
                 }
                 addStep("read", 0, nowNs);
             } else if (status.lastApplied() >= index) {
-                // If the commit has not been recorded yet, it was the leader's own disk write that completed the
-                // quorum.
+                // If the trace has no commit step yet, the leader's own disk write completed the quorum, so use the
+                // time of that write.
                 addStepOnce("committed", 0, savedNs);
                 addStep("applied", 0, nowNs);
             }

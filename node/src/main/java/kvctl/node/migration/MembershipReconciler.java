@@ -34,7 +34,8 @@ public final class MembershipReconciler {
 
         @Override
         public void onFailure(Failure failure) {
-            // Nothing to do: the group's leader, whichever node that is by then, checks the membership again.
+            // A failed proposal needs no handling: the group's leader, whichever node that is by then, checks the
+            // membership again.
         }
     };
 
@@ -195,8 +196,8 @@ public final class MembershipReconciler {
     }
 
     /**
-     * Proposes a controller command, unless the same change for the same group or node was already proposed within the
-     * retry delay.
+     * Proposes a command to the controller, unless the same membership change for the same group or node was already
+     * proposed within the retry delay.
      */
     private void proposeIfNotPending(int id, long changeId, byte[] command) {
         StepId step = new StepId(ShardMap.CONTROLLER, id, changeId);

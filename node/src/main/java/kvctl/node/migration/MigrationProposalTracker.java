@@ -96,7 +96,8 @@ final class MigrationProposalTracker {
 
             @Override
             public void onFailure(Failure failure) {
-                // Nothing to do: after the retry delay, the group's leader at that time proposes the step again.
+                // A failed proposal needs no handling: after the retry delay, the group's leader at that time proposes
+                // the migration step again.
             }
         });
     }

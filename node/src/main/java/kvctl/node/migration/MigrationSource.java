@@ -123,8 +123,8 @@ final class MigrationSource {
     }
 
     /**
-     * Proposes the COPY or FREEZE command if one is due. Neither is proposed while migrations are paused, because that
-     * could leave a shard that no group serves.
+     * Proposes the next migration step (COPY or FREEZE) if one is due. Neither is proposed while migrations are paused,
+     * because that could leave a shard that no group serves.
      */
     private void proposeNextStep(ControlMessage.Pull pull, ShardState state, ShardChunk chunk) {
         StepId step = new StepId(pull.fromGroupId(), pull.shardId(), pull.number());

@@ -191,7 +191,8 @@ final class MigrationTarget {
             return;
         }
         if (steering.paused() && !response.frozen()) {
-            // While migrations are paused, only frozen shards continue, because no group would serve them otherwise.
+            // While migrations are paused, only those of frozen shards continue, because no group serves a frozen shard
+            // until its migration completes.
             transfer.nextMs = proposals.nowMs() + RESPONSE_TIMEOUT_MS;
             proposals.scheduleWakeUp(transfer.nextMs);
             return;
@@ -217,8 +218,8 @@ final class MigrationTarget {
     }
 
     /**
-     * Delays the group's next pull request according to the throttle. Only the initial rows are throttled; throttled
-     * changes could accumulate faster than they are copied.
+     * Delays the group's next pull request according to the migration rate limit. Only the copy of the shard's initial
+     * rows is limited; otherwise later changes could accumulate faster than they are copied.
      */
     private void throttleNextPull(int groupId, ShardChunk chunk) {
         boolean isInitialCopy = chunk.changesLeft() == Integer.MAX_VALUE;

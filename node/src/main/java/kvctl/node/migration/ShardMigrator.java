@@ -120,8 +120,8 @@ public final class ShardMigrator {
         proposals.setCurrentTime(nowMs);
         ShardMap current = map.get();
         Set<Integer> ledNow = new TreeSet<>();
-        // Newly applied migration steps also trigger a scan of the shards, because a new leader may apply one long
-        // after it was elected and saw the shard map.
+        // Count the applied migration steps, because a change in that count must also trigger a scan of the shards: a
+        // new leader may apply a step long after it was elected and saw the shard map.
         long stepCount = 0;
         for (Map.Entry<Integer, KvStateMachine> each : machines.entrySet()) {
             stepCount += each.getValue().shardStatusChangeCount();

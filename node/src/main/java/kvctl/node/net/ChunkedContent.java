@@ -10,7 +10,10 @@ import java.util.ArrayDeque;
  * memory budget until the write completes.
  */
 public final class ChunkedContent {
-    /** The buffer memory that a connection needs to write content of any size. */
+    /**
+     * The size of one encoded chunk, which is all the buffer memory that a connection needs to write content of any
+     * size.
+     */
     public static final int CHUNK_BYTES = 32 << 10;
 
     /**

@@ -75,7 +75,8 @@ public final class EmbeddedClients {
                         .credentials(credentials())
                         .at(self.node().id())
                         .requestTimeoutMs(Math.max(REQUEST_TIMEOUT_MS, responseTimeoutMs()))
-                        .zeroCopy(true) // Avoid copies, because the memory budget counts each value only once.
+                        // The client must not copy values, because the memory budget counts each value only once.
+                        .zeroCopy(true)
                         .build(transport));
     }
 

@@ -31,7 +31,7 @@ public final class EventMemoryBudget {
     /** The memory that a watch event shared by several clients uses in addition to its key and value. */
     private static final int EVENT_OVERHEAD_BYTES = 160;
 
-    /** The memory that one client's reference to an event uses. */
+    /** The memory, in bytes, that one client's reference to a shared watch event uses. */
     private static final int REFERENCE_BYTES = 40;
 
     private final IntConsumer sharedBytesListener;

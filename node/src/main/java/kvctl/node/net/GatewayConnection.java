@@ -42,8 +42,8 @@ final class GatewayConnection extends IdleStateHandler {
     private long idleSinceMs;
 
     /**
-     * True if the next {@link #read} is the automatic follow-up to the read that just completed, which may have reached
-     * the end of input.
+     * True if the next {@link #read} is the one that Netty issues automatically after a completed read, rather than a
+     * resumption after a pause. The completed read may have reached the end of input.
      */
     private boolean isFollowUpRead;
 
@@ -116,7 +116,7 @@ final class GatewayConnection extends IdleStateHandler {
             if (tls == null) {
                 socket.shutdownOutput(promise);
             } else {
-                // TLS sends its close_notify alert first.
+                // With TLS, send the close_notify alert before shutting down the socket's output.
                 tls.closeOutbound().addListener(done -> socket.shutdownOutput(promise));
             }
         } else {
@@ -127,8 +127,8 @@ final class GatewayConnection extends IdleStateHandler {
     @Override
     public void read(ChannelHandlerContext ctx) throws Exception {
         if (!isFollowUpRead) {
-            // Restart the idle time: while reading was paused, the client's EOF may have been waiting behind unread
-            // data.
+            // Reading resumes after a pause, so restart the idle timer: the client's EOF may have been waiting behind
+            // unread data.
             idleSinceMs = RealClock.nowMs();
         }
         isFollowUpRead = false;

@@ -129,8 +129,8 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
         isAdmin = server.accessPolicy().roleOf(remoteHello.token()) == AccessPolicy.Role.ADMIN;
         ctx.pipeline().get(FrameDecoder.class).completeHandshake();
         if (!server.faults().isLinkCutTo(nodeIdForLinkFaults(remoteHello))) {
-            // If an injected fault blocks traffic to the peer, the peer knows that and does not wait for the hello
-            // reply.
+            // Skip the hello reply if an injected fault blocks traffic to the peer. The peer knows of the fault and
+            // does not wait for the reply.
             ctx.writeAndFlush(server.createHelloReply(remoteHello));
         }
         if (remoteHello.role() == Hello.Role.PEER) {

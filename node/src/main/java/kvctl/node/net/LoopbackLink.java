@@ -104,7 +104,7 @@ final class LoopbackLink implements Transport.Link, PendingRequest.ResponseSink 
         server.queuedResponseBytes().addAndGet(bytes);
         transport.execute(() -> {
             for (BufferedResponse buffered : batch) {
-                // The listener charges any response that it keeps to the memory budget itself.
+                // Remove the response from the memory budget; the listener adds it again if it keeps the response.
                 server.queuedResponseBytes().addAndGet(-buffered.bytes());
                 undeliveredBytes.addAndGet(-buffered.bytes());
                 if (!closed) {

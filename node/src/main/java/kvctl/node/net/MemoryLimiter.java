@@ -110,16 +110,17 @@ public final class MemoryLimiter {
     }
 
     /**
-     * Returns whether a response of the given size may be held until other responses arrive. Large responses may use
-     * only half of the response memory budget, so that the awaited responses still fit.
+     * Returns whether a multi-key command may buffer a partial result of the given size while it waits for its other
+     * keys. Large partial results may use only half of the response memory budget, so that the awaited responses still
+     * fit.
      */
     public boolean canHoldResponse(int bytes) {
         return bytes <= SMALL_RESPONSE_BYTES || heldResponseBytes <= Server.MAX_TOTAL_RESPONSE_BYTES / 2;
     }
 
     /**
-     * Adjusts the number of bytes held for responses that must wait for other responses to arrive. These bytes also
-     * count towards the node's budget for unread responses.
+     * Adjusts the number of bytes buffered for partial results: values that a multi-key command has read while it waits
+     * for its other keys. These bytes also count towards the node's budget for unread responses.
      */
     public void adjustHeldResponseBytes(int deltaBytes) {
         heldResponseBytes += deltaBytes;

@@ -458,7 +458,7 @@ public final class PeerConnections implements NodeCore.PeerTransport {
         }
 
         /**
-         * Returns whether a reply from the peer is long overdue, and restarts the measurement where appropriate. The
+         * Returns whether a reply from the peer is long overdue, and restarts the reply timer where appropriate. The
          * network path may have failed silently. After it recovers, TCP's retransmission backoff could last as long as
          * the outage did, so the caller opens a new connection instead.
          */
@@ -561,7 +561,8 @@ public final class PeerConnections implements NodeCore.PeerTransport {
                 return;
             }
             if (faults.isLinkCutFrom(peer.id()) && openChannel != null && channel == null) {
-                openChannel.close(); // The connection is waiting for a hello reply that an injected partition blocks.
+                // Close the connection, because it is waiting for a hello reply that an injected partition blocks.
+                openChannel.close();
             }
             backoffMs = MIN_BACKOFF_MS;
             startConnecting();
@@ -624,7 +625,8 @@ public final class PeerConnections implements NodeCore.PeerTransport {
                     link.incarnationRejected = ((HelloReply.Accepted) reply).map() != null;
                     if (!link.identityConfirmed && !link.incarnationRejected) {
                         link.identityConfirmed = true;
-                        wakeMainLoop.run(); // Cluster bootstrap may have been waiting for this peer.
+                        // Wake the main loop, because cluster bootstrap may have been waiting for this handshake.
+                        wakeMainLoop.run();
                     }
                     return;
                 }

@@ -130,7 +130,7 @@ public final class Server {
         this.peerConnectedListener = peerConnectedListener;
         this.frameTimeoutMs = frameTimeoutMs;
         this.fatalErrorHandler = fatalErrorHandler;
-        // The executor's thread is not started until the first TLS handshake (HAZARDS A3).
+        // This executor runs TLS handshakes. Its thread is not started until the first one (HAZARDS A3).
         this.handshakeExecutor = Executors.newSingleThreadExecutor(new DefaultThreadFactory(nodeName() + "-tls", true));
     }
 

@@ -68,7 +68,7 @@ final class CommandPipeline extends ChannelInboundHandlerAdapter {
      */
     private int batchLimit = INITIAL_BATCH_LIMIT;
 
-    /** True if the last command failed at its deadline. */
+    /** True if the last command failed because it exceeded its time limit. */
     private boolean timedOut;
 
     /** When bytes were last received on the connection. */
@@ -319,7 +319,8 @@ final class CommandPipeline extends ChannelInboundHandlerAdapter {
             waiting.addFirst(batch.get(i));
         }
         boolean wasProcessing = processing;
-        processing = true; // A write can change the channel's writability, which must not start the next command yet.
+        // Writing a reply can trigger a writability event, which must not start the next command yet.
+        processing = true;
         for (int i = 0; i < replies.size(); i++) {
             sendReply(batch.get(i), replies.get(i));
         }
@@ -454,7 +455,9 @@ final class CommandPipeline extends ChannelInboundHandlerAdapter {
         reply.writeTo(new RespWriter(out, session.isResp3));
         if (out.readableBytes() > WRITE_THRESHOLD_BYTES) {
             ByteBuf full = out;
-            out = ctx.alloc().buffer(); // Replace the buffer first, because the write may call back into this handler.
+            // Replace the reply buffer before writing the full one to the channel, because the write may call back into
+            // this handler.
+            out = ctx.alloc().buffer();
             ctx.write(full);
         }
     }

@@ -169,8 +169,9 @@ final class ConnectionCommands {
                                         session.library,
                                         session.libraryVersion));
             case "NO-EVICT/3", "NO-TOUCH/3" -> Reply.OK;
-            case "TRACKING/4" -> // CLIENT TRACKING ON OPTIN is safe to accept: it tracks no keys without CLIENT
-                // CACHING, which is rejected.
+            case "TRACKING/4" ->
+                // CLIENT TRACKING ON OPTIN is safe to accept: it tracks no keys without CLIENT CACHING, which this
+                // server rejects.
                 RedisCommand.toUpperCase(args[2]).equals("ON")
                                 && RedisCommand.toUpperCase(args[3]).equals("OPTIN")
                         ? Reply.OK

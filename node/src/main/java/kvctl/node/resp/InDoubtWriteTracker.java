@@ -56,8 +56,8 @@ final class InDoubtWriteTracker {
     }
 
     /**
-     * Returns true if the shard rejected the request id as already used, or because it no longer accepts the id's
-     * session.
+     * Returns true if the failure shows that a timed-out write can no longer take effect later: the shard rejected its
+     * request id as already used, or no longer accepts the id's session.
      */
     private static boolean provesWriteResolved(KvException failure) {
         return failure.code() == KvException.Code.BAD_REQUEST

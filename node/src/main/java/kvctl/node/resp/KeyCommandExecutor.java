@@ -86,8 +86,9 @@ final class KeyCommandExecutor {
     }
 
     /**
-     * Runs plain {@code SET}s of different keys in one shard as one transaction. Returns no replies, so that the
-     * commands run one at a time, if a node of an older release prevents transactions or the old values are too large for one.
+     * Runs plain {@code SET}s of different keys in one shard as one transaction. If a node of an older release prevents
+     * transactions, or the old values are too large for one transaction, it returns no replies, and the caller runs the
+     * commands one at a time.
      */
     CompletableFuture<List<Reply>> runSetBatch(List<Command> sets) {
         Txn txn = Txn.of(sets.stream()
@@ -141,8 +142,8 @@ final class KeyCommandExecutor {
     }
 
     /**
-     * Returns a client that waits for a quorum regardless of the topology's {@code ack} setting. Only an applied write
-     * can report the new length of a value, or whether a deleted key existed.
+     * Returns a client that waits for a quorum regardless of the topology's {@code ack} setting, because only a write
+     * that has been applied can report the new length of a value, or whether a deleted key existed.
      */
     private KvClient quorumClient() {
         return client.with(Ack.QUORUM);

@@ -197,7 +197,8 @@ final class PubSub {
     }
 
     private Reply subscribe(RespSession session, RedisCommand command, List<Topic> topics) {
-        // Check again, because other clients may have subscribed while the watch was starting.
+        // Check the subscription limits again, because other clients may have subscribed while the node's watch on
+        // pub/sub messages was starting.
         Reply rejection = checkLimits(session, topics);
         if (rejection != null || !session.channel.isOpen()) {
             return rejection == null ? Reply.NIL : rejection;
@@ -283,7 +284,8 @@ final class PubSub {
     }
 
     private Watch ensureWatchStarted() {
-        // Close the watch later if it stays unused, because the client may disconnect before the watch has started.
+        // Close the node's watch on pub/sub messages later if it stays unused, because the client may disconnect before
+        // the watch has started.
         scheduleWatchClose();
         Watch current = watch;
         if (current == null) {
@@ -366,7 +368,10 @@ final class PubSub {
         }
     }
 
-    /** Copies a small message for the subscriber. A large one is shared by all subscribers and written in chunks. */
+    /**
+     * Sends a pub/sub message to one subscriber. A small message is copied, while a large one is shared by all
+     * subscribers and written in chunks.
+     */
     private void send(Subscriber subscriber, Reply head, KeyEvent event) {
         boolean isLarge = event.value().length > ChunkedContent.CHUNK_BYTES;
         int bytes = MESSAGE_OVERHEAD_BYTES + event.key().length + (isLarge ? 0 : event.value().length);

@@ -205,7 +205,9 @@ public final class RespDispatcher {
         int shardId = Shards.forSlot(slot, map.shardGroups().length);
         if (map.movingTo()[shardId] != ShardMap.NO_GROUP
                 || allowStale && gateway.cluster().hasLocalReplica(keys.get(0))) {
-            return command.get(); // While a shard is migrating, it is unknown which group serves it.
+            // Run the command instead of redirecting, because it is unknown which group serves a shard that is
+            // migrating.
+            return command.get();
         }
         return gateway.leaders().findLeader(map.shardGroups()[shardId]).thenCompose(leader -> {
             // Clients see this node as a replica of all slots that its master leads.

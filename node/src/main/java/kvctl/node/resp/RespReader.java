@@ -124,7 +124,7 @@ final class RespReader {
 
     private boolean readArgument(ByteBuf in) throws RespException {
         if (arg == null) {
-            arg = new byte[argLength]; // Allocated only after the memory has been granted.
+            arg = new byte[argLength]; // The argument's buffer is allocated only after its memory has been reserved.
             argBytesRead = 0;
         }
         int length = Math.min(in.readableBytes(), argLength - argBytesRead);

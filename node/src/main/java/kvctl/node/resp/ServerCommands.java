@@ -142,7 +142,8 @@ final class ServerCommands {
         sections.put(
                 "Clients",
                 joinLines("connected_clients:" + gateway.connections().count(), "blocked_clients:0"));
-        // The order matters: redis-cli uses the first line that starts with the field name it is looking for.
+        // The order of the INFO fields matters: redis-cli uses the first line that starts with the field name it is
+        // looking for.
         sections.put(
                 "Memory",
                 joinLines("used_memory:" + status.rssBytes(), "used_memory_rss:" + status.rssBytes(), "maxmemory:0"));

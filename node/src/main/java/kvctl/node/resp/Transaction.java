@@ -140,7 +140,8 @@ final class Transaction {
         Reply rejection = reserveMemory(RespReader.memorySize(newKeys.toArray(byte[][]::new)));
         if (rejection == null) {
             newKeys.forEach(key -> watched.put(new Key(key), null));
-            // A cross-shard error is deferred to EXEC, because clients would not send UNWATCH after an error here.
+            // If the watched keys are in different shards, the error is deferred to EXEC, because clients would not
+            // send UNWATCH after an error here.
             addKeys(newKeys);
         }
         return rejection;
@@ -269,7 +270,8 @@ final class Transaction {
                         ? txn.execute(command.type, command.args)
                         : Reply.NIL;
             } catch (OptimisticTxn.AttemptAbortedException missingKey) {
-                // Continue the attempt, so that the missing keys of all commands are fetched together.
+                // A key has not been fetched yet. Continue with the remaining commands, so that all missing keys are
+                // fetched together for the next attempt.
                 replies[i] = Reply.NIL;
             }
             repliedBytes += replies[i].retainedBytes();

@@ -31,8 +31,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class ClusterFaultInjector implements ChaosInjector.Target {
     /**
-     * Number of groups at which a planned join is replaced by a leave. The limit is raised to the initial group count
-     * plus one if that is larger.
+     * Once the cluster has this many groups, a randomly chosen request to add a group is replaced by one to remove a
+     * group. The limit is raised to the initial group count plus one if that is larger.
      */
     private static final int MAX_GROUPS = 4;
 
@@ -103,7 +103,7 @@ final class ClusterFaultInjector implements ChaosInjector.Target {
         chaos.injectPeriodically(disks, disks.nextInt(3) == 0 ? swarm.clientCutMs() : 0, () -> newFullDiskFault(disks));
     }
 
-    /** Starts injecting forward clock jumps, in half of all seeds. Must be called after {@link #startIfDown}. */
+    /** Starts injecting forward clock jumps, in half of all seeds. Must be called after {@link #start}. */
     void startClockJumps() {
         RandomGenerator clocks = simulation.newRandom("jumps");
         chaos.injectPeriodically(

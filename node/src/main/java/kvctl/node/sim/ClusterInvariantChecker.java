@@ -47,7 +47,7 @@ final class ClusterInvariantChecker {
         }
     }
 
-    /** The progress of a node at the time of its last inspection. */
+    /** A node's applied log indexes and shard map version at the time of its last inspection. */
     private static final class ObservedNodeState {
         final Map<Integer, Long> applied = new HashMap<>();
         int incarnation;

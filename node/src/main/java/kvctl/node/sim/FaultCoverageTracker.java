@@ -68,7 +68,10 @@ final class FaultCoverageTracker implements ChaosInjector.FaultListener {
         deactivateFault(Fault.Kind.ROLLBACK);
     }
 
-    /** Stops tracking when all faults are removed. No further overlaps are recorded after this call. */
+    /**
+     * Stops tracking, at the point where the simulation removes all faults. No further overlaps of operations and
+     * faults are recorded after this call.
+     */
     void stop() {
         stopped = true;
         activeFaults = 0;

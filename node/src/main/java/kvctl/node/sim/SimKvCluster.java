@@ -579,7 +579,8 @@ public final class SimKvCluster {
 
     /**
      * Returns the hash of a replica's state, cached because hashing reads the whole state. The state changes only when
-     * entries are applied or when it is replaced, which increments the migration step counter.
+     * log entries are applied or when it is replaced, and a replacement increments
+     * {@link KvStateMachine#shardStatusChangeCount}.
      */
     private long stateHash(SimServer server, int groupId, long applied) {
         KvStateMachine machine = server.core().stateMachine(groupId);

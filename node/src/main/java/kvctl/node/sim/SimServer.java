@@ -319,7 +319,10 @@ public final class SimServer extends SimProcess {
         faultCommandsEnabled = true;
     }
 
-    /** Returns the command-injected faults of the running process, or of the last one if the node is down. */
+    /**
+     * Returns the injector that holds the faults injected by CLI commands into the running process, or into the last
+     * one if the node is down.
+     */
     SimFaultInjector faults() {
         return faults;
     }
@@ -420,7 +423,8 @@ public final class SimServer extends SimProcess {
         long nowMs = faults.replicaTimeMs();
         core.finishIteration(nowMs);
         flushOutbox();
-        // Notify the listener before anything can fail, because peers are about to act on the messages just sent.
+        // Notify the listener, which checks the cluster's invariants, before a later step can crash this node, because
+        // peers are about to act on the messages just sent.
         listener.onIterationFinished(this);
         refreshMapOnLeaderChange(nowMs);
         if (nowMs - lastMaintenanceMs >= MAINTENANCE_INTERVAL_MS) {
@@ -483,8 +487,8 @@ public final class SimServer extends SimProcess {
     }
 
     /**
-     * Applies or removes a command-injected full-disk fault. Without such a fault, a free space limit that a test set
-     * directly on the disk is left unchanged.
+     * Applies or removes a full-disk fault that a CLI command injected. Without such a fault, a free space limit that a
+     * test set directly on the disk is left unchanged.
      */
     private void applyFullDiskFault() {
         long freeBytes = faults.faultRegistry().diskFaults().reportedFreeBytes(Long.MAX_VALUE);

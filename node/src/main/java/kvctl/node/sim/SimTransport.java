@@ -291,7 +291,8 @@ final class SimTransport implements Transport {
             if (isPartitioned && !droppedByPartition) {
                 droppedByPartition = true;
                 server.removeConnection(this);
-                // Registers the connection with the server even if the dropped frame was its handshake.
+                // Removing and then adding the connection registers it with the server exactly once, even if the
+                // dropped frame was its handshake.
                 server.addConnection(this);
             }
             return isPartitioned;
@@ -342,7 +343,8 @@ final class SimTransport implements Transport {
             if (lossDetectionScheduled) {
                 return;
             }
-            // The client must detect the broken connection even if the lost frame was the server's close notification.
+            // Schedule this even if the connection is already broken: the client must detect the failure even if the
+            // lost frame was the server's close notification.
             lossDetectionScheduled = true;
             simulation.schedule(Simulation.sampleExponential(linkRandom, MEAN_LOSS_DETECTION_US), () -> {
                 if (!closed && !stopped) {

@@ -26,12 +26,15 @@ import kvctl.sim.Simulation;
  * expiry bugs become visible.
  */
 final class SimTxnWorkload {
-    /** The longest TTL. It spans a few election timeouts, so that TTLs overlap with entire elections and migrations. */
+    /**
+     * The longest TTL that the workload sets. It spans a few election timeouts, so that TTLs overlap with entire
+     * elections and migrations.
+     */
     private static final int MAX_TTL_MS = 800;
 
     /**
-     * How late a follower may see an expiry in a fault-free cluster. The leader expires a key on time, and followers
-     * learn of it with the next heartbeat.
+     * The maximum delay with which a follower sees a key expire in a fault-free cluster. The leader expires the key on
+     * time, and followers learn of it with the next heartbeat.
      */
     private static final long MAX_FOLLOWER_EXPIRY_LAG_MS = 80;
 
@@ -239,7 +242,8 @@ final class SimTxnWorkload {
         TreeSet<String> keys = new TreeSet<>();
         workload.operations().forEach(operation -> keys.addAll(operation.keys()));
         for (String key : keys) {
-            // Check expiry before the final reads, which would make the leaders expire any keys that they had missed.
+            // Check that no key with a TTL is left before sending the final reads, because a read would make the leader
+            // expire any key that it had missed.
             int shard = Shards.forKey(SimWorkload.bytes(key), swarm.shards());
             long leftMs =
                     cluster.mostAdvancedReplica(shard).shardClocks().remainingTtlMs(shard, SimWorkload.bytes(key));

@@ -178,7 +178,8 @@ final class WatchRecorder {
      */
     void drainAndClose(long limitMs) {
         cluster.await("delivery of the last events to " + this, this::isCaughtUp, limitMs);
-        cluster.runFor(1); // The last events are still being delivered and may make this client pause.
+        // Let the last watch events reach this client. They may make it pause its watch, so wait again.
+        cluster.runFor(1);
         cluster.await("resumption of " + this, this::isCaughtUp, limitMs);
         finished = true;
         recordGapFreeRanges();

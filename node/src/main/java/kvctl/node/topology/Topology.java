@@ -188,9 +188,9 @@ public record Topology(
         MEMORY
     }
 
-    /** The routing mode for a Redis command whose key is led by another node. */
+    /** How a node handles a Redis command when another node is the leader for its key. */
     public enum RedisRoute {
-        /** The node forwards the command to the leader and returns the reply. */
+        /** The node forwards a Redis command to the key's leader and returns the leader's reply. */
         PROXY,
         /** The node redirects the client with a {@code MOVED} error, as in Redis Cluster. */
         MOVED
@@ -222,8 +222,8 @@ public record Topology(
         }
 
         /**
-         * Returns the size limit for in-memory tables. It is a quarter of the heap, so that a second copy fits while a
-         * snapshot is being received.
+         * Returns the size limit for the key-value tables when data is stored in memory. It is a quarter of the heap,
+         * so that a second copy fits while a snapshot is being received.
          */
         public long memoryBytes() {
             return heapBytes / 4;
@@ -241,13 +241,14 @@ public record Topology(
          */
         public List<String> jvmFlags() {
             return List.of(
-                    "-Xms" + Math.min(heapBytes, 96L << 20), // Each time the heap grows, it needs a full GC.
+                    // Start with a large heap, because growing it takes a full GC.
+                    "-Xms" + Math.min(heapBytes, 96L << 20),
                     "-Xmx" + heapBytes,
                     "-XX:MaxDirectMemorySize=" + Math.max(64L << 20, heapBytes / 2),
                     "-Xss512k",
                     "-XX:+UseSerialGC",
-                    // Entries and rows that survive one collection live for seconds, so promote them at once and copy
-                    // them only once.
+                    // Log entries and table rows that survive one garbage collection live for seconds, so promote them
+                    // to the old generation at once and copy them only once.
                     "-XX:MaxTenuringThreshold=0",
                     "-XX:SurvivorRatio=64",
                     // Restrict the C2 compiler to very hot code. Otherwise it would use half of the CPU during the

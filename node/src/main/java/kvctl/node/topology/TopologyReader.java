@@ -249,8 +249,8 @@ final class TopologyReader {
             return new TopologyException(List.of(new Problem(fileName, first + 1, column, pasteError, lines[first])));
         }
         problems.sort(Comparator.comparingInt(Problem::line).thenComparingInt(Problem::column));
-        return new TopologyException(
-                problems.stream().distinct().toList()); // A problem inside a YAML anchor is found again at each alias.
+        // Remove duplicates, because a problem in an anchored YAML value is found at each alias.
+        return new TopologyException(problems.stream().distinct().toList());
     }
 
     private boolean hasLineNumbers(List<Integer> contentLines) {

@@ -22,14 +22,18 @@ import org.yaml.snakeyaml.reader.StreamReader;
 import org.yaml.snakeyaml.resolver.Resolver;
 
 /**
- * Parses YAML into a tree whose items know their line and column. Scalars stay text, because their position decides their type.
- * SnakeYAML's composer resolves anchors and aliases. Merge keys are expanded here, since the composer puts no limit on their size.
+ * Parses YAML into a tree whose items know their line and column. Scalars stay text, because their type depends on the
+ * setting that they belong to. SnakeYAML's composer resolves anchors and aliases. Merge keys are expanded here, since
+ * the composer puts no limit on their size.
  */
 final class YamlTree {
     private static final int MAX_DEPTH = 50;
     private static final String TOO_DEEP_ERROR = "this is nested too deeply";
 
-    /** Limit on the values in the tree, with aliases expanded. Without it a small file could exhaust the memory. */
+    /**
+     * Limit on the number of values in the YAML tree, with aliases expanded. Without it a small file could exhaust the
+     * memory.
+     */
     private static final int MAX_VALUES = 50_000;
 
     sealed interface YamlValue {
@@ -71,7 +75,7 @@ final class YamlTree {
 
     private YamlTree() {}
 
-    /** Returns the only document of the text, or null if there is none. */
+    /** Parses the text and returns its only YAML document, or null if there is none. */
     static @Nullable YamlValue read(String yaml) throws SyntaxException {
         LoaderOptions options = new LoaderOptions();
         options.setMaxAliasesForCollections(MAX_VALUES);
@@ -91,12 +95,13 @@ final class YamlTree {
             throw new SyntaxException(
                     toPosition(e.getProblemMark() == null ? reader.getMark() : e.getProblemMark()), problem);
         } catch (ReaderException e) {
-            // SnakeYAML's reader validates ahead of its own position, so locate the invalid character in the text.
+            // SnakeYAML validates characters ahead of the position that it reports, so search the text for the invalid
+            // character.
             String before = yaml.substring(0, Math.max(0, yaml.indexOf(e.getCodePoint())));
             int line = before.split("\n", -1).length;
             throw new SyntaxException(new Position(line, before.length() - before.lastIndexOf('\n')), e.getMessage());
         } catch (YAMLException | IllegalArgumentException e) {
-            // IllegalArgumentException comes from malformed tags and escapes.
+            // SnakeYAML throws IllegalArgumentException for malformed tags and escapes.
             String problem = e.getMessage().startsWith("Nesting Depth")
                     ? TOO_DEEP_ERROR
                     : e.getMessage().replaceFirst("\\.$", "");
@@ -140,7 +145,8 @@ final class YamlTree {
             if (key.getValue().equals("<<")) {
                 applyMergeKey(key, convertNode(value, depth + 1), mergedFields);
             } else {
-                // An alias resolves to the anchored node, which appears earlier in the text than this key.
+                // The field defines the anchor only if its value comes after its key. For an alias, the value is the
+                // anchored node, which appears earlier in the text.
                 boolean isAnchored = value.getAnchor() != null
                         && value.getStartMark().getIndex() > key.getStartMark().getIndex();
                 fields.add(new Field(
@@ -152,7 +158,10 @@ final class YamlTree {
         return new Mapping(toPosition(node.getStartMark()), fields);
     }
 
-    /** Adds the fields of a mapping, or of a list of mappings. The first mapping that has a field wins. */
+    /**
+     * Expands a YAML merge key ({@code <<}) by adding the fields of a mapping, or of a list of mappings. The first
+     * mapping that has a field wins.
+     */
     private static void applyMergeKey(Node key, YamlValue from, Map<String, Field> into) throws SyntaxException {
         for (YamlValue each : from instanceof Sequence sequence ? sequence.items() : List.of(from)) {
             if (!(each instanceof Mapping mapping)) {

@@ -57,7 +57,10 @@ class DiskWatermarksTest {
         assertThat(sent).containsExactly("2 ENOUGH", "3 ENOUGH");
     }
 
-    /** Otherwise deletes could never free memory, and a restarted in-memory node could never recover its data. */
+    /**
+     * An in-memory node accepts deletes and snapshots even when it is full. Otherwise it could never free memory, or
+     * recover its data after a restart.
+     */
     @Test
     void inMemoryNodeAlwaysAcceptsDeletesAndSnapshots() {
         DiskWatermarks memory = new DiskWatermarks(1, 4_000, true, (to, message) -> {});

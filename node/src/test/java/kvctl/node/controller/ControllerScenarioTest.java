@@ -289,8 +289,8 @@ class ControllerScenarioTest {
     }
 
     /**
-     * Replays the log on three new replicas, each with a different batch size. They represent the other servers of the
-     * MIT suite.
+     * Replays the controller's log on three new replicas, each with a different batch size. They represent the other
+     * servers in the MIT 6.5840 tests.
      */
     private List<ControllerFixture> replayOnReplicas() {
         List<ControllerFixture> replicas = new ArrayList<>();
@@ -310,8 +310,8 @@ class ControllerScenarioTest {
     }
 
     /**
-     * Performs the MIT suite's check: exactly the named groups exist, no shard belongs to a missing group, and shard
-     * counts differ by at most one.
+     * Performs the check of the MIT 6.5840 tests: exactly the named groups exist, no shard belongs to a missing group,
+     * and shard counts differ by at most one.
      */
     private static void assertBalancedGroups(ControllerFixture fixture, String... names) {
         Configuration latest = fixture.controller().latestConfiguration();

@@ -64,8 +64,8 @@ class ReplicaBalancerTest {
     }
 
     /**
-     * For random initial placements, checks that group sizes are as documented, no node appears twice in a group, and
-     * replica counts per node differ by at most one.
+     * For random initial placements, checks that groups have the sizes that {@link ReplicaBalancer} documents, no node
+     * appears twice in a group, and replica counts per node differ by at most one.
      */
     @Test
     void resultIsBalancedForAnyInitialPlacement() {

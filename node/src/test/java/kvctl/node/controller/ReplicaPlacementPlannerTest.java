@@ -45,7 +45,7 @@ class ReplicaPlacementPlannerTest {
         assertThat(assignmentOf(G1).memberOn(3))
                 .as("the old replica may still be a member")
                 .isEqualTo(new Member(3, 0));
-        // A stale completion report for the previous membership change.
+        // Report the completion of the previous membership change, which must not complete the current one.
         fixture.apply(Controller.encodeMembershipChangeCompleted(G1, firstIndex));
         assertThat(assignmentOf(G1).isComplete()).isFalse();
         fixture.apply(
@@ -57,8 +57,8 @@ class ReplicaPlacementPlannerTest {
     }
 
     /**
-     * If the node kept its old replica id, it would restart as a founding member of the group and vote without the
-     * state that it has lost.
+     * If a node that lost its disk kept its old replica id, it would restart as an initial member of the group and vote
+     * without the state that it has lost.
      */
     @Test
     void D11_outgoingReplicaThatLosesItsDiskIsDropped() {

@@ -72,7 +72,7 @@ class ShardBalancerTest {
             int shards = 1 + random.nextInt(6);
             int groupCount = 1 + random.nextInt(4);
             List<Configuration.Group> groups = randomGroups(random, groupCount, seed % 2 == 0 ? 1 : 4);
-            // 0 is unassigned; groupCount + 1 is a removed group.
+            // A shard's initial owner may also be 0 (unassigned) or groupCount + 1 (a removed group).
             int[] before = random.ints(shards, 0, groupCount + 2).toArray();
             int[] balanced = ShardBalancer.balance(before, groups);
             assertBalanced(balanced, groups, "seed " + seed);

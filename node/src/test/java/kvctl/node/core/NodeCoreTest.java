@@ -70,7 +70,8 @@ class NodeCoreTest {
         advanceAndRunIteration(5_000);
         assertThat(storage.usage().bytes()).as("disk space may be freed soon").isGreaterThan(before + chunk.length / 2);
         advanceAndRunIteration(5_000);
-        advanceAndRunIteration(1_000); // The rows are deleted first, and their disk space is reclaimed afterwards.
+        // The partial snapshot's rows are deleted first, and later iterations reclaim their disk space.
+        advanceAndRunIteration(1_000);
         advanceAndRunIteration(1_000);
         advanceAndRunIteration(1_000);
         assertThat(storage.usage().bytes()).isLessThan(before + chunk.length / 2);

@@ -46,7 +46,10 @@ class ReplicaClockTest {
         assertThat(clock.advanceAndGetMs(1050, 0)).isEqualTo(ahead + 10);
     }
 
-    /** Leases and staleness bounds must include the time that the replica clock skips. */
+    /**
+     * Lease reads and bounded-staleness reads must account for the real time that the clock for Raft timers skips
+     * during a process pause.
+     */
     @Test
     void C7_skippedTimeIsReportedOnce() {
         long[] jumpMs = {0};

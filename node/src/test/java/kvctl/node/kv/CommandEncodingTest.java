@@ -33,7 +33,10 @@ class CommandEncodingTest {
         }
     }
 
-    /** Logs on disk contain these bytes, so any change to the write encoding requires a new opcode. */
+    /**
+     * Raft logs on disk contain the bytes that this test expects, so any change to the write encoding requires a new
+     * opcode.
+     */
     @Test
     void writeCommandEncodingIsStable() {
         String header = "e30b" + "80d095ffbc31" + "fffffffffffffffb" + "ac02" + "02" + "036b6579";
@@ -45,7 +48,10 @@ class CommandEncodingTest {
                         "04" + header + "b960" + "76616c7565");
     }
 
-    /** Logs on disk contain these bytes, so any change to the migration command encoding requires a new opcode. */
+    /**
+     * Raft logs on disk contain the bytes that this test expects, so any change to the migration command encoding
+     * requires a new opcode.
+     */
     @Test
     void migrationCommandEncodingIsStable() {
         HexFormat hex = HexFormat.of();

@@ -26,8 +26,8 @@ class KvModelTest {
     private static final int STEPS = 400;
 
     /**
-     * The number of random seeds. The first seed alone detects every injected bug (mutant) that this test is able to
-     * detect.
+     * The number of random seeds that the test runs. In mutation testing, the first seed alone detects every injected
+     * bug that this test is able to detect.
      */
     private static final int SEEDS = 8;
 

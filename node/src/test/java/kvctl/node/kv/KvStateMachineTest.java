@@ -157,8 +157,8 @@ class KvStateMachineTest {
     }
 
     /**
-     * If the idempotency key's session started at the client's lagging time, it would have the lowest id and be evicted
-     * next.
+     * Verifies that the session created for an idempotency key does not take its start time from a client whose clock
+     * is behind. It would then have the lowest session id and be evicted next.
      */
     @Test
     void E1_idempotencyKeyIsRetainedWhenClientClockIsBehind() {

@@ -28,8 +28,8 @@ class MigrationModelTest {
     private static final int MIGRATIONS = 6;
 
     /**
-     * The number of random seeds. The first two seeds alone detect every injected bug (mutant) in the shard and session
-     * code.
+     * The number of random seeds that the test runs. In mutation testing, the first two seeds alone detect every bug
+     * injected into the shard and session code.
      */
     private static final int SEEDS = 10;
 
@@ -39,8 +39,8 @@ class MigrationModelTest {
     private List<TwoReplicaGroup> groups;
     private final List<byte[]> pastCommands = new ArrayList<>();
     /**
-     * DROP commands that have not been applied yet. A shard cannot migrate back to a group until its old copy there has
-     * been dropped.
+     * The DROP commands, which delete a group's old copy of a migrated shard, that have not been applied yet. A shard
+     * cannot migrate back to a group until its old copy there has been dropped.
      */
     private final List<Runnable> pendingDrops = new ArrayList<>();
 
@@ -168,8 +168,8 @@ class MigrationModelTest {
         TwoReplicaGroup group = groups.get(random.nextInt(3));
         ShardState state = group.shardState(MOVED_SHARD);
         boolean alreadyReached = state.configNumber() >= command.configNumber();
-        // A configuration's commands can appear in the log only of a group that has already reached that configuration
-        // or was never involved in it.
+        // A migration command can appear in a group's log only if the group has already reached the command's
+        // configuration number or was never involved in that migration.
         if (alreadyReached) {
             group.propose(step);
         }
@@ -227,8 +227,8 @@ class MigrationModelTest {
     }
 
     /**
-     * Reduces a response to its kind and version, because the group id and log index depend on which group executed the
-     * write.
+     * Reduces a response to its kind and version for comparison, because the group id and log index depend on which
+     * group executed the write.
      */
     private static String normalizeResponse(Response reply) {
         if (reply instanceof Response.Written written) {

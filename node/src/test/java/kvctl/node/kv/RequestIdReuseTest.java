@@ -130,7 +130,10 @@ class RequestIdReuseTest {
                 .isTrue();
     }
 
-    /** Fingerprints are stored on disk, so changing the hash function would cause genuine retries to be rejected. */
+    /**
+     * Write fingerprints, the hashes that detect a reused request id, are stored on disk, so changing the hash function
+     * would cause genuine retries to be rejected.
+     */
     @Test
     void fingerprintsAreStable() {
         assertThat(differentWrites(ID, 1).stream()

@@ -165,8 +165,8 @@ class ShardMigrationTest {
     void G4_E2_writeAfterFreezeIsNeitherAppliedNorCached() {
         source.apply(append(requestId(1, 1), "{a}", "x"));
         source.applyOne(KvStateMachine.encodeCopyCommand(SHARD, 2, 2));
-        // Apply the freeze and the write in one batch, as happens when a write is proposed before the freeze has been
-        // applied.
+        // Apply the shard's freeze command and the write in one batch, as happens when a write is proposed before the
+        // freeze has been applied.
         List<Object> replies = source.apply(source.entriesForCommands(List.of(
                 KvStateMachine.encodeFreezeCommand(SHARD, 2),
                 KvFixture.encodeWrite(append(requestId(1, 2), "{a}", "y")))));
@@ -321,8 +321,9 @@ class ShardMigrationTest {
     }
 
     /**
-     * Chunks may come from replicas of releases with or without idempotency keys, so both must number changes alike.
-     * Each write here records three changes: the key, the new session and the evicted session.
+     * Migration chunks may come from replicas of releases with or without idempotency keys, so both must assign the
+     * same numbers in the migration change log. Each write here records three changes: the key, the new session and the
+     * evicted session.
      */
     @Test
     void G6_migrationChangeNumbersStayCompatibleWithOlderReleases() {
@@ -528,7 +529,7 @@ class ShardMigrationTest {
             last = chunk.isLast();
         }
         assertThat(sizes).filteredOn(size -> size > 3 << 20).hasSize(1);
-        // A session row cannot be split either, so it may also exceed the chunk size limit.
+        // Like a large value, a session row cannot be split, so its chunk may also exceed the chunk size limit.
         assertThat(sizes).filteredOn(size -> size > 4000).hasSize(1);
     }
 

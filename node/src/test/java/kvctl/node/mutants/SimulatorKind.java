@@ -7,15 +7,18 @@ import java.lang.reflect.InvocationTargetException;
  * name, because every {@link MutantClassLoader} has its own copy of that class.
  */
 public enum SimulatorKind {
-    /** One Raft group of three nodes. */
+    /** Simulates one Raft group of three nodes. */
     RAFT3("group", 3),
-    /** One Raft group of five nodes. It is slower to simulate, but a partitioned leader goes unnoticed for longer. */
+    /**
+     * Simulates one Raft group of five nodes. It is slower than with three, but a partitioned leader goes unnoticed for
+     * longer.
+     */
     RAFT5("group", 5),
-    /** One Raft group on five nodes with continuous membership changes. */
+    /** Simulates one Raft group on five nodes with continuous membership changes. */
     MEMBERS("members", 5),
-    /** A whole cluster, with nodes, controller, groups, shard migrations and clients. */
+    /** Simulates a whole cluster, with nodes, controller, groups, shard migrations and clients. */
     CLUSTER("cluster", 0),
-    /** A whole cluster whose clients use transactions, TTLs and watches. */
+    /** Simulates a whole cluster whose clients use transactions, TTLs and watches. */
     TXN("txn", 0);
 
     private final String methodName;

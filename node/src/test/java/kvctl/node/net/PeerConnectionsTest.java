@@ -227,8 +227,9 @@ class PeerConnectionsTest {
     }
 
     /**
-     * A peer that was down when this node lost its disk may accept the node before another peer reports that the
-     * cluster has already been bootstrapped.
+     * A peer that was down when this node lost its disk may accept the node's connection before another peer reports
+     * that the cluster has already been bootstrapped. That handshake must not count towards bootstrapping the cluster
+     * again.
      */
     @Test
     void D19_peerThatReadmitsWipedNodeDoesNotCountForBootstrap() throws Exception {
@@ -339,7 +340,8 @@ class PeerConnectionsTest {
 
     @Test
     void A10_doesNotWaitForHelloReplyWhenInboundDirectionIsCut() throws Exception {
-        Socket first = serverSocket.accept(); // The hello on this connection is never answered.
+        // The test never answers the hello (handshake request) on this first connection.
+        Socket first = serverSocket.accept();
         sendFaultRequest(new Request.InjectFault("f1", "", List.of(new Fault.Cut(2, 1)), 0, 1));
         first.close();
         try (Socket socket = serverSocket.accept()) {
@@ -362,8 +364,8 @@ class PeerConnectionsTest {
                 assertThat(peers.queuedBytes(2)).isLessThan(PeerConnections.MAX_LOG_QUEUE_BYTES + (2 << 20));
             }
             await().until(() -> {
-                // Keep sending, because the operating system eventually accepts some of the queued
-                // data.
+                // Keep sending until the send queue stays full, because the operating system eventually accepts some of
+                // the queued data.
                 peers.send(1, 2, appendEntries(200, 1 << 20));
                 peers.flush();
                 return peers.queuedBytes(2) >= PeerConnections.MAX_LOG_QUEUE_BYTES;

@@ -286,8 +286,8 @@ class ClusterFaultsTest {
     }
 
     /**
-     * Creates two diverging logs by restoring all nodes except {@code third} to their disks from before the last start.
-     * Both logs then contain one election since the point of divergence.
+     * Creates two diverging Raft logs: backs up the disks, restarts the cluster, and later restores all nodes except
+     * {@code third} from the backups. Both logs then contain one election since the point of divergence.
      */
     private void createDivergingLogs(SimKvCluster cluster, SimWorkload load, int third) {
         cluster.await(load.put("k", "1"), SHORT_TIMEOUT_MS);
@@ -398,7 +398,10 @@ class ClusterFaultsTest {
         });
     }
 
-    /** Repeats the transfer request, as CLI commands do until the target node has become the leader. */
+    /**
+     * Repeats the request to transfer leadership to a stopped node, because CLI commands also repeat it until the
+     * target node has become the leader.
+     */
     @ForEachClusterSeed
     void leadershipTransferToStoppedNodeDoesNotBlockWrites(long seed) {
         SimKvCluster cluster = startCluster(seed, 4, 3, List.of(List.of(1, 2, 3)));

@@ -126,7 +126,8 @@ class MigrationProgressTest {
             String from = i % 2 == 0 ? "g1" : "g2";
             String to = i % 2 == 0 ? "g2" : "g1";
             cluster.reconfigure(new Change.Move(SHARD, to), SHORT_TIMEOUT_MS);
-            // The delay grows with each iteration, so that the pauses cover roughly the whole duration of a migration.
+            // The delay before the pause request grows with each iteration, so that migrations are paused at points
+            // across roughly their whole duration.
             cluster.simulation().runFor(i * (shared ? 1_500L : 300L));
             CompletableFuture<?> paused = admin.steerMovesAsync(true, -1);
             cluster.await("pause", () -> cluster.shardMap().steering().paused(), SHORT_TIMEOUT_MS);
@@ -317,7 +318,8 @@ class MigrationProgressTest {
         int leader = cluster.leader(2);
         for (int node = 4; node <= 6; node++) {
             if (node != leader) {
-                // The leader remains leader for a while but cannot commit anything.
+                // Drop the followers' messages to the leader, so that it remains leader for a while but cannot commit
+                // anything.
                 cluster.network().cut(node, leader);
             }
         }

@@ -5,7 +5,10 @@ import java.io.IOException;
 import kvctl.ReleasedNames;
 import org.junit.jupiter.api.Test;
 
-/** Checks that every released topology key is still read, and is written under the same name. Unknown keys are errors. */
+/**
+ * Checks that every YAML key that a released version accepted in a topology file is still read, and is written under
+ * the same name. Unknown keys are errors.
+ */
 final class ReleasedTopologyTest {
     private static final String STORE = """
             cluster: demo

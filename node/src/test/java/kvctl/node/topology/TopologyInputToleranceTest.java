@@ -179,8 +179,8 @@ class TopologyInputToleranceTest {
     }
 
     /**
-     * A paste artifact must produce a single error that names the cause. The YAML parser would report something
-     * unrelated, or one error for every line.
+     * Text that was damaged by copy and paste must produce a single error that names the cause. The YAML parser would
+     * report something unrelated, or one error for every line.
      */
     @Test
     void pasteArtifactIsReportedAsSingleError() {

@@ -150,8 +150,9 @@ public final class SpillingEnvironment extends EnvironmentImpl {
 
         /**
          * Moves the live nodes of one saved tree out of the file that Xodus's log cleaner is reclaiming. The cleaner
-         * does not proceed in key order, and frees space by writing each ancestor node only once, so its transaction
-         * spills (writes its modified nodes early) only if it really keeps pages of other files in memory.
+         * visits nodes out of key order, so writing modified nodes before the commit (spilling) would write their
+         * ancestors repeatedly and waste space. Its transaction therefore spills only if it really keeps pages of other
+         * files in memory.
          */
         @Override
         public void reclaim(Transaction transaction, RandomAccessLoggable first, Iterator<RandomAccessLoggable> rest) {

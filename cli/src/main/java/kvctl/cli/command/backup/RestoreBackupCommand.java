@@ -113,7 +113,7 @@ public final class RestoreBackupCommand implements Callable<Integer> {
             progress = new BackupProgress(shell, "restored");
             sentKeys = 0;
             restoredKeys = 0;
-            pendingBatches.clear(); // An earlier run of this command object may have been interrupted.
+            pendingBatches.clear(); // Discard batches left over from an interrupted earlier run of this command object.
             pendingBytes = 0;
             summary.forEachRow(input, file, this::addToBatch);
             for (int shard : List.copyOf(pendingBatches.keySet())) {

@@ -141,8 +141,8 @@ final class CheckpointRestoreCommand implements Callable<Integer> {
         try {
             ProcessManager manager = new ProcessManager(dir);
             manager.kill(nodes);
-            // The program host, the process that runs a user's external programs, remembers what they reported after
-            // the checkpoint, and would flag their restored state as a violation.
+            // Stop the program host (the process that runs a user's external programs). It remembers the state that
+            // they reported after the checkpoint, and would flag their restored state as a safety violation.
             manager.stopProgramHost();
             List<DiscoveredNodeProcess> running = DiscoveredNodeProcess.findAll();
             for (String node : nodes) {
@@ -164,7 +164,8 @@ final class CheckpointRestoreCommand implements Callable<Integer> {
         try {
             Topology topology =
                     ClusterStartPlan.mergeTopologies(checkpoint.topology(), ProcessCommand.readTopology(dir));
-            // Validate the result, because two nodes may have used the same port at different times.
+            // Validate the merged topology, because a node from the checkpoint and a current node may have the same
+            // port.
             return Topology.parse("topology.yaml", topology.toYaml());
         } catch (TopologyException e) {
             throw ClusterStartPlan.toConfigError(e);

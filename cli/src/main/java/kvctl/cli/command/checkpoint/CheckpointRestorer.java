@@ -87,7 +87,8 @@ final class CheckpointRestorer {
         }
         if (!started.isEmpty()) {
             if (starter.topology().program() == null) {
-                // Skipped for a user's external program, which elects its own leader and cannot transfer leadership.
+                // Restoring the leaders is skipped for a user's external program, which elects its own leader and
+                // cannot transfer leadership.
                 restoreLeaders(partitions);
                 advanceShardMapRevision(revision, partitions);
             }
@@ -116,7 +117,7 @@ final class CheckpointRestorer {
     private void startNodes(List<Topology.Node> nodes) throws IOException {
         NodeStartupCoordinator boot = starter.launch(nodes, progress);
         if (!boot.awaitResponses(progress.elapsedMs() + waitMs, shell::isCancelled)) {
-            shell.sleep(0); // The command was cancelled, so this call throws the cancellation exception.
+            shell.sleep(0); // The command was cancelled, so sleep(0) throws the cancellation exception.
         }
         started.addAll(nodes);
     }
@@ -275,8 +276,9 @@ final class CheckpointRestorer {
                 .sendAndAwait(client -> CompletableFuture.allOf(IntStream.range(0, missing)
                         .mapToObj(i -> client.steerMovesAsync(null, rate))
                         .toArray(CompletableFuture<?>[]::new)));
-        // The temporary migration rate limit is practically the same as the configured one, so no harm is done if the
-        // command is interrupted before resetting it.
+        // Change the migration rate limit and reset it, to force a new shard map revision. The temporary limit is
+        // practically the same as the configured one, so no harm is done if the command is interrupted before the
+        // reset.
         long temporaryRate = rate == 0 ? UNLIMITED_BYTES_PER_S : rate + 1;
         shell.connection().sendAndAwait(client -> client.steerMovesAsync(null, temporaryRate));
         shell.connection().sendAndAwait(client -> client.steerMovesAsync(null, rate));

@@ -249,7 +249,8 @@ final class CheckpointSaveCommand implements Callable<Integer> {
         Map<String, Set<Fault>> rules = new LinkedHashMap<>();
         LiveClusterInfo resolver = new LiveClusterInfo(shell);
         List<Question> requests = running.stream()
-                // The shard map may come from a partitioned node that does not know a newly added node.
+                // Skip nodes that are missing from the shard map, which may come from a partitioned node that does not
+                // know a newly added node.
                 .filter(node -> resolver.nodeNames().contains(node.name()))
                 .map(node -> new Question(node.name(), new Request.ListFaults()))
                 .toList();

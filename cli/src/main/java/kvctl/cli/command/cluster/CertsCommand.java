@@ -76,11 +76,14 @@ final class CertsCommand implements Callable<Integer> {
      * during one step has been accepted by all parties since the previous step.
      */
     private enum RotationStep {
-        /** The new credential is accepted in addition to the old one. */
+        /** The first rotation step: the new credential is accepted in addition to the old one. */
         ADD,
-        /** The new credential is presented instead of the old one, and both are still accepted. */
+        /**
+         * The second rotation step: the new credential is presented instead of the old one, and both are still
+         * accepted.
+         */
         SWITCH,
-        /** The old credential is no longer accepted. */
+        /** The last rotation step: the old credential is no longer accepted. */
         DROP;
 
         String argumentName() {
@@ -303,7 +306,7 @@ final class CertsCommand implements Callable<Integer> {
         Path markerFile = tokensDir.resolve("." + name + ".next");
         List<String> old = Files.exists(tokens) ? AccessTokenParser.parseAll(TextDecoder.readFile(tokens)) : List.of();
         if (old.isEmpty() && name.equals(AccessPolicy.DATA_TOKEN_FILE)) {
-            return false; // Data access needs no token at present, and adding one would lock clients out.
+            return false; // The cluster has no data token to rotate, and adding one would lock clients out.
         } else if (old.isEmpty()) {
             throw nothingToRotateError(name);
         }
@@ -442,7 +445,8 @@ final class CertsCommand implements Callable<Integer> {
         } catch (UnknownHostException e) {
             // The host does not resolve here, so the certificate lists it by name only.
         }
-        // Clients connect through loopback when a container's port is published or a port is forwarded.
+        // Include the loopback names in the certificate, because clients connect through loopback when a container's
+        // port is published or a port is forwarded.
         names.addAll(List.of("localhost", Topology.DEFAULT_HOST));
         return names;
     }

@@ -100,7 +100,7 @@ public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existi
             Topology topology =
                     requested != null ? requested.withCluster(name) : topologyFromOptions(name, request, stored);
             if (existing && topology.program() != null && stored.program() != null && !hasData(dir, stored)) {
-                // The cluster has no data, so its nodes can change without losing anything.
+                // The cluster has no data, so its set of nodes can change without losing anything.
                 return new ClusterStartPlan(dir, topology, true);
             }
             if (existing && !hasSameDataLayout(topology, stored) && !TopologyDiff.isAlreadyApplied(dir, topology)) {
@@ -130,7 +130,8 @@ public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existi
             return ClusterDir.current(home).map(ClusterDir::name).orElse(DEFAULT_NAME);
         } catch (UncheckedIOException e) {
             if (e.getCause() instanceof FileSystemException) {
-                throw e; // The home directory itself is unusable, so naming a cluster would not help.
+                // The kvctl home directory itself is unusable, so the usual hint to name a cluster would not help.
+                throw e;
             }
             throw new UserException(
                     ExitCode.CONFIG, e.getCause().getMessage() + ".", "name the cluster: kvctl cluster up NAME", e);

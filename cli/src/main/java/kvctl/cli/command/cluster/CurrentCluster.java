@@ -25,7 +25,8 @@ final class CurrentCluster {
                             .filter(dir -> dir.name().equals(selected))
                             .findFirst();
         } catch (UncheckedIOException e) {
-            return Optional.empty(); // The files of some other cluster are corrupt.
+            // Listing the clusters failed, because the files of some other cluster are corrupt.
+            return Optional.empty();
         }
     }
 

@@ -85,8 +85,8 @@ record TopologyDiff(ClusterDir dir, Path file, Topology desired, List<List<Strin
         }
         Topology stored = StoredTopology.read(dir);
         Predicate<String> isDown = node -> !dir.state(node).alive() && stored.present(node) != null;
-        // A member that is down and missing from the stored topology was added but failed to start, so it is added
-        // again.
+        // A node that is in the shard map, but is down and missing from the stored topology, was added but failed to
+        // start. Treat it as never started, so that it is added again.
         Predicate<String> wasStarted =
                 node -> current.nodes().stream().anyMatch(each -> each.name().equals(node))
                         && (isDown.test(node) || dir.state(node).alive());

@@ -274,8 +274,8 @@ final class UpCommand implements Callable<Integer> {
             return null;
         }
         Launch launch = createLaunchOptions();
-        // A program host (the process that runs a user's external programs) left over from an earlier run has no live
-        // programs and may be configured with a different command.
+        // Stop any program host (the process that runs a user's external programs) left over from an earlier run: it
+        // has no live programs and may be configured with a different command.
         manager.stopProgramHost();
         requested.checkResourcesAvailable(launch);
         Program program = requested.topology().program();
@@ -300,7 +300,9 @@ final class UpCommand implements Callable<Integer> {
             return ready ? boot : null;
         } catch (UserException e) {
             if (program != null) {
-                throw e; // The message may end with the external program's own output, so nothing is appended to it.
+                // The error message may end with the output of the user's external program, so the note that all nodes
+                // were stopped is not appended.
+                throw e;
             }
             String separator = e.getMessage().endsWith(".") ? " " : "; ";
             throw new UserException(e.code(), e.getMessage() + separator + ALL_STOPPED_MESSAGE, e.hint(), e);
@@ -354,11 +356,12 @@ final class UpCommand implements Callable<Integer> {
         try {
             manager.kill(killNodesOnAbort ? plan.nodeNames() : List.of());
             if (killNodesOnAbort && plan.topology().program() != null) {
-                // The process that hosts external programs exits once the launch file is gone.
+                // Delete the file that records the cluster's launch, which makes the process that hosts the user's
+                // external programs exit.
                 plan.dir().forgetLaunch();
             }
         } catch (IOException e) {
-            // This process is exiting anyway, and non-detached nodes exit with it.
+            // Ignore the failure: this process is exiting anyway, and non-detached nodes exit with it.
         }
         Runtime.getRuntime().halt(ExitCode.INTERRUPTED.code());
     }

@@ -39,7 +39,8 @@ final class UseCommand implements Callable<Integer> {
         }
         String scriptCluster = shell.baseSettings().cluster();
         if (scriptCluster == null) {
-            // Otherwise a script that names no cluster would keep its connection to the previous one.
+            // Disconnect, or a script that names no cluster would keep its connection to the previously selected
+            // cluster.
             shell.disconnect();
         }
         shell.printInfo("Commands without -c now go to '" + name + "'."

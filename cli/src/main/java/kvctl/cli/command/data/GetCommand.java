@@ -55,8 +55,9 @@ public final class GetCommand implements Callable<Integer> {
     @Parameters(arity = "1..*", paramLabel = "KEY", description = "The keys, 1 to 1024 bytes each.")
     private List<String> keys;
 
+    // The read options, or null if the command was created without the picocli parser.
     @Mixin
-    private @Nullable ReadOptions readOptions; // Null if the command was created without the picocli parser.
+    private @Nullable ReadOptions readOptions;
 
     public GetCommand(Shell shell) {
         this.shell = shell;

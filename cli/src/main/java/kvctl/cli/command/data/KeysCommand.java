@@ -69,7 +69,8 @@ public final class KeysCommand implements Callable<Integer> {
                             && !isNullTerminated
                             && shell.console().outIsTty());
         } else {
-            // The writer is closed only after the last page, so that a partial result does not look complete.
+            // The row writer is closed only after the last page of the scan, so that partial output does not look
+            // complete.
             RowWriter rows = shell.openRowWriter("keys", Column.ofBytes("key"));
             try {
                 for (var page = connection.await(scan.next()); !page.isEmpty(); page = connection.await(scan.next())) {

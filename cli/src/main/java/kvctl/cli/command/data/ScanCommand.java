@@ -84,7 +84,7 @@ public final class ScanCommand implements Callable<Integer> {
         Column[] columns = selectFields(
                         Column.ofBytes("key"), Column.ofInteger("version"), Column.TTL, Column.ofBytes("value"))
                 .toArray(Column[]::new);
-        // The writer is closed only after the last page, so that a partial result does not look complete.
+        // The row writer is closed only after the last page of the scan, so that partial output does not look complete.
         RowWriter rows = shell.openRowWriter("scan", columns);
         Connection connection = shell.keyValueConnection();
         // Request one extra key to find out whether more keys follow the limit.

@@ -54,8 +54,8 @@ public final class TxnCommand implements Callable<Integer> {
                             + "value begins with -, write -- before the first step.")
     private List<String> steps;
 
-    // Never set. Picocli needs a field for the option, but {@link InlineTtlConsumer} adds its arguments to
-    // {@code steps}.
+    // Never set. Picocli needs a field for the {@code --ttl} option, but {@link InlineTtlConsumer} adds its arguments
+    // to {@code steps}.
     @Option(
             names = TxnParser.TTL_OPTION,
             paramLabel = "TIME",

@@ -98,7 +98,8 @@ final class ValueArgument {
             InputStream in = shell.console().in();
             byte[] value = in.readNBytes(Limits.MAX_VALUE_BYTES + 1);
             if (value.length > Limits.MAX_VALUE_BYTES) {
-                // The error cannot give the total size: a pipe has no length and may never end.
+                // The "value too large" error cannot give the total size, because a pipe has no length and may never
+                // end.
                 throw UserException.usage(
                         "Standard input is larger than the limit for a value, "
                                 + ByteSizeFormat.format(Limits.MAX_VALUE_BYTES) + ".",

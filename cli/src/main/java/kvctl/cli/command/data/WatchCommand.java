@@ -160,8 +160,8 @@ public final class WatchCommand implements Callable<Integer> {
             CompletableFuture<List<KeyEvent>> next = watch.nextAsync();
             isStopped = !awaitEvents(next, watch, stop, startNs);
             if (isStopped) {
-                // The resume position already covers events that arrived at the last moment, so they must still be
-                // printed.
+                // The watch's resume position already covers events that arrived just as the watch stopped, so they
+                // must still be printed.
                 watch.close();
             }
             if (!isStopped || !next.isCompletedExceptionally()) {

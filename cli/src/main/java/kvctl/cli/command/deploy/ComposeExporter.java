@@ -63,8 +63,8 @@ final class ComposeExporter {
             """;
 
     /**
-     * The build section, which only the first service gets, because services that build the same image concurrently
-     * fail with "image already exists".
+     * The {@code build} section of the Compose file. Only the first service gets it, because services that build the
+     * same image concurrently fail with "image already exists".
      */
     private static final String BUILD_SECTION = """
                 build:

@@ -19,8 +19,9 @@ import org.jspecify.annotations.Nullable;
  */
 final class FaultIdAllocator {
     /**
-     * Exclusive upper bound of the random offset added to an id while a node of a remote cluster is paused. No last id
-     * is stored for a remote cluster, so the offset makes a collision unlikely.
+     * Exclusive upper bound of the random offset added to a new fault id while a node of a remote cluster is paused and
+     * cannot report the ids it uses. The last allocated id is not stored for a remote cluster, so the offset makes a
+     * collision unlikely.
      */
     private static final int MAX_RANDOM_ID_OFFSET = 1_000;
 
@@ -50,15 +51,17 @@ final class FaultIdAllocator {
     }
 
     /**
-     * Returns whether the id was allocated recently, according to the stored last id. This distinguishes a fault that
-     * has expired or been healed from one that never existed.
+     * Returns whether the fault id was allocated recently, according to the stored last id. This distinguishes a fault
+     * that has expired or been healed from one that never existed.
      */
     static boolean wasAllocated(Shell shell, String id) {
         Path file = lastIdFile(shell);
         return RunningFaults.number(id) > 0 && file != null && RunningFaults.number(id) <= readLastId(file);
     }
 
-    /** Returns the file that stores the last allocated id, or null if the cluster does not run on this machine. */
+    /**
+     * Returns the file that stores the last allocated fault id, or null if the cluster does not run on this machine.
+     */
     private static @Nullable Path lastIdFile(Shell shell) {
         Target target = shell.connection().targetCluster();
         ClusterDir dir = target.dir() != null
@@ -81,8 +84,8 @@ final class FaultIdAllocator {
         try {
             ClusterDir.writeAtomically(file, id.getBytes(StandardCharsets.UTF_8));
         } catch (IOException e) {
-            // A full disk should not prevent fault injection. The only risk is that the id is reused while a node is
-            // paused.
+            // A full disk should not prevent fault injection. If the last fault id is not saved, the only risk is that
+            // it is reused while a node is paused.
         }
     }
 }

@@ -49,7 +49,9 @@ final class FaultInjector {
         RunningFaults.Proof probeResult = faults.prove(spec, unresponsive, injectedNs);
         boolean expired = durationMs > 0 && shell.clock().nowNs() - injectedNs >= durationMs * 1_000_000;
         if (probeResult.open() > 0 && expired) {
-            probeResult = new RunningFaults.Proof(0, 0); // The fault may have expired before the probes were sent.
+            // Ignore the probes that got through the cut links, because the fault may have expired before they were
+            // sent.
+            probeResult = new RunningFaults.Proof(0, 0);
         }
         printResult(id, spec, durationMs, unresponsive, probeResult);
         if (probeResult.open() > 0) {
@@ -108,7 +110,7 @@ final class FaultInjector {
         }
     }
 
-    // --- moving the fault when roles change (--follow) ---
+    // --- Moving the fault to another node when leadership changes (--follow) ---
 
     private void followRoleChanges(
             String id, FaultSpec initial, Function<LinkSelector, FaultSpec> faultFactory, long durationMs) {
@@ -136,8 +138,8 @@ final class FaultInjector {
     }
 
     /**
-     * Resolves the fault again for the current roles. Returns {@code current} if that is not possible, for example
-     * while the group has no leader.
+     * Recreates the fault with role selectors such as {@code leader:g1} resolved to the nodes that now have those
+     * roles. Returns {@code current} if that is not possible, for example while the group has no leader.
      */
     private FaultSpec resolveFaultOrKeepCurrent(Function<LinkSelector, FaultSpec> faultFactory, FaultSpec current) {
         try {

@@ -152,7 +152,7 @@ final class LinkSelector {
         return expressions;
     }
 
-    // --- partitions ---
+    // --- Network partitions ---
 
     /**
      * Returns the links to cut so that no side of a partition can reach another. Nodes that are not listed form one
@@ -217,7 +217,8 @@ final class LinkSelector {
     Set<Link> linksToCutForRing(long seed) {
         List<String> order = shuffledNodes(seed);
         int size = order.size();
-        int reach = (size / 2 + 1) / 2; // Reachable neighbors in each direction around the ring.
+        // The number of neighbors that each node can reach in each direction around the ring.
+        int reach = (size / 2 + 1) / 2;
         Set<Link> links = new LinkedHashSet<>();
         for (int a = 0; a < size; a++) {
             for (int b = 0; b < size; b++) {

@@ -49,7 +49,8 @@ public final class ThrottleCommand implements Callable<Integer> {
             throw UserException.usage("'" + amount + "' is too fast; 1GiB/s is the limit.", null);
         }
         if (!shell.targetsExternalProgram()) {
-            // Nodes of earlier releases would close the connection on receiving an unknown fault type.
+            // Do not send this fault to kvctl nodes: those of earlier releases close the connection on receiving an
+            // unknown fault type.
             throw UserException.usage(
                     "'throttle' needs external programs that have their own port, but this cluster runs"
                             + " kvctl nodes.",

@@ -19,8 +19,8 @@ final class ConfigFormatDetector {
             Pattern.DOTALL);
 
     /**
-     * Matches the header of a table that {@code export} wrote. Such a file is read as a table even if its name suggests
-     * a configuration format.
+     * Matches the header row of a table that {@code export} wrote. Such a file is read as a table even if its name
+     * suggests a {@code .env} or {@code .properties} file.
      */
     private static final Pattern TABLE_HEADER = Pattern.compile("(?i)\"?key\"?[\t,;].*value.*");
 

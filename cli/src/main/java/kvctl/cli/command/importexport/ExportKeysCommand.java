@@ -61,7 +61,7 @@ public final class ExportKeysCommand implements Callable<Integer> {
          * has no header.
          */
         EXTRA_CELL,
-        /** Aborts the export at the first key with a TTL, so that it can be restarted with a TTL column. */
+        /** Aborts the export at the first key with a TTL, so that the export can be restarted with a TTL column. */
         RESTART_ON_TTL
     }
 

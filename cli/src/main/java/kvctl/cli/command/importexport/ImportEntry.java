@@ -53,7 +53,7 @@ record ImportEntry(byte[] key, byte[] value, long ttlMs, int line) {
                 return ttlMs;
             }
         } catch (NumberFormatException e) {
-            // The number does not fit into a long, so it is above the limit, too.
+            // The TTL does not fit into a long, so it also exceeds the maximum TTL.
         }
         throw text.syntaxError(
                 start,

@@ -233,7 +233,10 @@ public final class ImportKeysCommand implements Callable<Integer> {
         }
     }
 
-    /** Rejects an entry with a TTL if the cluster runs a user's external program, which does not support TTLs. */
+    /**
+     * Rejects an entry with a TTL if the cluster's nodes run a user-supplied program instead of the built-in store.
+     * Such programs do not support TTLs.
+     */
     private void checkTtlSupported(ImportEntry entry) {
         if (entry.ttlMs() != 0 && !isTtlSupportChecked) {
             shell.requireBuiltInStore(ImportEntry.TTL_FIELD);
@@ -241,7 +244,7 @@ public final class ImportKeysCommand implements Callable<Integer> {
         }
     }
 
-    /** Adds a warning unless one with the same prefix has already been added. */
+    /** Adds a warning unless one that starts with the same {@code prefix} text has already been added. */
     private void warnOnce(String prefix, String rest) {
         if (warnings.stream().noneMatch(each -> each.startsWith(prefix))) {
             warnings.add(prefix + rest);

@@ -54,13 +54,16 @@ final class JsonEntryReader implements EntryReader {
      */
     private @Nullable Set<String> base64Fields;
 
-    /** The position at which the currently open array starts, or null if no array is open. */
+    /** The input position at which the currently open JSON array starts, or null if no array is open. */
     private SourceReader.@Nullable Position arrayStart;
 
-    /** Whether the open array is a field of an enclosing object, whose remaining fields follow the array. */
+    /** Whether the JSON array being read is a field of an enclosing object, whose remaining fields follow the array. */
     private boolean isInDocument;
 
-    /** Maps {@code key} and {@code value} to the exact field names in the most recent object, for use in hints. */
+    /**
+     * Maps {@code key} and {@code value} to the field names as spelled in the most recently read JSON object, for use
+     * in error hints.
+     */
     private final Map<String, String> originalFieldNames = new HashMap<>();
 
     JsonEntryReader(ImportLexer text, Set<String> warnings) {

@@ -13,8 +13,8 @@ import kvctl.text.UserException;
  */
 final class TitleRowSkipper {
     /**
-     * The last line on which a header is recognized. After it, a row with the cells {@code key} and {@code value} is
-     * data.
+     * The highest line number at which a table's header is recognized. On later lines, a row with the cells {@code key}
+     * and {@code value} is data.
      */
     private static final int MAX_HEADER_LINE = 20;
 
@@ -41,7 +41,8 @@ final class TitleRowSkipper {
                 }
             }
             if (lines.get(i).chars().filter(c -> c == '"').count() % 2 != 0) {
-                return; // After an unclosed quote, the following lines may be part of one cell.
+                // Stop looking for a header: after an unclosed quote, the following lines may be part of one cell.
+                return;
             }
         }
     }
@@ -93,8 +94,8 @@ final class TitleRowSkipper {
     }
 
     /**
-     * Wraps the reader of a table that seems to have no header, so that it rejects a header which had not yet arrived
-     * from a pipe when {@link #skipToHeader} ran.
+     * Wraps the reader of a table that seems to have no header, so that it fails if a header row appears later. That
+     * happens if the input is a pipe and the header had not yet arrived when {@link #skipToHeader} ran.
      */
     static EntryReader rejectLateHeader(ImportLexer text, EntryReader entries) {
         SourceReader.Position start = text.position();

@@ -185,7 +185,8 @@ final class LocalMembershipManager {
                 return topology.adding(id, node.name(), node.host(), node.port());
             }
         }
-        // This node was added and removed again, and its name was never recorded on this machine.
+        // The node with this id was added and later removed, and this machine never learned its name, so use a
+        // placeholder.
         String placeholderName = "removed-" + id;
         return topology.adding(id, placeholderName, Topology.DEFAULT_HOST, Topology.DEFAULT_BASE_PORT)
                 .removing(id);

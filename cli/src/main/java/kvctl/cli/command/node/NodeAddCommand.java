@@ -87,7 +87,8 @@ public final class NodeAddCommand implements Callable<Integer> {
             shell.printInfo("Node '" + name + "' already exists.");
         }
         if (!empty) {
-            // Rebalance even if the node already existed, because an earlier attempt may have failed at this step.
+            // Rebalance the replicas even if the node already existed, because an earlier "node add" may have failed at
+            // this step.
             LocalMembershipManager.rebalanceAndWait(shell, "rebalance", List.of());
         }
         printResult(cluster);
@@ -98,8 +99,7 @@ public final class NodeAddCommand implements Callable<Integer> {
     private boolean addLocalNode(LocalMembershipManager cluster, long waitMs) throws IOException {
         cluster.removeLeftoverNode(name); // An earlier removal of a node with this name may have been interrupted.
         if (!wasStarted(cluster)) {
-            cluster.addMissingNodesToTopology(); // An interrupted earlier attempt may have left an added node
-            // unrecorded.
+            cluster.addMissingNodesToTopology(); // An interrupted "node add" may have left a node unrecorded.
         }
         Topology.Node node = cluster.findNode(name);
         if (wasStarted(cluster)) {
@@ -179,7 +179,7 @@ public final class NodeAddCommand implements Callable<Integer> {
         } catch (KvException e) {
             if (e.code() != KvException.Code.BAD_REQUEST || !LocalMembershipManager.isMember(shell, name)) {
                 throw e;
-            } // Otherwise the node is already a member, registered by an earlier attempt.
+            } // Ignore the error if the node is already a member, registered by an earlier attempt.
         }
         ShardMap map = LocalMembershipManager.committedShardMap(shell);
         ShardMap.Node added = NodeSelector.requireNode(map, name);

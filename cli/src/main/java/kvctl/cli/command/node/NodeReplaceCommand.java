@@ -68,8 +68,8 @@ final class NodeReplaceCommand implements Callable<Integer> {
                     ExitCode.UNSAFE, "Not confirmed: nothing was deleted.", "--yes deletes without asking");
         }
         cluster.withLock(() -> {
-            // Check under the lock: if two nodes were replaced concurrently, each check would rely on the other node's
-            // data.
+            // Check under the cluster lock that the node's data can be deleted: if two nodes were replaced
+            // concurrently, each check would rely on the other node's data.
             NodeRemovalSafetyCheck.requireRemovable(shell, cluster.dir(), node);
             new ProcessManager(cluster.dir()).stop(List.of(name), DownCommand.STOP_TIMEOUT_MS);
             cluster.dir().forgetNode(name);

@@ -53,7 +53,9 @@ public final class ProcessCommand implements Callable<Integer> {
     private final Shell shell;
     private final ProcessAction action;
 
-    /** Used only by the {@code restart} command. */
+    /**
+     * The options that choose between a rolling and a simultaneous restart. Only the {@code restart} command uses them.
+     */
     private RestartOptions restartOptions = new RestartOptions();
 
     @Parameters(
@@ -292,7 +294,8 @@ public final class ProcessCommand implements Callable<Integer> {
             }
             case RESTART -> {
                 if (restartOptions.shouldRestartAllAtOnce() || topology.program() != null) {
-                    // A user's external program cannot be asked to transfer leadership, so it gets no rolling restart.
+                    // Nodes that run a user-supplied program cannot be asked to transfer leadership, so they get no
+                    // rolling restart.
                     checkRestartKeepsData(topology, selected);
                     starter.restart(selected, () -> {}, waitMs);
                     return;

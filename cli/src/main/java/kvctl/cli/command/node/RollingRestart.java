@@ -209,7 +209,8 @@ final class RollingRestart implements AutoCloseable {
         try {
             client.await(client.transferAsync(group.groupId(), next.info().nodeId()));
         } catch (KvException e) {
-            // The node is no longer the leader, or it will retry the transfer itself during its shutdown.
+            // The leadership transfer failed. Either the node is no longer the leader, or it will retry the transfer
+            // itself during its shutdown.
             return pollCluster();
         }
         List<Integer> pendingLeaderIds = List.of(0, nodeId);

@@ -59,7 +59,8 @@ final class CommandAliases {
      * neither a subcommand nor an alias.
      */
     static @Nullable String canonicalCommandName(CommandLine parent, String token) {
-        // A command with positional arguments, as in "check FILE", accepts only exact subcommand names.
+        // If the parent command takes positional arguments, as in "check FILE", the token may be such an argument, so
+        // only exact subcommand names match.
         boolean hasPositionals = !parent.getCommandSpec().positionalParameters().isEmpty();
         if (hasPositionals || parent.getSubcommands().containsKey(token)) {
             return parent.getSubcommands().containsKey(token) ? token : null;

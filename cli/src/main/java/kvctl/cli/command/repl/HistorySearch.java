@@ -18,7 +18,7 @@ final class HistorySearch {
         this.reader = reader;
     }
 
-    /** Discards the current search. Called before each new prompt. */
+    /** Discards the current history search. Called before each new prompt. */
     void reset() {
         shownEntry = null;
     }

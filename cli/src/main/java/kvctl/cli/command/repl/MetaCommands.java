@@ -264,7 +264,8 @@ public final class MetaCommands {
                     "every " + Durations.format(intervalMs) + ": " + command + "   " + now + "   Ctrl-C to stop");
             exitCode = repl.runCommand(command, watched);
             if (exitCode == ExitCode.USAGE.code()) {
-                // Only a usage error stops the watch. Any other error may be the condition that the user is watching.
+                // Only a usage error stops the \watch loop. Any other error may be the condition that the user is
+                // watching.
                 return;
             }
             try {

@@ -229,8 +229,8 @@ public final class Repl {
         setSuggestionsEnabled(settings.isOn("suggest"));
         poller.awaitFirstResult(FIRST_POLL_TIMEOUT_MS);
         printBanner();
-        // The handler stays installed for the whole session, because a Ctrl-C between the prompt and a command must not
-        // terminate the process and its nodes.
+        // The SIGINT handler stays installed for the whole session, because a Ctrl-C between the prompt and a command
+        // must not terminate the REPL and the nodes that it started.
         Terminal.SignalHandler previousHandler = terminal.handle(Terminal.Signal.INT, signal -> cancelRunningCommand());
         Object previousDumbHandler = dumb ? Signals.register("INT", this::forwardInterruptSignal) : null;
         Attributes attributes = disableControlCharEcho();
@@ -541,7 +541,8 @@ public final class Repl {
             try {
                 reader.callWidget(LineReader.REDISPLAY);
             } catch (IllegalStateException e) {
-                // The user has just entered a line. The next prompt is rendered from scratch anyway.
+                // The redraw failed because the user has just entered a line. The next prompt is rendered from scratch
+                // anyway.
             }
         }
     }

@@ -131,7 +131,7 @@ final class ReplCompleter implements Completer {
                     .filter(each -> each.index().contains(at))
                     .filter(each -> at > 0
                             || !each.paramLabel()
-                                    // The first argument names a new group, so it has no completions.
+                                    // The first argument of "join" names a new group, so it has no completions.
                                     .equals("GROUP NODE"))
                     .findFirst()
                     .ifPresent(each -> addValueCandidates(each, partial, candidates));
@@ -158,10 +158,8 @@ final class ReplCompleter implements Completer {
 
     private void addValueCandidates(ArgSpec argument, String partial, List<Candidate> candidates) {
         if (argument.paramLabel().equals("STEP")) {
-            addValueCandidates(
-                    "KEY",
-                    partial,
-                    candidates); // A transaction step can contain keys as well as the keywords of "txn".
+            // A step of the "txn" command can contain keys as well as keywords, so offer both as completions.
+            addValueCandidates("KEY", partial, candidates);
         }
         if (argument.completionCandidates() == null || argument.type().isEnum()) {
             addValueCandidates(argument.paramLabel(), partial, candidates);

@@ -102,8 +102,8 @@ final class ReplParser implements Parser {
         public CharSequence escape(CharSequence candidate, boolean complete) {
             String text = candidate.toString();
             if (text.isEmpty() && !complete && cursorToken == null) {
-                // Return the empty string unquoted, because JLine deletes as many typed characters as the result has
-                // before it shows its completion menu.
+                // Return the empty string unquoted. Before JLine shows its completion menu, it deletes as many typed
+                // characters as the returned string contains, so two quotes would delete two characters.
                 return text;
             }
             String quoted = CliText.quote(text);

@@ -60,8 +60,8 @@ final class SessionRecorder implements ReplListener {
     private int lineCount;
 
     /**
-     * The effect of the last recorded command on nodes or groups, or null if the recorded script needs no {@code wait}
-     * before its next command.
+     * How the last recorded command affected nodes or groups, which determines the {@code wait} commands to record
+     * before the next one. Null if none are needed.
      */
     private @Nullable Effect pendingChange;
 
@@ -113,8 +113,8 @@ final class SessionRecorder implements ReplListener {
     @Override
     public void onCommandStart() {
         viewFuture = null;
-        // Clear the previous error and the option kept for recording (such as --yes), so that any found afterwards
-        // belong to this command.
+        // Discard the previous command's error and its implied option (such as --yes after a confirmation), so that
+        // whatever the recorder finds later belongs to this command.
         shell.errorReporter().takeLastError();
         shell.console().takeOptionForRecording();
         if (pendingChange == null) {
@@ -248,7 +248,8 @@ final class SessionRecorder implements ReplListener {
             return waits;
         }
         if (pendingChange == Effect.BREAKS) {
-            // An isolated or slow node remains the leader for a while, so allow time for an election.
+            // An isolated or slow node remains the leader for a while, so record a "sleep" that allows time for an
+            // election on replay.
             waits.add("sleep " + Math.min(pauseMs, MAX_ELECTION_SLEEP_MS) + "ms");
         }
         ClusterView view = viewFuture == null ? null : awaitClusterView();

@@ -33,8 +33,8 @@ import picocli.CommandLine.Parameters;
         })
 public final class ExpectCommand implements Callable<Integer> {
     /**
-     * The number of bytes captured beyond the length of the expected output. It is enough to detect a difference and to
-     * quote it in the error message.
+     * The number of bytes of a command's output that are captured beyond the length of the expected output. It is
+     * enough to detect a difference and to quote it in the error message.
      */
     private static final int EXTRA_CAPTURE_BYTES = 1024;
 

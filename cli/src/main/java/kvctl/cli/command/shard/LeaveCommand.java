@@ -28,7 +28,10 @@ import picocli.CommandLine.Parameters;
             "    kvctl leave g2 g3 --wait"
         })
 public final class LeaveCommand implements Callable<Integer> {
-    /** How many recent configurations are searched for a group that is not in the current one. */
+    /**
+     * How many recent configurations {@code leave} searches for a group that is not in the current one, to tell a group
+     * that has already left from a mistyped name.
+     */
     private static final int MAX_CONFIGURATIONS_SEARCHED = 20;
 
     private final Shell shell;

@@ -26,7 +26,10 @@ final class MigrationProgress {
     private static final long UNRESPONSIVE_TIMEOUT_MS = 30_000;
     private static final int BAR_WIDTH = 24;
 
-    /** How long progress must stall before the reason is reported. Most migrations and most elections finish sooner. */
+    /**
+     * How long shard migrations must make no progress before the reason is reported. Most migrations and most elections
+     * finish sooner.
+     */
     private static final long STALL_REPORT_DELAY_MS = 1_000;
 
     /**

@@ -127,7 +127,8 @@ final class DoctorChecks {
     }
 
     /**
-     * Completes the current check by adding an OK finding with the given text, unless the check already has a finding.
+     * Completes the current health check by recording an OK result with the given text, unless the check has already
+     * reported something.
      */
     private void addOkIfNoFindings(String text) {
         if (findings.stream().noneMatch(finding -> finding.check().equals(currentCheck))) {
@@ -136,8 +137,8 @@ final class DoctorChecks {
     }
 
     /**
-     * Acts like {@link #addOkIfNoFindings}, but only if at least one node sent a health report, because the check had
-     * nothing to examine otherwise.
+     * Records an OK result for the current health check unless the check has already reported something. Does nothing
+     * if no node sent a health report, because the check then had nothing to examine.
      */
     private void addOkIfHealthReportsPass(String text) {
         if (!samples.isEmpty()) {
@@ -289,7 +290,8 @@ final class DoctorChecks {
     private void checkPermissions() {
         currentCheck = "folders";
         Map<String, List<FileFlaw>> dataDirProblems = new TreeMap<>(local.dataDirProblems());
-        // Prefer the node's own report, because the node may run as a different user than this command.
+        // Prefer the permission problems that the node itself reports, because the node may run as a different user
+        // than this command.
         forEachHealthReport((node, vitals) -> dataDirProblems.put(node, vitals.flaws()));
         dataDirProblems.forEach(
                 (node, problems) -> problems.forEach(problem -> reportPermissionProblem(node, problem)));

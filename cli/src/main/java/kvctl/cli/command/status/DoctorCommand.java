@@ -164,7 +164,7 @@ public final class DoctorCommand implements Callable<Integer> {
                     .sorted()
                     .toList();
         } catch (IOException e) {
-            // Connecting to the cluster also fails if the directory is unreadable, and reports the reason.
+            // Ignore an unreadable directory here: connecting to the cluster then fails too, and reports the reason.
             return List.of();
         }
     }
@@ -173,7 +173,9 @@ public final class DoctorCommand implements Callable<Integer> {
         try {
             return Tls.ends(directory, "client");
         } catch (IOException e) {
-            return null; // A client need not have a certificate, and a corrupt one is reported when connecting.
+            // A client need not have a certificate. A corrupt one is reported when the client connects, so it is
+            // ignored here.
+            return null;
         }
     }
 
@@ -225,7 +227,7 @@ public final class DoctorCommand implements Callable<Integer> {
         int textWidth = columns - LEVEL_WIDTH - CHECK_WIDTH;
         return text.lines()
                 .map(line -> Bytes.toPrintable(Bytes.of(line.strip()), true))
-                // Commands are not wrapped, so that they can be copied.
+                // Do not wrap suggested shell commands, so that users can copy them.
                 .flatMap(line -> textWidth < MIN_TEXT_WIDTH || line.matches("(kvctl|chmod|sudo) .*")
                         ? Stream.of(line)
                         : TextWidth.wrap(line, textWidth).stream())

@@ -125,7 +125,7 @@ public record ShardStatusView(ClusterView cluster, Map<Integer, Map<Integer, Sha
         if (owner != null && !owner.waitsFor().isEmpty()) {
             return owner.waitsFor();
         }
-        // The shard is queued, because a group receives only a few shards at a time.
+        // The shard's migration is queued, because a group receives only a few shards at a time.
         return target == null ? "its turn" : null;
     }
 

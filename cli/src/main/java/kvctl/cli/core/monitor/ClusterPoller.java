@@ -81,7 +81,8 @@ public final class ClusterPoller implements AutoCloseable {
 
     private void pollIfSubscribed() {
         if (viewers.isEmpty() && listener == null) {
-            nodes.clear(); // The cached responses would be stale by the time the next subscriber arrives.
+            // Discard the nodes' cached responses, which would be stale by the time the next subscriber arrives.
+            nodes.clear();
             states.clear();
             recentEvents.clear();
             trafficMonitor = null;
@@ -89,7 +90,8 @@ public final class ClusterPoller implements AutoCloseable {
         }
         try {
             pollNodes();
-        } catch (RuntimeException e) { // Report the failure, or the web UIs would freeze without explanation.
+        } catch (RuntimeException e) {
+            // Send the polling failure to the web UIs, which would otherwise freeze without explanation.
             viewers.publishError(e.toString());
         }
     }
@@ -136,7 +138,7 @@ public final class ClusterPoller implements AutoCloseable {
         try {
             resolved = targetResolver.get();
         } catch (UserException e) {
-            return; // The cluster no longer exists, but a new one may be started later.
+            return; // The polled cluster no longer exists, but a new one may be started later.
         }
         if (!resolved.equals(connection.target())) {
             connection.connect(resolved);
@@ -222,7 +224,8 @@ public final class ClusterPoller implements AutoCloseable {
                 return NodeState.ofProcess(local);
             }
         } catch (UncheckedIOException e) {
-            // The node's process record is being written, or was deleted together with the cluster.
+            // The file that records the node's process state is being written, or was deleted together with the
+            // cluster.
             return NodeState.DOWN;
         }
         boolean refusesConnections = result != null && result.diagnostics() == null && !result.isTimedOut();

@@ -20,7 +20,7 @@ public final class FaultEventDeduplicator {
     public boolean isFirstReport(NodeEvent report) {
         String eventKey = report.event().kind() + " " + EventFormatter.faultId(report.event());
         Set<Integer> reporters = reportersByEvent.computeIfAbsent(eventKey, fault -> new HashSet<>());
-        // A second report from the same node means that the fault id was reused.
+        // If a node reports the same fault event twice, the fault id has been reused for a new fault.
         boolean isIdReused = !reporters.add(report.nodeId());
         if (isIdReused) {
             reporters.clear();

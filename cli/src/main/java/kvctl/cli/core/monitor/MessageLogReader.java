@@ -22,12 +22,12 @@ import org.jspecify.annotations.Nullable;
  * of a line; it combines the file number with the offset in that file.
  */
 public record MessageLogReader(Path directory) {
-    /** A position after the last logged message. */
+    /** A position in the message log that lies after the last message. */
     public static final long END = Long.MAX_VALUE;
 
     private static final int OFFSET_BITS = 36;
 
-    /** The read buffer size, which is many times the length of the longest line. */
+    /** The read buffer size, which is many times the length of the longest message log line. */
     private static final int CHUNK_BYTES = 1 << 16;
 
     private static final int PROBE_BYTES = 1 << 12;
@@ -39,7 +39,7 @@ public record MessageLogReader(Path directory) {
     private static final class FilteringParser {
         private static final int MAX_CACHED_REJECTIONS = 10_000;
 
-        /** The number of tab-separated fields that precede the sender, receiver and type. */
+        /** The number of tab-separated fields in a message log line that precede the sender, receiver and type. */
         private static final int FIELDS_BEFORE_SENDER = 3;
 
         private final Predicate<LoggedMessage> filter;

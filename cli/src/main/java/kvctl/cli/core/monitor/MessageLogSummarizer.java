@@ -41,7 +41,8 @@ final class MessageLogSummarizer {
         position = Math.min(position, messages.endPosition());
         position = messages.readForward(position, message -> {
             if (message.outcome() != LoggedMessage.Outcome.HELD) {
-                // Skip messages that a fault is delaying, because they are logged again when they are delivered.
+                // Skip messages that a fault is delaying, because the message log records them again when they are
+                // delivered.
                 String type = MessageFormatter.escape(message.type());
                 addToTypeCount(byType, type, 1);
                 if (sent.size() < MAX_SENT_MESSAGES) {

@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
 final class NodePoller {
     private static final long REQUEST_TIMEOUT_MS = 1_000;
 
-    /** The number of log entries to fetch, which is as many as the web UI can display. */
+    /** The number of most recent Raft log entries to fetch, which is as many as the web UI can display. */
     private static final int ENTRY_COUNT = 10;
 
     /**

@@ -30,7 +30,7 @@ public enum NodeState {
     KILLED,
     DIED;
 
-    /** Returns the state that corresponds to the state of a local node's process. */
+    /** Converts the state of a local node's process to the corresponding {@code NodeState}. */
     public static NodeState ofProcess(NodeRun.State process) {
         return switch (process) {
             case RUNNING -> RUNNING;

@@ -18,7 +18,7 @@ public final class PollingConnection implements AutoCloseable {
         this.requestTimeoutMs = requestTimeoutMs;
     }
 
-    /** Returns the selected cluster, or null if there is none. */
+    /** Returns the cluster that is being polled, or null if there is none. */
     public @Nullable Target target() {
         return target;
     }

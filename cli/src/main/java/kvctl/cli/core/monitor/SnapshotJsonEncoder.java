@@ -63,7 +63,10 @@ public final class SnapshotJsonEncoder {
         return json.endContainer(']').endContainer('}').toString();
     }
 
-    /** Returns an example key that the group owns, for trying out the group, or null if none is found. */
+    /**
+     * Returns an example key that the group owns, with which a user can send a request to that group, or null if none
+     * is found.
+     */
     private static @Nullable String findSampleKey(ShardMap map, int groupId) {
         for (int i = 1; i < MAX_SAMPLE_KEY_ATTEMPTS && groupId != ShardMap.CONTROLLER; i++) {
             String key = "key" + i;
@@ -272,7 +275,8 @@ public final class SnapshotJsonEncoder {
         Map<String, String> texts = new LinkedHashMap<>();
         for (FaultStatus fault : snapshot.activeFaults()) {
             if (!fault.id().equals(SlowMotion.ID)) {
-                // Skip the slow-motion fault: it only slows the cluster for viewing, and has its own field.
+                // Skip the slow-motion fault: it only slows the cluster so that users can watch it, and has its own
+                // JSON field.
                 texts.put(fault.id(), fault.description());
                 Set<String> known = rules.computeIfAbsent(fault.id(), id -> new TreeSet<>());
                 fault.rules().forEach(rule -> known.add(rule.fault().text(String::valueOf)));

@@ -53,7 +53,8 @@ public final class TildeExpansion {
             } else if (positionalCount == 0 && command.subcommands().containsKey(arg)) {
                 command = command.subcommands().get(arg).getCommandSpec();
             } else if (command.parser().stopAtPositional()) {
-                return expanded; // The remaining arguments form a nested command, which is expanded when it runs.
+                // The remaining arguments form a nested command, whose tildes are expanded when it runs.
+                return expanded;
             } else {
                 int index = positionalCount++;
                 boolean isFile = command.positionalParameters().stream()

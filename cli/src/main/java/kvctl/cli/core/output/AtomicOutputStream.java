@@ -29,7 +29,10 @@ public final class AtomicOutputStream extends OutputStream {
         this.channel = channel;
     }
 
-    /** Starts a replacement for the file. A symbolic link is kept, and its target is replaced. */
+    /**
+     * Opens a stream whose contents replace the file on {@link #commit}. A symbolic link is kept, and its target is
+     * replaced.
+     */
     public static AtomicOutputStream open(Path path) throws IOException {
         if (isWrittenInPlace(path)) {
             return new AtomicOutputStream(Files.newOutputStream(path, StandardOpenOption.APPEND), null, null, null);

@@ -27,7 +27,7 @@ public record Column(String name, String heading, Kind kind, boolean isOptional)
         TEXT,
         /** An integer column. */
         NUMBER,
-        /** A key or value, given as {@code byte[]}. */
+        /** A column that holds keys or values, given as {@code byte[]}. */
         BYTES,
         /** A size in bytes, which tables display in units such as KiB and MiB. */
         SIZE,

@@ -148,8 +148,9 @@ public final class Console {
     }
 
     /**
-     * Records that the running command behaves as if the option had been given, because the user confirmed a prompt or
-     * the command runs in the REPL. A recorded script must pass the option explicitly.
+     * Records that the running command behaves as if the option (such as {@code --yes}) had been given, because the
+     * user confirmed a prompt or the command runs in the REPL. A script recorded from the session must pass the option
+     * explicitly.
      */
     public void setOptionForRecording(String option) {
         impliedOption = option;
@@ -201,7 +202,8 @@ public final class Console {
      * any other failure becomes an error, because the user must notice that the result is incomplete.
      */
     private RuntimeException handleWriteFailure(Exception cause) {
-        out = OutputStream.nullOutputStream(); // Report the failure only once, since later writes would fail too.
+        // Discard further output, so that the write failure is reported only once.
+        out = OutputStream.nullOutputStream();
         return cause instanceof BrokenPipeException closed
                 ? closed
                 : new UserException(

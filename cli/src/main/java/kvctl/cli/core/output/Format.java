@@ -14,7 +14,7 @@ public enum Format {
     CSV,
     /** Tab-separated values, with a header row and backslash escapes. */
     TSV,
-    /** The unmodified bytes of a value. */
+    /** The output format that prints the unmodified bytes of a value. */
     RAW;
 
     /** Returns the name of this format as it is typed on the command line. */

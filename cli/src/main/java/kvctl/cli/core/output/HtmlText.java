@@ -22,7 +22,8 @@ public final class HtmlText {
             return escapeNonPrinting(text);
         }
         int head = maxChars / 3;
-        // Keep more of the text's end than its start, because appends change the end of a value.
+        // When abbreviating, keep more of the text's end than its start, because append operations change the end of a
+        // value.
         int tail = maxChars - head - 30;
         String ellipsis = String.format(Locale.ROOT, "…[%,d characters total]…", text.length());
         return escapeNonPrinting(text.substring(0, head))

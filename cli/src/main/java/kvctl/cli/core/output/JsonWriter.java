@@ -17,11 +17,11 @@ public final class JsonWriter {
     private final StringBuilder buffer = new StringBuilder();
     private boolean needsComma;
 
-    /** The name of the field whose value is written next, or null inside an array. */
+    /** The name of the JSON field whose value is written next, or null inside an array. */
     private @Nullable String currentField;
 
     /**
-     * The console to which the buffered text is flushed when a long string makes it large, or null to keep all text in
+     * The console to which the buffered JSON is flushed when a long string makes it large, or null to keep all of it in
      * memory.
      */
     private final @Nullable Console overflow;
@@ -34,7 +34,7 @@ public final class JsonWriter {
         this.overflow = overflow;
     }
 
-    /** Starts an object or an array. */
+    /** Starts a JSON object or array. */
     public JsonWriter beginContainer(char bracket) {
         appendSeparator();
         buffer.append(bracket);
@@ -155,7 +155,7 @@ public final class JsonWriter {
         return taken;
     }
 
-    /** Starts a new top-level value, which is not preceded by a comma. */
+    /** Starts a new top-level JSON value, which is not preceded by a comma. */
     void startNewDocument() {
         needsComma = false;
     }

@@ -11,10 +11,15 @@ import org.jspecify.annotations.Nullable;
 final class Table {
     private static final int COLUMN_GAP = 2;
 
-    /** A page of rows is printed early once its cells exceed this total size. */
+    /**
+     * The buffered table rows are printed early, before their page is full, once their cells exceed this total size.
+     */
     private static final int MAX_PAGE_BYTES = 5 << 20;
 
-    /** Rendered text beyond this size is printed before its page is complete, and therefore bypasses the pager. */
+    /**
+     * Once the rendered table text exceeds this size, it is printed before its page of rows is complete, and therefore
+     * bypasses the pager.
+     */
     private static final int MAX_BUFFERED_CHARS = 2 << 20;
 
     private final Console console;

@@ -62,7 +62,7 @@ public final class TerminalSettings implements AutoCloseable {
                     Files.delete(file);
                 }
             } catch (IOException e) {
-                // This directory is unusable, so try the next one.
+                // JLine's native library cannot be loaded from this directory, so try the next one.
             }
         }
         return false;

@@ -128,7 +128,8 @@ public final class Connection implements AutoCloseable {
 
     public Result write(WriteRequest write) {
         String verb = write.op().word();
-        // Register the write before sending it, because a signal can arrive before the wait starts.
+        // Record the write as in flight before sending it, so that a signal that arrives before awaitWrite starts still
+        // reports its outcome as unknown.
         shell.setInFlightWrite(verb + " " + KeyText.formatForMessage(write.key()));
         return awaitWrite(verb, write.key(), sendWrite(write));
     }
@@ -268,7 +269,7 @@ public final class Connection implements AutoCloseable {
     }
 
     /**
-     * Waits for replicas that are being copied, until {@code isEnough} accepts the number of pending migrations or the
+     * Waits for shard and replica migrations, until {@code isEnough} accepts the number of pending migrations or the
      * timeout expires.
      *
      * @return the number of migrations that are still pending
@@ -301,15 +302,16 @@ public final class Connection implements AutoCloseable {
         }
     }
 
-    /** Performs a dry run of a configuration change and returns what it would do. */
+    /** Performs a dry run of a change to the cluster's configuration and returns what the change would do. */
     public Response.Reconfigured planReconfiguration(Change change, long expectedNumber) {
         return callTranslatingConflict(
                 () -> await(client().reconfigureAsync(change, expectedNumber, true), CONTROLLER));
     }
 
-    /** Applies a configuration change. */
+    /** Applies a change to the cluster's configuration of nodes, groups and shards. */
     public Response.Reconfigured reconfigure(String description, Change change, long expectedNumber) {
-        map = null; // Invalidate the cached map, because the change may add or remove nodes and groups.
+        // Invalidate the cached shard map, because the configuration change may add or remove nodes and groups.
+        map = null;
         return callTranslatingConflict(() -> runTrackingInFlightWrite(
                 description,
                 "kvctl query",
@@ -378,7 +380,8 @@ public final class Connection implements AutoCloseable {
     public String groupName(int groupId) {
         ShardMap.Group group = shardMap().group(groupId);
         if (group == null) {
-            group = fetchShardMap().group(groupId); // The group may have joined after the map was cached.
+            // The group may have joined the cluster after the shard map was cached.
+            group = fetchShardMap().group(groupId);
         }
         return group == null ? "group " + groupId : group.name();
     }
@@ -543,7 +546,7 @@ public final class Connection implements AutoCloseable {
                                             .map(row -> KeyText.quoteForCommand(row.key()))
                                             .toList());
         } catch (KvException | UserException e) {
-            return null; // A failure to build the hint must not hide the original error.
+            return null; // A failure to look up similar keys for the hint must not hide the original error.
         }
     }
 

@@ -62,7 +62,7 @@ public final class ConsistencyLevels {
                 : format(reads.level()) + (reads.maxAgeMs() == 0 ? "" : ":" + reads.maxAgeMs() + "ms");
     }
 
-    /** Returns the name of the level in lower case, or null if the level is null. */
+    /** Returns the lower-case name of a read level or acknowledgement mode, or null if the argument is null. */
     public static @Nullable String format(@Nullable Enum<?> level) {
         return level == null ? null : level.name().toLowerCase(Locale.ROOT);
     }

@@ -42,8 +42,8 @@ public final class HelpOverview {
     /** Prints the command names by group, one group per line, omitting the commands in {@code excluded}. */
     public static void printGroups(Console console, List<String> excluded) {
         List<String> excludedNames = excluded.stream()
-                // Keep "cluster" in the help list even if one of its subcommands is excluded, because it has many
-                // others.
+                // Keep the "cluster" command in the help even if one of its subcommands is excluded, because it has
+                // many others.
                 .filter(each -> !each.startsWith("cluster "))
                 .map(each -> each.split(" ")[0])
                 .toList();

@@ -30,7 +30,8 @@ public final class HelpPrinter {
             }
             return 0;
         } catch (Console.BrokenPipeException e) {
-            // Handle the broken pipe here. It was not thrown by a command, so picocli would print it.
+            // Handle the broken pipe here: it arose while printing help and not in a command, so picocli would print
+            // the exception.
             return shell.errorReporter().report(e);
         }
     }
@@ -71,7 +72,7 @@ public final class HelpPrinter {
         boolean isRoot = spec == spec.root();
         UsageMessageSpec usage = spec.usageMessage();
         if (usage.description().length > 1) {
-            // Join the lines so that they wrap at the terminal width.
+            // Join the lines of the command's description so that it wraps at the terminal width.
             usage.description(String.join(" ", usage.description()));
         }
         usage.abbreviateSynopsis(true).synopsisHeading("Usage: ").footerHeading("Examples:%n");

@@ -98,7 +98,8 @@ public final class LineExecutor {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
-        // Only scripts use the pipe's exit code. In the REPL, a grep without matches is not a failure.
+        // Only scripts use the exit code of the piped shell command. In the REPL, a grep without matches is not a
+        // failure.
         boolean inScript = shell.scriptPosition() != null;
         int pipeExitCode = code == 0 && inScript && !process.isAlive() ? process.exitValue() : 0;
         if (pipeExitCode != 0) {
@@ -114,7 +115,7 @@ public final class LineExecutor {
                     try {
                         from.transferTo(target);
                     } catch (IOException e) {
-                        // One end of the pipe was closed.
+                        // One end of the pipe to the shell command was closed, so stop copying its output.
                     }
                 },
                 "kvctl-pipe");
@@ -127,7 +128,7 @@ public final class LineExecutor {
         try {
             stream.close();
         } catch (IOException e) {
-            // The process has already closed the pipe.
+            // The piped shell command has already closed its end of the pipe.
         }
     }
 }

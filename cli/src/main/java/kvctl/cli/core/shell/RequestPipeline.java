@@ -93,7 +93,7 @@ public final class RequestPipeline<T> {
         return failure;
     }
 
-    /** Returns the label of the first failed request. */
+    /** Returns the label that the caller gave to the first failed request. */
     public T failedRequestLabel() {
         return failedLabel;
     }

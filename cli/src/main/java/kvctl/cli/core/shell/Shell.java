@@ -218,7 +218,7 @@ public final class Shell implements AutoCloseable {
      * @param kind the name of the command's result
      */
     public void rejectRawFormat(String kind) {
-        openRowWriter(kind); // Creating the writer validates the format and writes nothing.
+        openRowWriter(kind); // Creating a row writer validates the output format and writes nothing.
     }
 
     /** Applies a command's settings. Called after its arguments are parsed and before it runs. */

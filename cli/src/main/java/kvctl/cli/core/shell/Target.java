@@ -75,7 +75,7 @@ public record Target(
             String hint = KvctlHome.hintForError(KvctlHome.resolve(env), e.getCause());
             throw new UserException(ExitCode.CONFIG, FileErrorMessages.describe(e.getCause()), hint, e);
         } catch (InvalidPathException e) {
-            throw e; // ErrorReporter has a specific message for this exception.
+            throw e; // Rethrow the invalid path error unchanged, because ErrorReporter has a specific message for it.
         } catch (IllegalArgumentException e) {
             throw UserException.usage(e.getMessage(), null);
         }

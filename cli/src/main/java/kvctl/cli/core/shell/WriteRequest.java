@@ -84,7 +84,8 @@ public record WriteRequest(
     /** Prints the result of a write to the given key. */
     public static int printResult(Shell shell, String verb, byte[] key, Result result) {
         Format format = shell.settings().format();
-        if (format == Format.AUTO || format == Format.RAW) { // A write has no value to print in the raw format.
+        if (format == Format.AUTO || format == Format.RAW) {
+            // A write has no value to print in the raw output format (-o raw).
             printOk(shell, describeResult(result));
             return 0;
         }

@@ -99,7 +99,9 @@ public final class CommandReader {
                 openQuote = mayCloseQuote(openQuote, c) ? 0 : openQuote;
                 append((char) c, first);
             }
-            if (openQuote == 0) { // Tokenize a long quoted text again only after a line that may close the quote.
+            if (openQuote == 0) {
+                // While a quote is open, re-tokenize the long command only after reading a line that may close the
+                // quote.
                 command = parse(first);
                 if (!command.isIncomplete()) {
                     break;
@@ -128,8 +130,8 @@ public final class CommandReader {
             c = lines.read();
         }
         skipsLineFeed = c == '\r';
-        if (skipsLineFeed
-                && lines.ready()) { // Consumes the LF now, so that ready() tells whether another line has arrived.
+        if (skipsLineFeed && lines.ready()) {
+            // Consume the LF of a CRLF now, so that ready() tells whether another line has arrived.
             lines.mark(1);
             if (lines.read() != '\n') {
                 lines.reset();

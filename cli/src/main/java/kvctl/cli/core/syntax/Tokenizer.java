@@ -57,11 +57,11 @@ public final class Tokenizer {
 
     /** Indicates whether a command line is complete, needs more input or is invalid. */
     public enum State {
-        /** The command is complete. */
+        /** The command line is complete and needs no continuation line. */
         COMPLETE,
         /** A quote has not been closed. */
         OPEN_QUOTE,
-        /** The last line ends with a backslash. */
+        /** The last input line ends with a backslash, so the command continues on the next line. */
         CONTINUED,
         /** The line has a syntax error, which {@code Line.error} describes. */
         INVALID

@@ -18,7 +18,7 @@ final class ReplayableSimulation {
     private SimulatedRaftGroup group;
     private SimulatedCommandRunner commands;
 
-    /** The number of recorded commands that have been started. */
+    /** The number of commands in the command log that have been started so far, and thus the index of the next one. */
     private int startedCount;
 
     /** A command line together with its timeout and the tick at which it is issued. */

@@ -21,7 +21,7 @@ final class SimulatedLessonCluster implements LessonCluster {
     private boolean isCleaningUp;
 
     /**
-     * Creates the cluster that interactive lessons run against, backed by a simulation.
+     * Creates a handle through which lessons control a simulated cluster.
      *
      * @param waitForTicks called while waiting; it either advances the simulation or sleeps so that the simulation can
      *     advance

@@ -61,7 +61,10 @@ public record Lesson(String name, String title, List<Step> steps, List<String> c
         return parse(readResource("lessons.txt"));
     }
 
-    /** Loads the lessons for a cluster that runs {@code examples/programs/mistakes.py}. */
+    /**
+     * Loads the lessons for a cluster whose nodes run the external example program
+     * {@code examples/programs/mistakes.py}.
+     */
     public static List<Lesson> loadProgramLessons() {
         return parse(readResource("program-lessons.txt"));
     }

@@ -23,7 +23,7 @@ import kvctl.protocol.Voice;
  * that did not happen.
  */
 final class LessonAssertion {
-    /** The number of most recent entries that are inspected in each log. */
+    /** The number of most recent entries in each replica's Raft log that a lesson's assertions inspect. */
     static final int INSPECTED_ENTRY_COUNT = 20;
 
     /** Maps the regular expression of each supported assertion to its check. Lists of nodes are comma-separated. */
@@ -146,8 +146,8 @@ final class LessonAssertion {
     }
 
     /**
-     * Returns whether the most recent write to the lesson key in the replica's log matches {@code text}. Older writes
-     * are ignored, because an earlier lesson may have written the same value.
+     * Returns whether the most recent write in the replica's log to the key that lessons use matches {@code text}.
+     * Older writes are ignored, because an earlier lesson may have written the same value.
      */
     private boolean latestWriteMatches(Replica replica, String text) {
         return LongStream.range(0, INSPECTED_ENTRY_COUNT)

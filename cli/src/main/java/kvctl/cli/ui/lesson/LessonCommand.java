@@ -80,7 +80,8 @@ public final class LessonCommand implements Callable<Integer> {
                                     : "--program 'examples/programs/mistakes.py 3 {data}'"));
         }
         Lesson lesson = Lesson.findByName(lessons, name);
-        // Use a new runner, so that a check already running in this shell does not affect the lesson's commands.
+        // Use a new command runner, so that a background workload ("check start") in this shell does not affect the
+        // lesson's commands.
         CommandRunner lessonCommands = commands.withShell(shell);
         try (StopSignalHandler stop = new StopSignalHandler(shell)) {
             LessonView view = new TerminalLessonView(shell, auto, stop::isStopRequested);

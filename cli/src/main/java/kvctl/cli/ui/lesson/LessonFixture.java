@@ -13,7 +13,10 @@ import org.jspecify.annotations.Nullable;
  * healthy state.
  */
 final class LessonFixture {
-    /** The slow-motion factor for watching an election: slow enough to follow, but fast enough to wait for. */
+    /**
+     * The factor by which the cluster's clocks are slowed while students watch an election: slow enough to follow, but
+     * fast enough to wait for.
+     */
     static final int DEMO_SLOW_FACTOR = 10;
 
     private final LessonCluster cluster;
@@ -21,7 +24,7 @@ final class LessonFixture {
     /** The slow-motion factor that the user chose, either before the lesson or in the web UI during it. */
     private int userSlowFactor = 1;
 
-    /** The slow-motion factor that this fixture last set or observed. */
+    /** The slow-motion factor (by which the cluster's clocks are slowed) that this object last set or observed. */
     private int currentSlowFactor = 1;
 
     /**

@@ -188,8 +188,9 @@ public final class LessonRunner {
     private void applyDirective(String directive) {
         switch (directive) {
             case "ready" -> {
-                if (fixture.findClusterProblem()
-                        != null) { // A node that was just brought back may not be following the leader yet.
+                if (fixture.findClusterProblem() != null) {
+                    // Repair if needed: a node that was just restarted or resumed may not be following the
+                    // leader yet.
                     fixture.repairCluster();
                 }
                 fixture.runOrThrow(variables.expandInCommand("transfer {group} {leader}"));

@@ -86,6 +86,6 @@ public interface LessonView {
     /** Freezes the visualization until the next command, so that a transient state can be discussed. */
     default void freezeVisualization() {}
 
-    /** Switches the visualization from the Raft group to the shards. */
+    /** Switches the web UI's visualization from showing the Raft group to showing the shards. */
     default void showShards() {}
 }

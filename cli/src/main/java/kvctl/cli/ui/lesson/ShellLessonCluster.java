@@ -37,7 +37,7 @@ public final class ShellLessonCluster implements LessonCluster {
     private boolean isCleaningUp;
 
     /**
-     * Wraps a shell, which is closed when this object is closed.
+     * Creates a lesson cluster that is controlled through the given shell. Closing this object closes the shell.
      *
      * @param commands runs commands in that shell
      */
@@ -58,8 +58,8 @@ public final class ShellLessonCluster implements LessonCluster {
                 shell.errorReporter().setMuted(false);
             }
         }
-        boolean handlesSigint =
-                !shell.isRepl() && shell.console().mayHandleSignals(); // The REPL handles Ctrl-C itself.
+        // Do not install a SIGINT handler in the REPL, which handles Ctrl-C itself.
+        boolean handlesSigint = !shell.isRepl() && shell.console().mayHandleSignals();
         Object previousHandler = handlesSigint ? Signals.register("INT", shell::cancel) : null;
         try (Shell other = mode == RunMode.OTHER_CLIENT ? new Shell(shell.console(), shell.settings()) : null) {
             CommandResult result = other == null

@@ -22,7 +22,7 @@ final class TerminalLessonView implements LessonView {
     private final Console console;
     private final BooleanSupplier isStopped;
 
-    /** The lines printed during the current step, kept so that the user can repeat them. */
+    /** The lines printed during the current lesson step, kept so that the user can have them printed again. */
     private final List<String> stepLines = new ArrayList<>();
 
     /**

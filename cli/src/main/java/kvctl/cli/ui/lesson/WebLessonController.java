@@ -19,7 +19,7 @@ public final class WebLessonController {
     /**
      * Creates the controller and publishes the list of lessons to the web UI.
      *
-     * @param clusterFactory opens the cluster for one run of a lesson
+     * @param clusterFactory connects to the cluster for one run of a lesson
      * @param eventSink receives the name and the JSON payload of each event for the web UI
      */
     public WebLessonController(
@@ -101,7 +101,8 @@ public final class WebLessonController {
         activeLesson.cluster().cancel();
         try {
             if (activeLesson.thread().isAlive()) {
-                activeLesson.thread().join(); // The wait is bounded, because every command of a lesson has a timeout.
+                // This join cannot block forever, because every command of a lesson has a timeout.
+                activeLesson.thread().join();
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

@@ -29,8 +29,8 @@ final class WebLessonView implements LessonView {
     private boolean isFrozen;
 
     /**
-     * The state sent to the web UI: {@code agree}, {@code guess} or {@code next} while waiting for user input,
-     * {@code done} or {@code failed} once the lesson has ended, and empty otherwise.
+     * The lesson's prompt state as sent to the web UI: {@code agree}, {@code guess} or {@code next} while waiting for
+     * user input, {@code done} or {@code failed} once the lesson has ended, and empty otherwise.
      */
     private String promptState = "";
 
@@ -43,7 +43,7 @@ final class WebLessonView implements LessonView {
     private volatile boolean isStopped;
 
     /**
-     * Creates the view and publishes its first slide.
+     * Creates the web view of a lesson and publishes its first slide.
      *
      * @param slides receives each slide as JSON
      */

@@ -66,7 +66,7 @@ public final class ExplainCommand {
     private String operation;
     private String keyArg;
 
-    /** The value argument as typed, or null for a read. */
+    /** The VALUE argument of the traced write as the user typed it, or null if the traced request is a read. */
     private @Nullable String valueArg;
 
     public ExplainCommand(Shell shell) {

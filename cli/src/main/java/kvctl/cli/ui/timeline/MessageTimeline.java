@@ -144,7 +144,8 @@ final class MessageTimeline {
             });
             flushMarkersUpTo(pendingMarkers, settledUs, marks);
             shell.console().flush();
-            if (!follow && !shell.isCancelled()) { // If the command was cancelled, the sleep call below aborts it.
+            if (!follow && !shell.isCancelled()) {
+                // If the command was cancelled, do not leave the loop here: the sleep call below aborts the command.
                 break;
             }
             shell.sleep(POLL_INTERVAL_MS);

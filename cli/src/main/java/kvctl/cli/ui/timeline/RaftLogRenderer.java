@@ -29,11 +29,11 @@ final class RaftLogRenderer {
     private final @Nullable Integer count;
     private final LogEntryTextIndex texts;
 
-    /** Maps each symbol used in the rendered logs to its explanation. */
+    /** The legend, which maps each symbol used in the rendered Raft logs to its explanation. */
     private final Map<String, String> legend = new LinkedHashMap<>();
 
     /**
-     * Creates a renderer for the logs of one group.
+     * Creates a renderer for the Raft logs of one group.
      *
      * @param count the number of entries to show, or null for as many as fit the terminal width
      */

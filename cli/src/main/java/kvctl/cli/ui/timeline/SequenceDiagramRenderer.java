@@ -36,9 +36,10 @@ final class SequenceDiagramRenderer {
     private String cachedTimeText;
 
     /**
-     * Creates a diagram with a column for the clients and one for each node.
+     * Creates a sequence diagram with a column for the clients and one for each node.
      *
-     * @param hasServices whether to add the services column now; otherwise it is added when a message first needs it
+     * @param hasServices whether to add the column for Maelstrom's built-in services now; otherwise it is added when a
+     *     message first needs it
      */
     SequenceDiagramRenderer(Console console, List<String> nodes, boolean hasServices) {
         this.console = console;

@@ -93,7 +93,7 @@ final class TimelineRenderer {
         Event event = each.event();
         String text = Bytes.toPrintable(Bytes.of(EventFormatter.format(map, event)), false);
         if (EventFormatter.isFaultEvent(event) || EventFormatter.isProgramWarning(event)) {
-            // The text of a fault or a program warning already names its nodes.
+            // Do not add the node's name: the text of a fault or an external program's warning already names its nodes.
             Color color = EventFormatter.isProgramWarning(event) ? Color.RED : Color.YELLOW;
             return List.of(time + " ".repeat(GAP) + console.colorize(color, text));
         }

@@ -126,7 +126,7 @@ public final class TopCommand implements Callable<Integer> {
                 return "kvctl";
             }
         } catch (UserException e) {
-            // There is no default cluster, so the command has to name the cluster.
+            // There is no default cluster, so the displayed command has to name the cluster with -c.
         }
         return "kvctl -c " + CliText.quote(target.name());
     }

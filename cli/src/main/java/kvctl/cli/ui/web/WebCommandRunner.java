@@ -38,7 +38,10 @@ final class WebCommandRunner {
         this.env = env;
     }
 
-    /** Opens the cluster for a lesson, in a separate shell whose output is discarded. */
+    /**
+     * Returns a handle through which a lesson controls the running cluster. Its commands run in a separate shell whose
+     * output is discarded.
+     */
     LessonCluster openLessonCluster() {
         Shell shell = openShell(OutputStream.nullOutputStream(), OutputStream.nullOutputStream());
         return new ShellLessonCluster(shell, commands.withShell(shell));

@@ -101,7 +101,7 @@ final class WebUiServer implements AutoCloseable {
         host = address.getHostString();
         guard = new WebUiAccessGuard(isReadOnly(), proxyHostNames);
         streamPermits = new Semaphore(isReadOnly() ? MAX_SPECTATOR_STREAMS : MAX_OWNER_STREAMS);
-        // Set TCP_NODELAY: the ten small events per second must not be delayed.
+        // Set TCP_NODELAY, so that the small server-sent events (ten per second) are not delayed.
         System.setProperty("sun.net.httpserver.nodelay", "true");
         System.setProperty("sun.net.httpserver.maxReqTime", "30"); // Time limit for receiving a request, in seconds.
         server = HttpServer.create(address, 0);
@@ -162,7 +162,7 @@ final class WebUiServer implements AutoCloseable {
         String method = exchange.getRequestMethod();
         StaticAsset file = method.equals("GET") ? findStaticFile(path) : null;
         if (viewers == null) {
-            // The HTML file declares the rest of the Content-Security-Policy.
+            // Only frame-ancestors is set here; raft.html itself declares the rest of the Content-Security-Policy.
             exchange.getResponseHeaders().set("Content-Security-Policy", "frame-ancestors 'none'");
             sendResponse(exchange, 200, "text/html", readResource("raft.html"));
         } else if (path.equals("events") && method.equals("GET")) {

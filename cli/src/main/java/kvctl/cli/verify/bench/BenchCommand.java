@@ -82,7 +82,7 @@ public final class BenchCommand implements Callable<Integer> {
     private final AckOption ack = new AckOption();
 
     /**
-     * Creates the command.
+     * Creates the {@code bench} command.
      *
      * @param clusterFactory connects to the cluster to measure
      */
@@ -244,8 +244,8 @@ public final class BenchCommand implements Callable<Integer> {
                 : result.all().count() == 0;
         boolean isFatal = failed && !stop.isStopRequested() && statistics.lastFailure() != null;
         if (plan.fill() || !isFatal) {
-            // If no request succeeded, the exception thrown below reports the failure. Pre-populating the keys (a fill)
-            // may have failed for only some of them, so it always prints the failure counts.
+            // If no request succeeded, the exception thrown below reports the failure instead. With --fill, which
+            // writes every key once, only some writes may have failed, so the failure counts are always printed.
             printFailures("failed: ", statistics);
         }
         if (isFatal) {

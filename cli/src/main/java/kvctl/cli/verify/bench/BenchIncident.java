@@ -59,8 +59,8 @@ record BenchIncident(Kind kind, String text, long fromNs, long toNs, TimeSeries.
     }
 
     /**
-     * Creates the incident for an election or a migration. It is dated by the first write that the new leader or owner
-     * served, if there is one, because that proves the change even before polling detects it.
+     * Creates the incident for an election or a shard migration. Its time is that of the first write that the new
+     * leader or owner served, if there is one, because that write proves the change even before polling detects it.
      */
     private static BenchIncident forElectionOrMigration(
             Kind kind, Timeline.LeaderOrOwnerChange change, IntPredicate shards, TimeSeries timeSeries) {

@@ -20,7 +20,7 @@ final class BenchOptions {
     private static final int DEFAULT_KEYS = 1_000;
     private static final int DEFAULT_VALUE_BYTES = 100;
 
-    /** The size of a YCSB record, which has ten fields of 100 bytes each. */
+    /** The value size for workloads of the YCSB benchmark, whose records have ten fields of 100 bytes each. */
     private static final int YCSB_VALUE_BYTES = 1_000;
 
     @Option(

@@ -71,8 +71,8 @@ record BenchPlan(
      */
     record Dataset(int keys, int keyBytes, int valueBytes, long seed, String prefix, List<Integer> shards) {
         /**
-         * A special key count meaning that each put inserts a new random key, and each read requests one of the
-         * inserted keys.
+         * A special value for the benchmark's key count, meaning that each put inserts a new random key, and each read
+         * requests one of the inserted keys.
          */
         static final int RANDOM_KEYS = 0;
 

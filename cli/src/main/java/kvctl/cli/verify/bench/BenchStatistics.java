@@ -52,8 +52,9 @@ final class BenchStatistics {
         if (!hasResponse) {
             hasResponse = true;
             lastResponseNs = atNs;
-        } else if (atNs - lastResponseNs
-                > 0) { // Threads may acquire this lock in a different order than they read the clock.
+        } else if (atNs - lastResponseNs > 0) {
+            // Ignore an older timestamp: threads may acquire the lock in a different order than they read the
+            // clock.
             longestGapNs = Math.max(longestGapNs, atNs - lastResponseNs);
             lastResponseNs = atNs;
         }

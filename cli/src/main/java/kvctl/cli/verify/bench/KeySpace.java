@@ -69,7 +69,7 @@ final class KeySpace {
         }
         int prefixShard = Shards.forPrefix(dataset.prefixBytes(), shardCount);
         if (prefixShard >= 0 && !selectedShards[prefixShard]) {
-            // Without this check, the search for keys in the selected shards would never finish.
+            // Reject the prefix; otherwise the search for keys in the selected shards would never finish.
             throw UserException.usage(
                     "All keys with --prefix '" + dataset.prefix() + "' belong to shard " + prefixShard + ", none to "
                             + dataset.shards().stream().map(String::valueOf).collect(Collectors.joining(", ")) + ".",

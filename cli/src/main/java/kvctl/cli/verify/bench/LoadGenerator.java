@@ -123,7 +123,7 @@ public final class LoadGenerator {
             long dueNs;
             synchronized (idleClients) {
                 if (idleClients.isEmpty()) {
-                    return; // This method runs again when a client becomes idle.
+                    return; // No client is free to send a request. Dispatching resumes when one becomes idle.
                 }
                 long nowNs = time.nowNs();
                 dueNs = plan.isOpenLoop() ? startNs + (long) (sentCount * 1e9 / plan.rate()) : nowNs;
@@ -222,7 +222,8 @@ public final class LoadGenerator {
                 PendingRequest request = new PendingRequest(op, keys.keyAt(keyIndex), inserts ? keyIndex : -1, dueNs);
                 execute(op, request.key()).whenComplete((response, error) -> onCompletion(request, response, error));
             } catch (RuntimeException | Error e) {
-                // The future would swallow the exception, and the run would never finish.
+                // Abort the benchmark explicitly: the calling future would swallow the exception, and the run would
+                // never finish.
                 abort(e);
             }
         }

@@ -113,7 +113,7 @@ public final class CheckCommand implements Callable<Integer> {
     private @Nullable String initial;
 
     /**
-     * Creates the command.
+     * Creates the {@code check} command.
      *
      * @param clusterFactory connects to the cluster to check
      */
@@ -218,7 +218,8 @@ public final class CheckCommand implements Callable<Integer> {
                 options.toArguments(),
                 reads == null && externalProgram
                         ? Reads.LINEARIZABLE.from(Reads.EACH)
-                        : reads, // Read from every node, because each one must return correct values.
+                        // For an external program, read from every node, because each one must return correct values.
+                        : reads,
                 options.ack.resolve(shell),
                 externalProgram ? new ExternalProgramReporter(shell) : null);
     }
@@ -267,7 +268,7 @@ public final class CheckCommand implements Callable<Integer> {
                 recording.timeline(),
                 "check, seed " + settings.seed());
         if (verdict.kind() == Verdict.Kind.VIOLATED && settings.findings() == null) {
-            // A reproduction script cannot replay the leader elections of a user's external program.
+            // External programs get no reproduction script, because it could not replay their leader elections.
             writeReproScript(
                     txnFinding == null
                             ? verdict
@@ -302,7 +303,7 @@ public final class CheckCommand implements Callable<Integer> {
 
     private void writeReproScript(Verdict verdict, CheckRun.Recording recording, RunSettings settings) {
         Path script = ReproScript.defaultPath(settings.report(), settings.seed());
-        // With --keep-going, the script continues even if one of its faults cannot be injected again.
+        // With --keep-going, the reproduction script continues even if one of its faults cannot be injected again.
         String command = shell.commandPrefix() + " -f " + CliText.quote(script.toString()) + " --keep-going";
         ReproScript reproScript =
                 ReproScript.forViolation(verdict, recording.timeline(), settings.workloadArgs(), command);

@@ -134,7 +134,7 @@ final class CheckOptions {
             throw UserException.usage("--ops-per-s must be 0 or more, not " + rate + ".", null);
         }
         long thinkMs = rate == 0 ? 0 : Math.max(1, 1000L * clients / rate);
-        if (findings != null) { // Keys stay below 2^31, because some programs parse them as 32-bit integers.
+        if (findings != null) { // Keys stay below 2^31, because some external programs parse them as 32-bit integers.
             long firstKey = (1 + Math.floorMod(findings.nextRunNumber(), 20_000L)) * MAX_KEYS;
             return new LinearizabilityWorkload.Options(clients, keys, seed(), thinkMs, Long.toString(firstKey), true);
         }

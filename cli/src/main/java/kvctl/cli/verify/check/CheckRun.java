@@ -28,8 +28,8 @@ final class CheckRun implements AutoCloseable {
     private static final long DRAIN_TIMEOUT_MS = 10_000;
 
     /**
-     * Per-key limit on search steps for checks made while the workload is running, so that they leave it enough CPU
-     * time.
+     * Per-key limit on search steps for linearizability checks made while the workload is running, so that they leave
+     * it enough CPU time.
      */
     private static final long MAX_INTERIM_SEARCH_STEPS = 100_000;
 

@@ -123,14 +123,16 @@ record FailingWindow(List<Row> rows, int totalOperations) {
                 set(op.value(), op.version());
             } else if (done && !op.effective()) {
                 if (op.version() != version) {
-                    // The rejected write saw a version other than the one that the replay has tracked for the key. If
-                    // both versions are known, the tracked value is no longer valid.
+                    // The rejected write saw a different key version than the one tracked while replaying the history.
+                    // If both versions are known, the tracked value is out of date.
                     known = known && (op.version() == Operation.NOT_TOLD || version == Operation.NOT_TOLD);
                     version = op.version() == Operation.NOT_TOLD ? version : op.version();
                 }
             } else if (done || op.kind() == Operation.Kind.PUT || op.kind() == Operation.Kind.APPEND) {
                 applyWrite(op, done ? op.version() : Operation.NOT_TOLD);
-            } else { // A CAS or delete with an unknown outcome, which may have had no effect.
+            } else {
+                // The operation is a CAS or delete with an unknown outcome. It may have had no effect, so the key's
+                // state is now unknown.
                 known = false;
                 version = Operation.NOT_TOLD;
             }

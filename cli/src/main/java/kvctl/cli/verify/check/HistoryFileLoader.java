@@ -101,7 +101,8 @@ final class HistoryFileLoader {
                     "The commands are read from standard input, so the history can't be read from it too.",
                     "check FILE");
         }
-        if (Files.isDirectory(file)) { // Opening a directory succeeds; only reading from it would fail.
+        if (Files.isDirectory(file)) {
+            // Reject a directory explicitly, because opening it would succeed and only reading from it would fail.
             throw UserException.usage("Cannot read " + file + ": it is a directory.", null);
         }
         try {

@@ -64,7 +64,8 @@ final class Nemesis implements AutoCloseable {
             injected = code == 0;
             logger.accept(fault.command() + (injected ? "" : "   (exit code " + code + ")"));
             if (!injected && code != ExitCode.CONFLICT.code()) {
-                // A conflict, for example with a change that is in progress, does not count as a nemesis failure.
+                // Skip a fault whose command failed. A conflict, for example with a configuration change in progress,
+                // does not count as a failure.
                 return;
             }
             synchronized (this) {

@@ -205,8 +205,8 @@ record NemesisSchedule(List<ScheduledFault> faults) {
     }
 
     /**
-     * Creates a fault that cuts off the leader, or the node at {@code nodeIndex} if the user's external program does
-     * not report its leader.
+     * Creates a fault that cuts off the leader. If the cluster runs the user's own Raft program and that program does
+     * not report its leader, the node at {@code nodeIndex} is cut off instead.
      */
     private static ScheduledFault createLeaderIsolationFault(
             FaultType kind, ClusterLayout layout, int nodeIndex, long atMs, long healAtMs) {

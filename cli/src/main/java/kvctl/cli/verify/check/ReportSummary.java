@@ -180,8 +180,8 @@ final class ReportSummary {
     }
 
     /**
-     * Appends the list of faults, elections and shard migrations that happened during or shortly before the failing
-     * window.
+     * Appends the list of faults, elections and shard migrations that happened during or shortly before the operations
+     * that demonstrate the violation.
      */
     private void appendNearbyEvents(StringBuilder out) {
         if (timeline == null) {
@@ -219,7 +219,7 @@ final class ReportSummary {
     }
 
     /**
-     * Adds an event for each group that had two leaders at the same time during the failing window. This happens when
+     * Adds a report event for each group that had two leaders at the same time during the violation. This happens when
      * the old leader has not yet learned that it was deposed.
      */
     private void addOverlappingLeaderEvents(List<Event> events) {

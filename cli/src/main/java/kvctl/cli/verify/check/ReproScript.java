@@ -24,7 +24,10 @@ import org.jspecify.annotations.Nullable;
  * @param lines the lines of the script
  */
 public record ReproScript(int includedFaults, int totalFaults, List<String> lines) {
-    /** A fault that was healed up to this long before the offending operations may still have caused the violation. */
+    /**
+     * A fault that was healed up to this long before the operations that demonstrate a violation may still have caused
+     * it.
+     */
     private static final long LOOKBACK_NS = 1_000_000_000;
 
     /**

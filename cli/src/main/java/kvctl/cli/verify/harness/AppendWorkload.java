@@ -91,8 +91,8 @@ public final class AppendWorkload implements CaseWorkload {
     }
 
     /**
-     * Waits until every client has had {@code countPerClient} more appends acknowledged. The original test suites set
-     * no time limit for this, so the timeout is generous.
+     * Waits until every client has had {@code countPerClient} more appends acknowledged. The original MIT 6.5840 tests
+     * set no time limit for this, so the timeout is generous.
      */
     public void awaitMoreAppends(int countPerClient) {
         List<Integer> before = workloadClients.stream()

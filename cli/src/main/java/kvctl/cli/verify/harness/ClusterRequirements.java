@@ -24,7 +24,7 @@ public record ClusterRequirements(int servers, Set<Capability> capabilities) {
         FAULTS,
         /** The nodes are local processes that can be killed and restarted. */
         KILLS,
-        /** Shard migrations are not paused, so groups can join and leave. */
+        /** The capability to migrate shards: migrations are not paused, so groups can join and leave. */
         MOVES
     }
 

@@ -24,8 +24,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class GroupFixture {
     /**
-     * The time limit for electing a leader. The original test suite polls for a leader ten times, about half a second
-     * apart.
+     * The time limit for electing a leader. The original MIT 6.5840 tests poll for a leader ten times, about half a
+     * second apart.
      */
     private static final long ELECTION_TIMEOUT_MS = 5_000;
 
@@ -38,8 +38,8 @@ public final class GroupFixture {
     private static final long LOSSY_REQUEST_TIMEOUT_MS = 1_000;
 
     /**
-     * The number of writes after which a case stops waiting for log compaction. A cluster that is configured for
-     * teaching has compacted its logs by then.
+     * The number of writes after which a test case stops waiting for log compaction. A cluster with the low snapshot
+     * threshold used for teaching has compacted its logs by then.
      */
     private static final int MAX_FILL_WRITES = 60_000;
 
@@ -272,7 +272,7 @@ public final class GroupFixture {
 
     /**
      * Performs one write and asserts that at least {@code replicaCount} members apply it within ten seconds, the limit
-     * of the original test suite.
+     * of the original MIT 6.5840 tests.
      *
      * @return the log index of the write
      */
@@ -431,16 +431,16 @@ public final class GroupFixture {
     }
 
     /**
-     * Emulates the unreliable network of the original test suite: messages are delayed by 0 to 26 ms, and 10% of them
-     * are dropped.
+     * Emulates the unreliable network of the MIT 6.5840 tests: messages are delayed by 0 to 26 ms, and 10% of them are
+     * dropped.
      */
     public FaultHandle makeNetworkUnreliable() {
         return injectDelayAndLoss(context, nodes);
     }
 
     /**
-     * Emulates the "long reordering" mode of the original test suite. That mode delays two thirds of the RPC replies,
-     * while this one delays a third of all messages.
+     * Emulates the "long reordering" network mode of the MIT 6.5840 tests. That mode delays two thirds of the RPC
+     * replies, while this one delays a third of all messages.
      */
     public FaultHandle injectMessageReordering() {
         return context.injectNetworkFaults(

@@ -19,8 +19,8 @@ public enum Suite {
     /** Tests a distributed lock that is built on the key-value store. */
     LOCK,
     /**
-     * The demos of {@code kvctl demo}, defined in {@code Demos}. They are not part of the course and are not listed in
-     * the catalogue of test cases.
+     * The demos of {@code kvctl demo}, defined in {@code ConsistencyDemos}. They are not part of the MIT 6.5840 course
+     * and are not listed in the catalogue of test cases.
      */
     DEMO;
 

@@ -42,7 +42,10 @@ public record TestCaseDefinition(
         return new TestCaseDefinition(suite, name, null, description, null, simulatedTest, null);
     }
 
-    /** Returns copies of the given cases that are assigned to a lab part of the course, such as {@code 3A}. */
+    /**
+     * Returns copies of the given test cases that are assigned to a lab part of the MIT 6.5840 course, such as
+     * {@code 3A}.
+     */
     public static List<TestCaseDefinition> withLabPart(String part, List<TestCaseDefinition> cases) {
         return cases.stream()
                 .map(each -> new TestCaseDefinition(

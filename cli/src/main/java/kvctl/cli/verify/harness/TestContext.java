@@ -169,7 +169,7 @@ public final class TestContext {
     // --- time and randomness ---
 
     /**
-     * Returns {@code fullValue} if the run uses the durations of the original test suites ({@code --full}), and
+     * Returns {@code fullValue} if the run uses the durations of the original MIT 6.5840 tests ({@code --full}), and
      * {@code quickValue} otherwise.
      */
     public int selectByRunLength(int quickValue, int fullValue) {
@@ -180,7 +180,10 @@ public final class TestContext {
         return random;
     }
 
-    /** Returns a time limit of the test suite multiplied by the {@code --patience} factor. */
+    /**
+     * Returns a time limit of the test suite multiplied by the {@code --patience} factor, with which the user scales
+     * all time limits.
+     */
     public long scaledLimitMs(long ms) {
         return Math.round(ms * options.patience());
     }
@@ -412,7 +415,8 @@ public final class TestContext {
     // --- clients ---
 
     /**
-     * Returns the client that all test cases share. Its request timeout is ten seconds, extended by {@code --patience}.
+     * Returns the client that all test cases share. Its request timeout is ten seconds, extended by the
+     * {@code --patience} time limit factor.
      */
     public KvClient client() {
         return client;
@@ -615,8 +619,8 @@ public final class TestContext {
     }
 
     /**
-     * Starts the given nodes and waits until they respond. The original test suites set no time limit for this, so the
-     * timeout is generous.
+     * Starts the given nodes and waits until they respond. The original MIT 6.5840 tests set no time limit for this, so
+     * the timeout is generous.
      */
     public void startNodes(Collection<String> nodes) {
         if (nodes.isEmpty()) {

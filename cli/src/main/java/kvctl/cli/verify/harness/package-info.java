@@ -3,9 +3,9 @@
  * behaves.
  *
  * <p>{@code TestContext} gives a case access to the clients, faults and node processes of a
- * {@link kvctl.cluster.Cluster}. {@code GroupFixture} drives a single Raft group, {@code ShardControllerFixture} reads
- * and changes the assignment of shards to groups, and {@code CaseLog} records the steps that they perform. A failed
- * assertion or an exceeded time limit throws {@code CaseFailedException}. However a case ends, {@code ClusterTeardown} restores the cluster
- * to its original state.
+ * {@link kvctl.cluster.Cluster}. {@code RaftGroupFixture} drives a single Raft group, {@code ShardControllerFixture}
+ * reads and changes the assignment of shards to groups, and {@code CaseLog} records the steps that they perform. A
+ * failed assertion or an exceeded time limit throws {@code CaseFailedException}. However a case ends,
+ * {@code ClusterTeardown} restores the cluster to its original state.
  */
 package kvctl.cli.verify.harness;

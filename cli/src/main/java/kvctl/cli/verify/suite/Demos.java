@@ -148,7 +148,8 @@ public final class Demos {
             resetAfterFailedAttempt(cut, leader);
             putWithQuorum(OLD_VALUE);
             leader = fixture.awaitLeader();
-            // The network partition will also isolate this client.
+            // The client is co-located with the leader, so isolating the leader also cuts the client off from the other
+            // nodes.
             KvClient client = context.newClientAt(leader, context.lenientTimeoutMs(LONG_TIMEOUT_MS));
             get(client, Reads.LINEARIZABLE);
             client.setRequestTimeoutMs(SHORT_TIMEOUT_MS);
@@ -158,7 +159,7 @@ public final class Demos {
                     () -> client.with(Ack.LEADER).putAsync(TestContext.toBytes(key), TestContext.toBytes(NEW_VALUE)));
             cut = fixture.isolate(List.of(leader), ": for a moment it still acts as the leader");
             Result response = context.await(put.exceptionally(error -> null), "put");
-            // Retry if the response came from a new leader instead of the isolated one.
+            // The demo needs a response from the isolated leader, so try again if a new leader responded instead.
             accepted = response != null && response.node().equals(leader) ? response : null;
         }
         context.assertCondition(
@@ -245,7 +246,9 @@ public final class Demos {
         return context.await(client.with(reads).getAsync(TestContext.toBytes(key)), "get");
     }
 
-    /** Performs a linearizable read, logs it, and asserts that it returns the expected value. */
+    /**
+     * Reads the demo's key at the given consistency level, logs the result, and asserts that it is the expected value.
+     */
     private void readAndAssert(Reads reads, String command, String expected, String explanation) {
         Result result = get(context.client(), reads);
         logResult(command, result, explanation);

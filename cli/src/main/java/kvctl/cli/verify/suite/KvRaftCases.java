@@ -46,15 +46,15 @@ public final class KvRaftCases {
      * runs.
      */
     private enum WorkloadVariation {
-        /** Messages are delayed and dropped, including those of the clients. */
+        /** In this workload variation, messages are delayed and dropped, including those of the clients. */
         UNRELIABLE,
         /** All members of the group are killed and restarted after each round of the workload. */
         RESTART,
-        /** The group is repeatedly split into random partitions. */
+        /** In this workload variation, the Raft group is repeatedly split into random network partitions. */
         PARTITION,
-        /** The logs are compacted first, so that recovery starts from a snapshot. */
+        /** In this workload variation, the Raft logs are compacted first, so that recovery starts from a snapshot. */
         SNAPSHOT,
-        /** All clients perform all kinds of operations on a shared set of keys. */
+        /** In this workload variation, all clients perform all kinds of operations on a shared set of keys. */
         RANDOM_KEYS
     }
 

@@ -119,8 +119,8 @@ public final class LockCases {
             }
             client.getAsync(lockKey).whenComplete((result, thrown) -> {
                 if (thrown == null && result.value() != null && Arrays.equals(result.value(), name)) {
-                    holdThenRelease(
-                            result.version()); // An earlier attempt acquired the lock, but its response was lost.
+                    // The lock already names this client: an earlier attempt acquired it, but the response was lost.
+                    holdThenRelease(result.version());
                 } else if (thrown == null && (result.value() == null || Arrays.equals(result.value(), FREE))) {
                     client.casAsync(lockKey, result.version(), name).whenComplete(this::onAcquireResponse);
                 } else {

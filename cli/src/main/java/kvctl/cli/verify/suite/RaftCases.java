@@ -178,7 +178,7 @@ public final class RaftCases {
         context.sleep(quietMs);
         long finalTerm = group.termOf(group.awaitLeader());
         context.recordMetric("term", finalTerm);
-        // The MIT 6.5840 test also does not fail on a term change; it only warns.
+        // A term change is not treated as a failure, because the MIT 6.5840 test only warns about it too.
         context.recordMetric("term changes", finalTerm - term);
     }
 

@@ -122,7 +122,7 @@ final class RaftSnapshotCases {
     private static void assertValuesServedBy(
             TestContext context, GroupFixture group, String node, String firstHalfValue, String secondHalfValue) {
         long term;
-        do { // Repeat if the term has changed, because another leader may have served the reads.
+        do { // Repeat the reads if the term has changed, because another leader may have served them.
             group.transferLeadershipTo(node);
             term = group.termOf(node);
             for (int i = 0; i < KEY_COUNT; i++) {

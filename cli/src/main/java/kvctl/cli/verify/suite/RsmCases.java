@@ -158,8 +158,8 @@ public final class RsmCases {
         context.logStep(
                 "all %d returned %d ms later, %d of them succeeded",
                 COMMAND_COUNT, ms, TestContext.countSucceeded(commands));
-        // The MIT 6.5840 test measures this duration at the server. Here it also includes the client's search for the
-        // new leader.
+        // The MIT 6.5840 test measures at the server how long the pending commands take to return. Here that time also
+        // includes the client's search for the new leader.
         context.assertWithinLimit("end", ms, context.scaledLimitMs(PARTITION_DURATION_MS));
         group.writeAndAwaitApplied(group.size());
     }

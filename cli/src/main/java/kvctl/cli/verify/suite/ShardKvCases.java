@@ -34,8 +34,8 @@ public final class ShardKvCases {
     private static final int KEY_COUNT = 10;
 
     /**
-     * The time limit for a leaving group to hand over its shards. The original suite sleeps this long before it kills
-     * the group.
+     * The time limit for a leaving group to hand over its shards. The original MIT 6.5840 test sleeps this long before
+     * it kills the group.
      */
     private static final long HANDOVER_LIMIT_MS = 1_000;
 

@@ -33,7 +33,7 @@ final class TestCaseRunner {
     private @Nullable RuntimeException teardownFailure;
 
     /**
-     * Creates a run and locks the cluster for it.
+     * Creates a test case runner and locks the cluster against concurrent test runs.
      *
      * @throws CaseFailedException if the cluster cannot be used
      */

@@ -135,7 +135,7 @@ public final class VerifyCommand implements Callable<Integer> {
         }
     }
 
-    /** Locks the cluster and creates a run, converting a failure into an error for the user. */
+    /** Locks the cluster and creates the runner for the test cases, converting a failure into an error for the user. */
     static TestCaseRunner startRun(
             Shell shell, TestContext context, CaseLog caseLog, RunListener report, StopSignalHandler stop) {
         try {

@@ -7,8 +7,8 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Records the faults that the nemeses of one shell have injected, and when, so that a concurrent check can include them
- * in its timeline. This class is thread-safe.
+ * Records the faults that the nemeses (background fault injectors) of one kvctl session have injected, and when, so
+ * that a concurrent linearizability check can include them in its timeline. This class is thread-safe.
  */
 public final class FaultLog {
     private final List<Timeline.FaultInterval> finished = new ArrayList<>();

@@ -41,8 +41,8 @@ public final class LinearizabilityWorkload {
     private static final long FAILURE_BACKOFF_MS = 20;
 
     /**
-     * The number of random outcomes from which a CAS chooses its expected version, which is either the last seen
-     * version or the one before it. The number is small so that some CAS operations succeed.
+     * The bound of the random number with which a CAS chooses its expected version: either the last seen version or the
+     * one before it. The bound is small so that some CAS operations succeed.
      */
     private static final int VERSION_GUESS_RANGE = 4;
 
@@ -104,12 +104,15 @@ public final class LinearizabilityWorkload {
         }
     }
 
-    /** Starts a single-key workload that runs in real time. */
+    /** Starts a workload of single-key operations (no transactions) that runs in real time. */
     public static LinearizabilityWorkload start(Recorder recorder, List<KvClient> connections, Options options) {
         return start(recorder, connections, options, Time.REAL);
     }
 
-    /** Starts a single-key workload that uses the given time source, such as a simulated clock. */
+    /**
+     * Starts a workload of single-key operations (no transactions) that uses the given time source, such as a simulated
+     * clock.
+     */
     public static LinearizabilityWorkload start(
             Recorder recorder, List<KvClient> connections, Options options, Time time) {
         return start(new LinearizabilityWorkload(recorder, null, options, time), connections, options);
@@ -201,7 +204,8 @@ public final class LinearizabilityWorkload {
                 (isLinKv ? sendLinKvRequest(keyIndex, key, roll) : sendRequest(keyIndex, key, roll))
                         .whenComplete((result, error) -> onCompletion(keyIndex, write, result, error));
             } catch (RuntimeException | Error e) {
-                // Handle the exception here, because the CompletableFuture would swallow it.
+                // Abort the workload here, because this code may run in a CompletableFuture callback, which would
+                // swallow the exception.
                 abort(e);
             }
         }

@@ -72,7 +72,8 @@ public final class SystemUnderTest implements AutoCloseable {
      * @param faults the active faults from any source, each as the command that would cause it and its start time on
      *     the {@link System#nanoTime} clock
      */
-    record ClusterSnapshot(Map<String, Leader> leaders, @Nullable String[] owners, Map<String, Long> faults) {}
+    record ClusterSnapshot(
+            Map<String, Leader> leaders, @Nullable String[] owners, Map<String, Long> faults) {}
 
     /**
      * The leader of a Raft group and its term.
@@ -104,7 +105,8 @@ public final class SystemUnderTest implements AutoCloseable {
         this.quietShell = new Shell(
                 Console.withCapturedOutput(discard, discard, shell.console().env()), settings.withFormat(Format.TSV));
         this.commands = commands.withShell(quietShell);
-        quietShell.enterRepl(); // Leave signal handling to the outer command.
+        // REPL mode makes this internal shell leave signal handling to the command that started the workload.
+        quietShell.enterRepl();
     }
 
     public ShardMap shardMap() {
@@ -272,7 +274,8 @@ public final class SystemUnderTest implements AutoCloseable {
             return verb == null
                     ? null
                     : new ActiveFault(verb + node, nanoTimeAtMillisAgo(System.currentTimeMillis() - run.sinceMs()));
-        } catch (UncheckedIOException e) { // The poll can proceed without the process state from the node's state file.
+        } catch (UncheckedIOException e) {
+            // If the node's state file is unreadable, the cluster poll continues without this node's process state.
             return null;
         }
     }
@@ -292,7 +295,7 @@ public final class SystemUnderTest implements AutoCloseable {
                                 fault.id(), new ActiveFault(fault.description(), nanoTimeAtMillisAgo(fault.ageMs()))));
             }
         } catch (ExecutionException | TimeoutException e) {
-            // The next poll retries the request.
+            // Ignore the failure, because the next cluster poll requests the node's faults again.
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

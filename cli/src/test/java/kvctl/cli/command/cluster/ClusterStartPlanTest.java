@@ -69,7 +69,10 @@ class ClusterStartPlanTest {
                 .isFalse();
     }
 
-    /** The option that deletes the data must be listed last and carry a warning. */
+    /**
+     * In the hint for a topology mismatch, the option that deletes the cluster's data must be listed last and carry a
+     * warning.
+     */
     @Test
     void mismatchHintListsOptionsThatKeepDataFirst() throws IOException {
         String three =

@@ -148,8 +148,8 @@ final class ConfigFileImportTest extends ImportTestBase {
             for (int i = random.nextInt(25); i >= 0; i--) {
                 text.append(fragments[random.nextInt(fragments.length)]);
             }
-            // End with blank lines, because {@code Properties} returns a spurious empty key for a lone backslash at the
-            // end of the file.
+            // End the generated text with blank lines, because {@code Properties} returns a spurious empty key for a
+            // lone backslash at the end of the file.
             text.append("\n\n");
             Map<?, ?> expected = parseWithJdkProperties(text.toString());
             assertThat(parseWithImportReader(text.toString()))

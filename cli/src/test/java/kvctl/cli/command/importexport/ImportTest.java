@@ -39,7 +39,7 @@ final class ImportTest extends FakeNodeTestBase {
         return Files.writeString(dir.resolve(name), text);
     }
 
-    /** The same two entries in many different file formats. */
+    /** Sample import files that contain the same two entries in many different formats. */
     private static final List<String> EQUIVALENT_FILES = List.of(
             "key,value\ncity,\"Zürich, CH\"\nsize,\"5\"\" pipe\"\n",
             "\"key\",\"value\"\n\"city\",\"Zürich, CH\"\n\"size\",\"5\"\" pipe\"\n",
@@ -397,7 +397,7 @@ final class ImportTest extends FakeNodeTestBase {
     void leaderlessClusterFailsImportWithShardError() throws IOException {
         node.setMode(FakeNode.Mode.LEADERLESS);
         String commandLine = "import '" + writeFile("x", "a 1\nb 2\n") + "' --timeout 300ms";
-        Awaitility.await() // Repeat, because a client retry in flight at the timeout gives another exit code.
+        Awaitility.await() // Repeat the import, because the exit code differs if the timeout interrupts a retry.
                 .untilAsserted(() -> assertThat(kv.connectAndRun(commandLine)).isEqualTo(5));
         assertThat(kv.err()).contains(": Shard ").doesNotContain("written");
     }

@@ -31,7 +31,7 @@ abstract class ImportTestBase extends FakeNodeTestBase {
         return readAndDeleteStoredEntries();
     }
 
-    /** Checks that the import fails with the message and stores nothing. */
+    /** Checks that the import fails with the given error message and stores nothing. */
     protected final void assertRejected(String name, String text, String message, String... options)
             throws IOException {
         assertThat(runImport(name, text.getBytes(UTF_8), options)).as(text).isEqualTo(2);

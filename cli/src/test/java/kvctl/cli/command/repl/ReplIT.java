@@ -91,7 +91,7 @@ final class ReplIT {
                 .pollInterval(Duration.ofSeconds(1))
                 .until(() -> {
                     boolean listed = terminal.captureScreen().contains("(* leads");
-                    if (!listed) { // Retries until the nodes have reported a leader.
+                    if (!listed) { // The completion list marks no leader yet, so request it again.
                         terminal.pressKey("C-c");
                         terminal.typeText("kill n");
                         terminal.pressKey("Tab");
@@ -114,7 +114,8 @@ final class ReplIT {
         clearScreen();
         typeAndAwaitEcho("put user:1");
         terminal.pressKey("Up");
-        // An inline suggestion does not move the cursor, so this waits for the history search.
+        // Wait until the history search has moved the cursor. The text alone proves nothing, because an inline
+        // suggestion shows it too.
         Awaitility.await().atMost(TmuxTerminal.TIMEOUT).until(() -> typedTextLength() > "put user:1".length());
         terminal.awaitText("> put user:1 'Anna K'");
         terminal.pressKey("Down");

@@ -363,7 +363,7 @@ final class ReplTest {
         try (ReplClusterPoller poller =
                 new ReplClusterPoller(Map.of("KVCTL_HOME", home.toString()), unreachable, notices -> {})) {
             Awaitility.await().until(() -> poller.latest().name() != null);
-            poller.switchCluster(settingsFor(node)); // The switch takes effect at the next poll.
+            poller.switchCluster(settingsFor(node)); // The poller switches to the new cluster at its next poll.
             poller.awaitFirstResult(5_000);
             assertThat(poller.latest().view()).isNotNull();
         }

@@ -107,7 +107,10 @@ final class OutputTest {
         return streams.out();
     }
 
-    /** jq 1.6 and JavaScript round the seed in this test to 4611686018427387904. */
+    /**
+     * jq 1.6 and JavaScript read numbers as doubles, and would round the "seed" field of this test to
+     * 4611686018427387904.
+     */
     @Test
     void largeJsonIntegersAreAlsoWrittenAsStrings() {
         JsonWriter json = new JsonWriter().beginContainer('{').fieldName("seed").numberValue((1L << 62) + 1);

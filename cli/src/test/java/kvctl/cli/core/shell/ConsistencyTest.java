@@ -37,7 +37,7 @@ final class ConsistencyTest extends FakeNodeTestBase {
     void C10_staleReadReportsItsFreshness() {
         assertSucceeds("1", "", "get", "a", "--read", "stale");
         assertSucceeds("1", "", "get", "a", "--read", "linearizable", "--from", "solo");
-        // This selects a single node, because the comma is part of the quoted key.
+        // The selector is not split at the comma, which is part of the quoted key, so it selects a single node.
         assertSucceeds("1", "", "get", "a", "--from", "leader-of:'a,b'");
         kv.run("get", "a", "--read", "stale:500ms", "-o", "json");
         assertThat(kv.out())

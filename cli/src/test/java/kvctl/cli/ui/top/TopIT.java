@@ -161,7 +161,10 @@ final class TopIT {
         terminal.awaitText("\n24 80\n");
     }
 
-    /** Mounts first the temporary directory and then the user's kvctl directory with {@code noexec}. */
+    /**
+     * Runs the REPL twice with a directory mounted {@code noexec}: first the temporary directory, then the user's kvctl
+     * directory.
+     */
     @Test
     @Order(9)
     void keyBindingsWorkWithNoexecDirectories() throws Exception {

@@ -129,7 +129,7 @@ final class BenchStatisticsTest {
         return statistics.snapshot(START_NS + atMs * MS).longestGapMs();
     }
 
-    /** Returns the failure of a request that definitely had no effect. */
+    /** Returns an exception for a failed request that definitely had no effect. */
     private static KvException definiteFailure() {
         try (KvClient client = KvClient.connect("127.0.0.1:1")) {
             return client.getAsync(new byte[0])
@@ -138,7 +138,7 @@ final class BenchStatisticsTest {
         }
     }
 
-    /** Returns the failure of a request whose outcome is unknown. */
+    /** Returns an exception for a failed request whose outcome is unknown. */
     private static KvException unknownOutcomeFailure() {
         return KvClient.failure(new IllegalStateException("odd"));
     }

@@ -62,7 +62,7 @@ final class TimeSeriesTest {
     @Test
     void electionIsDatedByNewLeadersFirstResponse() {
         recordWrite(1, 100, 105, "n1", 1);
-        recordWrite(2, 100, 900, "n3", 2); // This write goes to a different group.
+        recordWrite(2, 100, 900, "n3", 2); // This write goes to a group that the election does not affect.
         recordWrite(1, 200, 1_000, "n2", 1);
         recordWrite(1, 1_300, 1_305, "n2", 1);
         Timeline timeline = new Timeline(

@@ -45,7 +45,10 @@ final class SimulatedCasesTest {
         assertThat(SimulatedCase.run("UnreliableChurn", 8)).isNotEqualTo(hash);
     }
 
-    /** Injects bugs from {@code mutants.txt} and checks that the test case paired with each bug detects it. */
+    /**
+     * Injects the deliberate bugs listed in {@code mutants.txt} and checks that the test case paired with each bug
+     * detects it.
+     */
     @Tag("long")
     @ParameterizedTest
     @CsvSource({

@@ -38,8 +38,8 @@ record HttpAdapter(HttpPaths paths) implements ProtocolAdapter {
     }
 
     /**
-     * Returns false, because a simple server handles only one connection at a time, and a server that closes an idle
-     * connection would leave the outcome of a write unknown.
+     * Returns false, so that each request uses a new connection. A simple HTTP server handles only one connection at a
+     * time, and a server that closes an idle connection would leave the outcome of a write unknown.
      */
     @Override
     public boolean reusesConnections() {

@@ -14,7 +14,7 @@ import java.util.Optional;
 import java.util.stream.Stream;
 import kvctl.protocol.ListeningSocket;
 
-/** Checks which ports an external program listens on. Both checks block briefly. */
+/** Checks which ports an external program listens on. Its methods block briefly. */
 final class PortProbe {
     private static final int CONNECT_TIMEOUT_MS = 200;
 

@@ -13,8 +13,9 @@ enum CommitFailure {
     OTHER;
 
     /**
-     * Classifies the parts of a {@link KvException}. The protocol has no error code for a rejected increment, so the
-     * message identifies it. The whole message must match, because other messages can quote a user's key.
+     * Classifies a commit failure by the code, outcome and message of its {@link KvException}. The protocol has no
+     * error code for a rejected increment, so the message identifies it. The whole message must match, because other
+     * messages can quote a user's key.
      */
     static CommitFailure classify(KvException.Code code, KvException.Outcome outcome, String message) {
         if (outcome != KvException.Outcome.NOT_APPLIED) {

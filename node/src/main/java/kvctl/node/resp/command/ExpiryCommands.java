@@ -23,8 +23,8 @@ final class ExpiryCommands {
     private static final long MAX_TOLERANCE_MS = 500;
 
     /**
-     * Limits the tolerance used when comparing a millisecond expiry timestamp to 5% of the TTL, so that a short TTL can
-     * still be extended.
+     * The tolerance for comparing millisecond expiry times is at most the TTL divided by this number (5%), so that a
+     * short TTL can still be extended.
      */
     private static final long TOLERANCE_DIVISOR = 20;
 

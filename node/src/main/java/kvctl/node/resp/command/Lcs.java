@@ -36,7 +36,9 @@ final class Lcs {
             throw new RedisCommandException(
                     "ERR values are too long for LCS: the product of their lengths can't exceed " + MAX_TABLE_CELLS);
         }
-        txn.chargeWorkBudget(Long.BYTES * (int) cells); // Computing a table cell costs more than copying a byte.
+        // Charge eight bytes of work per cell of the LCS table, because computing a cell costs more than copying a
+        // byte.
+        txn.chargeWorkBudget(Long.BYTES * (int) cells);
         this.first = first;
         this.second = second;
         this.lengths = new char[(int) cells];

@@ -47,8 +47,8 @@ public final class OptimisticTxn {
     private final boolean maySpeculate;
 
     /**
-     * Among the conditions that were assumed to hold without reading their keys, the index of the first that the shard
-     * found to be false, or negative if there is none. All earlier ones held.
+     * The index of the first assumed condition that the shard found to be false, or negative if there is none. Assumed
+     * conditions are those added to the transaction without reading their keys. All earlier ones held.
      */
     private int failedAssumption = -1;
 
@@ -240,8 +240,8 @@ public final class OptimisticTxn {
         if (onlyIncremented
                 && condition.test() == Txn.Test.TTL_ABOVE
                 && condition.number() == Condition.hasNoTtl(key).number()) {
-            // Assume that the key has a TTL: INCR followed by EXPIRE NX is a rate limiter, whose counter usually has
-            // one already.
+            // Assume, without reading it, that the key already has a TTL. INCR followed by EXPIRE NX is the usual rate
+            // limiter pattern, and its counter mostly has one.
             assumptions.add(Condition.hasTtl(key));
             return false;
         }
@@ -273,7 +273,8 @@ public final class OptimisticTxn {
      */
     void put(byte[] key, byte[] value, long ttlMs) {
         if (ttlMs == Txn.KEEP_TTL && !canSkipReadingKey(key)) {
-            // Read the TTL: a key that is known to have none can be written with a CAS, which older nodes also support.
+            // Force a read of the key's TTL: a key that is known to have no TTL can be written with a CAS, which nodes
+            // of older releases also support.
             ttlMs(key);
         }
         chargeWorkBudget(value.length);

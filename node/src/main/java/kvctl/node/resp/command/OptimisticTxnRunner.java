@@ -136,8 +136,8 @@ public final class OptimisticTxnRunner {
                         return completedFuture(Reply.REPLY_TOO_LARGE);
                     }
                     if (fetched.size() > 1 && !gateway.memory().canHoldResponse(fetchedBytes)) {
-                        // Fail instead of waiting for memory, because other half-finished commands may need the same
-                        // memory.
+                        // Fail the command instead of waiting for memory, because other half-finished commands may need
+                        // the same memory.
                         return completedFuture(Reply.RESPONSE_BUDGET_EXCEEDED);
                     }
                     return to < keys.size() ? fetchBatch(keys, to) : runAttempt();
@@ -161,8 +161,8 @@ public final class OptimisticTxnRunner {
 
     private CompletableFuture<Reply> commit(OptimisticTxn attempt, Reply reply) {
         Txn txn = attempt.buildTxn();
-        // A short command can produce a 4 MiB value, which must reserve memory as if the client had sent it (HAZARDS
-        // A1).
+        // A short command can produce a 4 MiB value, so reserve memory for that value as if the client had sent it
+        // (HAZARDS A1).
         long growthBytes = txn.bytes() - requestBytes;
         long reservedBytes = growthBytes > MAX_UNRESERVED_GROWTH_BYTES ? growthBytes : 0;
         if (txn.problem() != null) {

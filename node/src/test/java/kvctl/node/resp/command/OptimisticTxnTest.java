@@ -63,8 +63,8 @@ final class OptimisticTxnTest {
     }
 
     /**
-     * The stored TTL differs slightly from the TTL that the same timestamp yields later, because of the latencies of
-     * the two commands.
+     * An absolute expiry time that equals the key's current one counts as neither greater (GT) nor less (LT), although
+     * the latencies of the two commands make the resulting TTLs differ slightly.
      */
     @ParameterizedTest
     @CsvSource({
@@ -101,7 +101,10 @@ final class OptimisticTxnTest {
         assertThat(attempt.missingKeys()).containsExactly(KEY);
     }
 
-    /** A cluster that has a node of an older release accepts a CAS but rejects transactions. */
+    /**
+     * Single-key writes must be expressible as a CAS, because a cluster that has a node of an older release accepts a
+     * CAS but rejects transactions.
+     */
     @ParameterizedTest
     @CsvSource({"incr k", "set k v xx keepttl", "setbit k 1 1", "getset k v"})
     void singleKeyWritesBecomeCasWithoutSpeculation(String command) {
