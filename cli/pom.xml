@@ -220,7 +220,7 @@
             </configuration>
           </execution>
           <execution>
-            <!-- Records the Git commit for kvctl.protocol.Build. Outside a Git clone, the resource is copied unchanged
+            <!-- Records the Git commit for kvctl.protocol.BuildInfo. Outside a Git clone, the resource is copied unchanged
                  from the sources. -->
             <id>commit</id>
             <phase>prepare-package</phase>

@@ -15,7 +15,7 @@ import java.util.TreeSet;
 import java.util.stream.Stream;
 import kvctl.TestSources.TestMethod;
 import kvctl.cli.command.script.FaultScript;
-import kvctl.cli.verify.suite.SimulatedCase;
+import kvctl.cli.verify.suite.SimulatedCaseRunner;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -47,7 +47,7 @@ class FaultMatrixTest {
             return fault;
         }
 
-        boolean isDeferred() {
+        boolean isTestingDeferred() {
             return tokensByKeyword.containsKey("later");
         }
 
@@ -67,7 +67,8 @@ class FaultMatrixTest {
     @Test
     void everyFaultIsCoveredInSimulationAndOnProcesses() throws IOException {
         List<FaultRow> all = readRows();
-        List<FaultRow> rows = all.stream().filter(row -> !row.isDeferred()).toList();
+        List<FaultRow> rows =
+                all.stream().filter(row -> !row.isTestingDeferred()).toList();
         TreeSet<String> scripts = new TreeSet<>();
         rows.forEach(row -> scripts.addAll(row.tokensForKeyword("script")));
         long inProcesses =
@@ -107,7 +108,7 @@ class FaultMatrixTest {
         Map<String, TestMethod> tests = new TreeMap<>();
         TestSources.findAllTests().forEach(test -> tests.put(test.toString(), test));
         for (FaultRow row : readRows()) {
-            assertThat(row.tokensForKeyword("case")).as(row.fault).allMatch(SimulatedCase::caseExists);
+            assertThat(row.tokensForKeyword("case")).as(row.fault).allMatch(SimulatedCaseRunner::caseExists);
             for (String kind : List.of("sim", "nodes", "process")) {
                 for (String name : row.tokensForKeyword(kind)) {
                     assertThat(tests).as("%s, %s", row.fault, kind).containsKey(name);

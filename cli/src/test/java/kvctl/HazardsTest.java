@@ -97,7 +97,7 @@ class HazardsTest {
 
     @Test
     void hazardIdsCountOnlyOnTestsThatRunInEveryBuild() {
-        List<TestMethod> found = TestSources.parseTests("X", """
+        List<TestMethod> found = TestSources.parseTestsRunInEveryBuild("X", """
                 /** Of a class: HAZARDS A1. */
                 class X {
                     // R2 in a comment, and "R3_inAString"
@@ -130,7 +130,7 @@ class HazardsTest {
         assertThat(hazardIdsOf(found.get(0))).containsExactly("D4", "D5", "E2", "R1");
         assertThat(hazardIdsOf(found.get(1))).isEmpty();
         assertThat(hazardIdsOf(found.get(2))).containsExactly("A5");
-        assertThat(TestSources.parseTests(
+        assertThat(TestSources.parseTestsRunInEveryBuild(
                         "Y", "@Tag(\"full\")\nclass Y {\n\n    @Test\n    void A7_ofTheClass() {}\n}\n"))
                 .isEmpty();
     }

@@ -100,7 +100,7 @@ final class LayeringTest {
             .that()
             .resideInAnyPackage(DETERMINISTIC_PACKAGES)
             .should()
-            .dependOnClassesThat(sideEffectClasses())
+            .dependOnClassesThat(ioAndConcurrencyClassPredicate())
             .because(DETERMINISM_REASON)
             .allowEmptyShould(true);
 
@@ -321,7 +321,7 @@ final class LayeringTest {
                             "are not history recorders",
                             each -> !each.getName().matches("kvctl.check.(Recorder|TxnWorkload)\\b.*"))))
             .should()
-            .dependOnClassesThat(sideEffectClasses()
+            .dependOnClassesThat(ioAndConcurrencyClassPredicate()
                     .or(resideInAnyPackage("kvctl.client..", "kvctl.protocol..")
                             .and(not(JavaClass.Predicates.belongToAnyOf(Txn.class)))))
             .orShould()
@@ -387,7 +387,7 @@ final class LayeringTest {
                 .allowEmptyShould(true);
     }
 
-    private static DescribedPredicate<JavaClass> sideEffectClasses() {
+    private static DescribedPredicate<JavaClass> ioAndConcurrencyClassPredicate() {
         return resideInAnyPackage(
                         "java.net..",
                         "java.nio.file..",

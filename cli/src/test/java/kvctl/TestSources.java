@@ -50,7 +50,7 @@ public final class TestSources {
         List<TestMethod> found = new ArrayList<>();
         for (Path file : listJavaFiles("src/test/java")) {
             String className = file.getFileName().toString().replace(".java", "");
-            found.addAll(parseTests(className, Files.readString(file)));
+            found.addAll(parseTestsRunInEveryBuild(className, Files.readString(file)));
         }
         return found;
     }
@@ -81,7 +81,7 @@ public final class TestSources {
      * Returns the test methods in one source file that run in every build, which excludes disabled tests and those
      * tagged {@code long} or {@code full}.
      */
-    static List<TestMethod> parseTests(String className, String source) {
+    static List<TestMethod> parseTestsRunInEveryBuild(String className, String source) {
         List<TestMethod> found = new ArrayList<>();
         Matcher declared = PACKAGE_DECLARATION.matcher(source);
         String packageName = declared.find() ? declared.group(1) : "";

@@ -47,7 +47,7 @@ public final class ReleasedNames {
     }
 
     /** Returns the names (such as options and JSON fields) that earlier releases have offered, by section heading. */
-    public Map<String, Set<String>> namesByHeading() {
+    public Map<String, Set<String>> releasedNamesBySection() {
         return released;
     }
 

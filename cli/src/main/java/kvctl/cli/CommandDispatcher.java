@@ -12,10 +12,10 @@ import kvctl.cli.command.cluster.LocalNodeProcessControl;
 import kvctl.cli.command.repl.Repl;
 import kvctl.cli.command.script.ScriptRunner;
 import kvctl.cli.core.options.TildeExpansion;
+import kvctl.cli.core.shell.CommandLineExecutor;
 import kvctl.cli.core.shell.CommandRunner;
+import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.HelpPrinter;
-import kvctl.cli.core.shell.LineExecutor;
-import kvctl.cli.core.shell.Settings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.WriteRequest;
 import kvctl.cli.core.syntax.CommandTable;
@@ -50,10 +50,10 @@ public final class CommandDispatcher implements CommandRunner {
     @Override
     public int run(String... args) {
         shell.resetSettings();
-        return execute(cachedTreeFor(args), args);
+        return expandTildesAndExecute(cachedTreeFor(args), args);
     }
 
-    private int execute(CommandLine tree, String... args) {
+    private int expandTildesAndExecute(CommandLine tree, String... args) {
         return tree.execute(TildeExpansion.expandArguments(shell, tree.getCommandSpec(), args));
     }
 
@@ -62,7 +62,7 @@ public final class CommandDispatcher implements CommandRunner {
      * a typographic dash (such as an em dash) instead of a hyphen is rejected. After {@code --}, such an argument is
      * ordinary text.
      */
-    int runWithProcessArguments(String... args) {
+    int runFromSystemShell(String... args) {
         for (String arg : args) {
             String problem = arg.equals("--") ? "" : Tokenizer.typographicDashError(arg);
             if ("".equals(problem)) {
@@ -105,7 +105,7 @@ public final class CommandDispatcher implements CommandRunner {
     public OptionalInt tryRunSimpleWrite(String... args) {
         try {
             WriteRequest write = WriteRequest.tryParseSimpleWrite(shell, args);
-            return write == null ? OptionalInt.empty() : OptionalInt.of(write.run(shell));
+            return write == null ? OptionalInt.empty() : OptionalInt.of(write.executeAndPrint(shell));
         } catch (RuntimeException e) {
             return OptionalInt.of(shell.errorReporter().report(e));
         }
@@ -113,9 +113,9 @@ public final class CommandDispatcher implements CommandRunner {
 
     @Override
     public int runNested(String... rawArgs) {
-        String[] args = LineExecutor.stripPastePrefix(rawArgs);
-        Settings outerSettings = shell.settings();
-        Settings base = shell.baseSettings();
+        String[] args = CommandLineExecutor.stripPastedPrompt(rawArgs);
+        GlobalSettings outerSettings = shell.settings();
+        GlobalSettings base = shell.baseSettings();
         String name = findCommandName(args);
         // Prefer the cached command tree, which holds the state of earlier commands. A running command is not
         // reentrant, however, so build a new tree if the nested command might be the same as the outer one.
@@ -123,7 +123,7 @@ public final class CommandDispatcher implements CommandRunner {
         CommandLine tree = mayBeRunning ? buildTree(name) : cachedTreeFor(args);
         shell.setBaseSettings(outerSettings);
         try {
-            return execute(tree, args);
+            return expandTildesAndExecute(tree, args);
         } finally {
             shell.setBaseSettings(base);
             // Restore the outer command's settings, because it continues and may run another nested command.
@@ -132,7 +132,7 @@ public final class CommandDispatcher implements CommandRunner {
     }
 
     @Override
-    public int validate(String... args) {
+    public int validateArguments(String... args) {
         try {
             cachedTreeFor(args).parseArgs(args);
             return 0;
@@ -277,7 +277,7 @@ public final class CommandDispatcher implements CommandRunner {
         public int execute(CommandLine.ParseResult result) {
             CommandSpec root = result.commandSpec().root();
             RootCommand options = (RootCommand) root.userObject();
-            shell.applySettings(options.applyOptionsTo(shell.baseSettings()));
+            shell.applySettings(options.overrideWithGlobalOptions(shell.baseSettings()));
             CommandLine.ParseResult last = result;
             while (last.hasSubcommand()) {
                 last = last.subcommand();
@@ -286,7 +286,7 @@ public final class CommandDispatcher implements CommandRunner {
                 return HelpPrinter.showCommandHelp(shell, last.commandSpec());
             }
             rejectUnknownOptions(result.originalArgs(), last);
-            if (last != result && options.hasStandaloneOption()) {
+            if (last != result && options.hasScriptOrVersionOption()) {
                 throw new CommandLine.ParameterException(
                         root.commandLine(),
                         "-e, -f, --keep-going, --echo, --dry-run and --version can't be combined with '"
@@ -297,11 +297,11 @@ public final class CommandDispatcher implements CommandRunner {
                         last.commandSpec().commandLine(),
                         "'" + last.commandSpec().qualifiedName() + "' needs a subcommand.");
             }
-            rejectIfUnsupported(last.commandSpec());
+            checkFormatAndStoreSupported(last.commandSpec());
             return new CommandLine.RunLast().execute(result);
         }
 
-        private void rejectIfUnsupported(CommandSpec command) {
+        private void checkFormatAndStoreSupported(CommandSpec command) {
             String[] names = command.qualifiedName().split(" ");
             CommandTable.CommandInfo row = CommandTable.lookup(Arrays.copyOfRange(names, 1, names.length));
             try {

@@ -67,7 +67,7 @@ final class HelpCommand implements Callable<Integer> {
         if (topics != null && topics.size() == 1 && !CommandTable.isTopLevelCommand(topics.get(0))) {
             for (CommandTable.HelpGroup group : CommandTable.helpGroups()) {
                 if (group.name().equals(topics.get(0))) {
-                    return HelpPrinter.showGroup(shell, command, group);
+                    return HelpPrinter.showHelpGroup(shell, command, group);
                 }
             }
             if (HelpTopics.printTopic(shell, topics.get(0))) {
@@ -79,7 +79,7 @@ final class HelpCommand implements Callable<Integer> {
                     .getOrDefault(name, command.subcommands().get(name.toLowerCase(Locale.ROOT)));
             if (next == null) {
                 throw UserException.usage(
-                        "Unknown command '" + name + "'." + Suggestions.suggestCommand(shell, command, name),
+                        "Unknown command '" + name + "'." + TypoSuggestions.suggestCommand(shell, command, name),
                         "kvctl help");
             }
             command = next.getCommandSpec();

@@ -6,8 +6,8 @@ import kvctl.cli.command.data.GetCommand;
 import kvctl.cli.command.data.IncrCommand;
 import kvctl.cli.command.node.NodeRunCommand;
 import kvctl.cli.core.output.Console;
-import kvctl.cli.core.output.Tty;
-import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.output.TtyDetector;
+import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.WriteRequest;
 import kvctl.cli.core.syntax.Tokenizer;
@@ -21,11 +21,11 @@ public final class Main {
 
     public static void main(String[] args) {
         Locale.setDefault(Locale.ROOT); // Other programs parse the output, so it must not depend on the locale.
-        if (Tty.IS_WINDOWS) {
+        if (TtyDetector.IS_WINDOWS) {
             System.err.println("kvctl runs on Linux and macOS; on Windows run it in WSL 2.");
             Runtime.getRuntime().halt(ExitCode.CONFIG.code());
         }
-        int code = run(Console.forStandardStreams(), RawArgumentReader.recoverOriginal(args));
+        int code = run(Console.forStandardStreams(), RawArgumentReader.recoverOriginalArguments(args));
         // Halt the JVM without waiting for background threads: everything that needs an orderly shutdown is already
         // closed.
         Runtime.getRuntime().halt(code);
@@ -37,22 +37,22 @@ public final class Main {
      */
     public static int run(Console console, String... args) {
         try {
-            Settings settings;
+            GlobalSettings settings;
             try {
-                settings = Settings.fromEnvironment(console.env());
+                settings = GlobalSettings.fromEnvironment(console.env());
             } catch (UserException e) {
                 console.printErr(e.getMessage() + "\nhint: " + e.hint());
                 return e.code().code();
             }
             try (Shell shell = new Shell(console, settings)) {
-                if (console.mayHandleSignals()) {
+                if (console.ownsProcessStreams()) {
                     Runtime.getRuntime().addShutdownHook(new InFlightWriteShutdownHook(shell));
                 }
                 boolean isNodeRun = args.length > 2 && args[0].equals("node") && args[1].equals("run");
                 Callable<Integer> fastPath =
-                        isNodeRun ? NodeRunCommand.tryFastParse(shell, args) : parseFastPath(shell, args);
+                        isNodeRun ? NodeRunCommand.tryParseWithoutPicocli(shell, args) : parseFastPath(shell, args);
                 if (fastPath == null) {
-                    return new CommandDispatcher(shell).runWithProcessArguments(args);
+                    return new CommandDispatcher(shell).runFromSystemShell(args);
                 }
                 shell.setBaseSettings(isNodeRun ? settings : settings.withoutAdminToken());
                 useEpollSelectorProvider();
@@ -87,7 +87,7 @@ public final class Main {
             return new IncrCommand(shell).withKey(args[1]);
         }
         WriteRequest write = WriteRequest.tryParseSimpleWrite(shell, args);
-        return write == null ? null : () -> write.run(shell);
+        return write == null ? null : () -> write.executeAndPrint(shell);
     }
 
     /**

@@ -16,7 +16,7 @@ final class RawArgumentReader {
      * character that the charset cannot represent, which under {@code LANG=C} is every non-ASCII character. If that may
      * have happened, the raw bytes are read from {@code /proc/self/cmdline}, where available.
      */
-    static String[] recoverOriginal(String[] args) {
+    static String[] recoverOriginalArguments(String[] args) {
         String charset = System.getProperty("sun.jnu.encoding", "UTF-8");
         boolean isLossless = charset.equalsIgnoreCase("UTF-8");
         for (String arg : args) {

@@ -5,11 +5,11 @@ import java.util.concurrent.Callable;
 import kvctl.cli.command.repl.Repl;
 import kvctl.cli.command.script.ScriptRunner;
 import kvctl.cli.core.options.DurationConverter;
-import kvctl.cli.core.output.Format;
+import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.OutputOptions;
 import kvctl.cli.core.shell.CommandRunner;
+import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.HelpOverview;
-import kvctl.cli.core.shell.Settings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
@@ -81,7 +81,7 @@ final class RootCommand implements Callable<Integer> {
             paramLabel = "FORMAT",
             description =
                     "auto, table, json, ndjson, csv, tsv or raw. auto is a table on a terminal, and tsv elsewhere (KVCTL_OUTPUT).")
-    private @Nullable Format format;
+    private @Nullable OutputFormat format;
 
     @Option(names = "--no-header", scope = ScopeType.INHERIT, description = "Omit the header row of csv and tsv.")
     private boolean noHeader;
@@ -118,16 +118,16 @@ final class RootCommand implements Callable<Integer> {
     @Option(
             names = "-e",
             paramLabel = "COMMAND",
-            converter = ScriptRunner.SourceArgument.Converter.class,
+            converter = ScriptRunner.ScriptSourceArgument.SequenceNumberingConverter.class,
             description = "Run this command. Multiple -e and -f options run in order.")
-    private @Nullable List<ScriptRunner.SourceArgument> lines;
+    private @Nullable List<ScriptRunner.ScriptSourceArgument> lines;
 
     @Option(
             names = "-f",
             paramLabel = "FILE",
-            converter = ScriptRunner.SourceArgument.Converter.class,
+            converter = ScriptRunner.ScriptSourceArgument.SequenceNumberingConverter.class,
             description = "Run the commands in this file; - is standard input.")
-    private @Nullable List<ScriptRunner.SourceArgument> files;
+    private @Nullable List<ScriptRunner.ScriptSourceArgument> files;
 
     @Option(
             names = "--keep-going",
@@ -158,20 +158,20 @@ final class RootCommand implements Callable<Integer> {
      * Returns the settings for the command that was just parsed: {@code base}, overridden by the global options on the
      * command line.
      */
-    Settings applyOptionsTo(Settings base) {
-        Settings.AuthOptions access = new Settings.AuthOptions(
+    GlobalSettings overrideWithGlobalOptions(GlobalSettings base) {
+        GlobalSettings.AuthOptions access = new GlobalSettings.AuthOptions(
                 tokenFile != null ? tokenFile : base.auth().tokenFile(),
                 tls != null ? tls : base.auth().tls(),
                 base.auth().isDataOnly());
         OutputOptions output = new OutputOptions(
-                format != null ? format : base.format(),
+                format != null ? format : base.outputFormat(),
                 base.output().header() && !noHeader,
                 base.output().vertical(),
                 color != null ? color : base.output().color(),
                 base.output().pager() && !noPager,
                 quiet || base.isQuiet(),
                 debug || base.isDebug());
-        return new Settings(
+        return new GlobalSettings(
                 cluster != null ? cluster : base.cluster(),
                 access,
                 output,
@@ -188,7 +188,7 @@ final class RootCommand implements Callable<Integer> {
      * Returns whether an option was given that cannot be combined with a subcommand, that is, a script option or
      * {@code --version}.
      */
-    boolean hasStandaloneOption() {
+    boolean hasScriptOrVersionOption() {
         return lines != null || files != null || keepGoing || echo || dryRun || version;
     }
 
@@ -205,7 +205,7 @@ final class RootCommand implements Callable<Integer> {
         // The global options given here apply to every command of the script or REPL session.
         shell.setBaseSettings(shell.settings());
         boolean script = lines != null || files != null || keepGoing || echo || dryRun;
-        if (!script && shell.console().inIsTty() && shell.console().outIsTty()) {
+        if (!script && shell.console().isStdinTty() && shell.console().isStdoutTty()) {
             return Repl.run(shell, commands);
         }
         return new ScriptRunner(shell, commands, new ScriptRunner.RunOptions(keepGoing, echo, dryRun))

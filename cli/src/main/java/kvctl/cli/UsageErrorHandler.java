@@ -6,7 +6,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import kvctl.cli.core.output.Format;
+import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.shell.HelpPrinter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
@@ -47,7 +47,7 @@ final class UsageErrorHandler
         RootCommand options = (RootCommand) command.getCommandSpec().root().userObject();
         // Apply the global options that were parsed before the error, so that -o json also applies to the error
         // message.
-        shell.applySettings(options.applyOptionsTo(shell.baseSettings()));
+        shell.applySettings(options.overrideWithGlobalOptions(shell.baseSettings()));
         if (options.isHelpRequested()) {
             return HelpPrinter.showCommandHelp(shell, command.getCommandSpec());
         }
@@ -72,7 +72,7 @@ final class UsageErrorHandler
     UserException toUserException(ParameterException error, List<String> args) {
         UserException translated = translateParseError(error, args);
         for (String arg : args) {
-            String invisible = arg.indexOf(' ') < 0 ? InvisibleCharacters.describe(arg) : null;
+            String invisible = arg.indexOf(' ') < 0 ? InvisibleCharacters.describeIfPresent(arg) : null;
             if (invisible != null) {
                 return new UserException(
                         translated.code(),
@@ -114,7 +114,7 @@ final class UsageErrorHandler
                 shell.setScriptPosition(shell.scriptPosition().atArgument(arg));
             }
             String stripped =
-                    PastedPromptDetector.isPromptOrListMarker(arg) ? stripPastedPrefix(command, args, arg) : null;
+                    PastedPromptDetector.isPromptOrListMarker(arg) ? stripPastedPromptPrefix(command, args, arg) : null;
             return stripped == null
                     ? unmatchedArgumentError(command, arg, escapedLine, helpHint, args)
                     : UserException.usage(
@@ -156,7 +156,7 @@ final class UsageErrorHandler
                 return shell.errorReporter().toUserException(e);
             }
         }
-        String expected = type == Format.class
+        String expected = type == OutputFormat.class
                 ? "auto, table, json, ndjson, csv, tsv or raw"
                 : type == long.class || type == Long.class || type == int.class || type == Integer.class
                         ? "a number"
@@ -180,7 +180,7 @@ final class UsageErrorHandler
      * Returns the command line without the leading prompt signs, list numbers and bullets that were pasted with it, or
      * null if no known command follows them.
      */
-    private static @Nullable String stripPastedPrefix(CommandLine command, List<String> args, String mark) {
+    private static @Nullable String stripPastedPromptPrefix(CommandLine command, List<String> args, String mark) {
         int first = args.indexOf(mark);
         while (first < args.size() && PastedPromptDetector.isPromptOrListMarker(args.get(first))) {
             first++;
@@ -200,7 +200,7 @@ final class UsageErrorHandler
         if (arg.startsWith("-") && arg.length() > 1) {
             List<String> optionNames = new ArrayList<>();
             command.getCommandSpec().options().forEach(option -> optionNames.addAll(List.of(option.names())));
-            String suggestion = arg.startsWith("--") ? Suggestions.suggestOption(arg, optionNames) : "";
+            String suggestion = arg.startsWith("--") ? TypoSuggestions.suggestOption(arg, optionNames) : "";
             if (!suggestion.isEmpty()) {
                 return UserException.usage(
                         "Unknown option '" + arg + "'" + describeLookalikeChar(arg) + "." + suggestion, helpHint);
@@ -212,7 +212,7 @@ final class UsageErrorHandler
             return UserException.usage("Unknown option '" + arg + "'." + dashHint, helpHint);
         }
         if (!command.getSubcommands().isEmpty()) {
-            String suggestion = Suggestions.suggestCommand(shell, command.getCommandSpec(), arg);
+            String suggestion = TypoSuggestions.suggestCommand(shell, command.getCommandSpec(), arg);
             return UserException.usage(
                     "Unknown command '" + arg + "'" + describeLookalikeChar(arg) + "." + suggestion,
                     suggestion.isEmpty() ? helpHint : null);
@@ -252,7 +252,7 @@ final class UsageErrorHandler
         }
         List<String> commandArgs = new ArrayList<>(args.subList(first, first + valueIndex));
         commandArgs.add(String.join(" ", args.subList(first + valueIndex, args.size())));
-        String line = commandPrefix(command, args) + " "
+        String line = commandLineThroughCommandName(command, args) + " "
                 + String.join(" ", commandArgs.stream().map(CliText::quote).toList());
         return line.length() < MAX_SUGGESTION_LENGTH ? "a value with spaces goes in quotes: " + line : helpHint;
     }
@@ -271,7 +271,7 @@ final class UsageErrorHandler
      * Returns the command line up to and including the command's name. This prefix may contain a parent command or an
      * option that selects the cluster.
      */
-    private static String commandPrefix(CommandSpec command, List<String> args) {
+    private static String commandLineThroughCommandName(CommandSpec command, List<String> args) {
         int end = args.indexOf(command.name()) + 1;
         return end == 0
                 ? command.qualifiedName()
@@ -299,10 +299,10 @@ final class UsageErrorHandler
      * that writes, the hint is therefore allowed only if the argument is a negative number and the command stores a
      * value.
      */
-    private static boolean isSafeToSuggestAsData(CommandSpec command, String arg) {
+    private static boolean isSafeToSuggestAsKeyOrValue(CommandSpec command, String arg) {
         String[] names = command.qualifiedName().split(" ");
         CommandTable.CommandInfo row = CommandTable.lookup(Arrays.copyOfRange(names, 1, names.length));
-        return row != null && row.effect() == CommandTable.Effect.READS
+        return row != null && row.effect() == CommandTable.ClusterEffect.READS
                 || hasPositionalParameter(command, "VALUE") && arg.matches("-[.]?[0-9].*");
     }
 
@@ -318,7 +318,7 @@ final class UsageErrorHandler
             return null;
         }
         int first = args.indexOf(command.name()) + 1;
-        String start = commandPrefix(command, args);
+        String start = commandLineThroughCommandName(command, args);
         StringBuilder before = new StringBuilder(start);
         StringBuilder after = new StringBuilder();
         for (int i = first; i < args.size(); i++) {
@@ -327,7 +327,7 @@ final class UsageErrorHandler
             if (option != null) {
                 boolean hasNext = option.arity().max() > 0 && arg.indexOf('=') < 0 && i + 1 < args.size();
                 before.append(' ').append(CliText.quote(arg)).append(hasNext ? " " + CliText.quote(args.get(++i)) : "");
-            } else if (looksLikeOption(arg) && !isSafeToSuggestAsData(command, arg)) {
+            } else if (looksLikeOption(arg) && !isSafeToSuggestAsKeyOrValue(command, arg)) {
                 return null;
             } else if (!after.isEmpty() || looksLikeOption(arg)) {
                 after.append(' ').append(CliText.quote(arg));

@@ -3,7 +3,7 @@ package kvctl.cli;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.output.JsonWriter;
 import kvctl.cli.core.shell.Shell;
-import kvctl.protocol.Build;
+import kvctl.protocol.BuildInfo;
 import picocli.CommandLine.Command;
 
 /** The {@code version} command, which prints the kvctl version, the Java version and the commit of the build. */
@@ -25,24 +25,24 @@ final class VersionCommand implements Callable<Integer> {
 
     static int printVersion(Shell shell) {
         String java = System.getProperty("java.version");
-        String commit = Build.CURRENT.commit();
-        if (shell.settings().format().isJson()) {
+        String commit = BuildInfo.CURRENT.commit();
+        if (shell.settings().outputFormat().isJson()) {
             shell.console()
                     .println(new JsonWriter()
                             .beginContainer('{')
-                            .fieldName("schema")
-                            .stringValue("kvctl/version/1")
-                            .fieldName("version")
-                            .stringValue(Build.CURRENT.version())
-                            .fieldName("java")
-                            .stringValue(java)
-                            .fieldName("commit")
-                            .stringValue(commit.isEmpty() ? null : commit)
+                            .writeFieldName("schema")
+                            .writeString("kvctl/version/1")
+                            .writeFieldName("version")
+                            .writeString(BuildInfo.CURRENT.version())
+                            .writeFieldName("java")
+                            .writeString(java)
+                            .writeFieldName("commit")
+                            .writeString(commit.isEmpty() ? null : commit)
                             .endContainer('}')
                             .toString());
         } else {
             shell.console()
-                    .println("kvctl " + Build.CURRENT.version() + " (Java " + java + ")"
+                    .println("kvctl " + BuildInfo.CURRENT.version() + " (Java " + java + ")"
                             + (commit.isEmpty() ? "" : ", commit " + commit));
         }
         return 0;

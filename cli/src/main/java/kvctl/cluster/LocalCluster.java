@@ -26,9 +26,9 @@ import kvctl.cluster.local.Launch;
 import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.local.StoredTopology;
 import kvctl.cluster.process.NodeLauncher;
+import kvctl.cluster.process.NodeProcessManager;
 import kvctl.cluster.process.NodeStartupCoordinator;
 import kvctl.cluster.process.ProcessFreezer;
-import kvctl.cluster.process.ProcessManager;
 import kvctl.cluster.view.ClusterView;
 import kvctl.cluster.view.Poll;
 import kvctl.node.topology.Topology;
@@ -61,7 +61,7 @@ public final class LocalCluster implements AutoCloseable {
     private final Path home;
     private final ClusterDir dir;
     private final Topology topology;
-    private final ProcessManager processManager;
+    private final NodeProcessManager processManager;
     private final Thread shutdownHook = new Thread(this::destroy, "kvctl-test-end");
     private final List<Cluster.ActiveFault> faults = new ArrayList<>();
 
@@ -78,7 +78,7 @@ public final class LocalCluster implements AutoCloseable {
         this.home = home;
         this.topology = topology;
         this.dir = ClusterDir.of(home, CLUSTER_NAME);
-        this.processManager = new ProcessManager(dir);
+        this.processManager = new NodeProcessManager(dir);
         Runtime.getRuntime().addShutdownHook(shutdownHook);
         StoredTopology.write(dir, topology);
         dir.makeToken();
@@ -92,7 +92,8 @@ public final class LocalCluster implements AutoCloseable {
             throw e;
         }
         this.client = client();
-        this.running = new RunningCluster(topology.shardMap(), credentials(), this::connect, new LocalProcesses());
+        this.running = new RunningCluster(
+                topology.shardMap(), credentials(), this::createClient, new LocalProcessController());
     }
 
     /** Implements {@link Cluster#start}. */
@@ -150,12 +151,15 @@ public final class LocalCluster implements AutoCloseable {
 
     private void startNodes(List<Topology.Node> nodes) throws IOException {
         NodeStartupCoordinator startup = new NodeStartupCoordinator(
-                dir, topology, new NodeLauncher(dir, dir.launch().orElseThrow(), System.getenv()), new NoOpProgress());
+                dir,
+                topology,
+                new NodeLauncher(dir, dir.launch().orElseThrow(), System.getenv()),
+                new NoOpProgressListener());
         startup.start(nodes);
         startup.awaitReady(WAIT_TIMEOUT_MS, () -> false);
     }
 
-    private static final class NoOpProgress implements NodeStartupCoordinator.ProgressListener {
+    private static final class NoOpProgressListener implements NodeStartupCoordinator.ProgressListener {
         private final long startNs = System.nanoTime();
 
         @Override
@@ -174,7 +178,7 @@ public final class LocalCluster implements AutoCloseable {
         }
     }
 
-    private final class LocalProcesses implements RunningCluster.Processes {
+    private final class LocalProcessController implements RunningCluster.Processes {
         @Override
         public void kill(Collection<String> nodes) {
             killNodes(List.copyOf(nodes));
@@ -199,7 +203,7 @@ public final class LocalCluster implements AutoCloseable {
 
     /** Creates a client that knows the addresses of all nodes. The caller must close it. */
     public KvClient client() {
-        return connect(0, REQUEST_TIMEOUT_MS);
+        return createClient(0, REQUEST_TIMEOUT_MS);
     }
 
     /**
@@ -207,10 +211,10 @@ public final class LocalCluster implements AutoCloseable {
      * other node. The caller must close it.
      */
     public KvClient clientBeside(String node) {
-        return connect(nodeId(node), REQUEST_TIMEOUT_MS);
+        return createClient(nodeId(node), REQUEST_TIMEOUT_MS);
     }
 
-    private KvClient connect(int colocatedNodeId, long timeoutMs) {
+    private KvClient createClient(int colocatedNodeId, long timeoutMs) {
         return KvClient.builder()
                 .at(colocatedNodeId)
                 .credentials(credentials())
@@ -289,7 +293,7 @@ public final class LocalCluster implements AutoCloseable {
      * @throws UserException if one of the nodes is down; none is paused then
      */
     public void pause(String... nodes) {
-        for (String node : requireAlive("pause", nodes)) {
+        for (String node : requireNodesAlive("pause", nodes)) {
             if (!paused.containsKey(node)) {
                 ProcessRef process = dir.run(node).orElseThrow().process();
                 runUninterruptibly(() -> paused.put(node, new ProcessFreezer(List.of(process))));
@@ -303,15 +307,15 @@ public final class LocalCluster implements AutoCloseable {
      * @throws UserException if one of the nodes is down; none is resumed then
      */
     public void resume(String... nodes) {
-        closeProcessFreezers(requireAlive("resume", nodes));
+        releasePausedProcesses(requireNodesAlive("resume", nodes));
     }
 
     private void killNodes(List<String> nodes) {
         runUninterruptibly(() -> processManager.kill(nodes));
-        closeProcessFreezers(nodes);
+        releasePausedProcesses(nodes);
     }
 
-    private void closeProcessFreezers(List<String> nodes) {
+    private void releasePausedProcesses(List<String> nodes) {
         for (String node : nodes) {
             ProcessFreezer freezer = paused.remove(node);
             if (freezer != null) {
@@ -320,7 +324,7 @@ public final class LocalCluster implements AutoCloseable {
         }
     }
 
-    private List<String> requireAlive(String verb, String... nodes) {
+    private List<String> requireNodesAlive(String verb, String... nodes) {
         List<String> names = validateNodeNames(nodes);
         for (String node : names) {
             if (!processManager.state(node).alive()) {

@@ -19,7 +19,7 @@ public final class RunningCluster extends Time.Real implements Cluster, AutoClos
     private final Connector connector;
     private final Processes processes;
     private final KvClient adminClient;
-    private final ClusterFaults faults;
+    private final ClusterFaultManager faults;
 
     /** A factory for clients of the cluster. */
     public interface Connector {
@@ -44,7 +44,7 @@ public final class RunningCluster extends Time.Real implements Cluster, AutoClos
         this.connector = connector;
         this.processes = processes;
         this.adminClient = connector.connect(0, ADMIN_TIMEOUT_MS);
-        this.faults = new ClusterFaults(adminClient, map, this);
+        this.faults = new ClusterFaultManager(adminClient, map, this);
     }
 
     @Override

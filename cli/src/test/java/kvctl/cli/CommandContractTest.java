@@ -17,7 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
 import kvctl.cli.core.output.Console;
-import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.text.Bytes;
@@ -76,7 +76,7 @@ final class CommandContractTest extends FakeNodeTestBase {
         assertOutput(
                 0,
                 "{\"schema\":\"kvctl/get/1\",\"key\":\"a\",\"value_base64\":\"gAE=\",\"version\":1,\"shard\":"
-                        + kvctl.protocol.Shards.forKey(Bytes.of("a"), FakeNode.SHARDS)
+                        + kvctl.protocol.Shards.forKey(Bytes.fromText("a"), FakeNode.SHARDS)
                         + ",\"group\":\"g1\",\"index\":1}\n",
                 "get",
                 "a",
@@ -162,17 +162,16 @@ final class CommandContractTest extends FakeNodeTestBase {
     }
 
     @Test
-    void waitReadyAcceptsSingleNodeName() {
+    void waitForReadyAcceptsNameOfOneNode() {
         assertOutput(0, "", "wait", "ready:solo");
         assertError(2, "There is no node 'n9'.", "wait", "ready:n9");
     }
 
     @Test
     void writeWithoutLeaderExitsWithCode5AndIsNotApplied() {
-        node.setMode(FakeNode.Mode.LEADERLESS);
-        Awaitility
-                .await() // Repeat until the exit code is 5 (no quorum). If a retry is in flight at the timeout, the
-                         // command reports an unknown outcome instead.
+        node.setResponseMode(FakeNode.ResponseMode.LEADERLESS);
+        Awaitility.await() // Repeat until the exit code is 5 (no quorum). If a retry is in flight at the timeout, the
+                // command reports an unknown outcome instead.
                 .untilAsserted(() -> assertThat(kv.connectAndRun("put a 1 --timeout 1s -o json"))
                         .isEqualTo(5));
         assertThat(kv.err())
@@ -182,11 +181,11 @@ final class CommandContractTest extends FakeNodeTestBase {
 
     @Test
     void timedOutWriteExitsWithCode6AndPrintsRequestId() {
-        node.setMode(FakeNode.Mode.UNRESPONSIVE);
+        node.setResponseMode(FakeNode.ResponseMode.UNRESPONSIVE);
         assertThat(kv.connectAndRun("put a 1 --timeout 300ms")).isEqualTo(6);
         assertThat(kv.err()).contains("it may still be applied (request ", "hint: repeat with --request-id ");
         String id = kv.err().replaceAll("(?s).*\\(request ([^)]+)\\).*", "$1");
-        node.setMode(FakeNode.Mode.OK);
+        node.setResponseMode(FakeNode.ResponseMode.OK);
         assertOutput(0, "", "put", "a", "1", "--request-id", id);
         assertThat(kv.run("put", "a", "1", "--request-id", "nonsense")).isEqualTo(2);
     }
@@ -289,7 +288,7 @@ final class CommandContractTest extends FakeNodeTestBase {
     }
 
     @Test
-    void clientIsColocatedWithNodeByNameOrRole() {
+    void clientAtCommandAcceptsNodeNameOrRole() {
         assertOutput(0, "", "client", "at", "solo");
         assertOutput(0, "", "client", "at", "leader-of:any key");
         assertError(2, "There is no node 'n9'.", "client", "at", "n9");
@@ -297,13 +296,13 @@ final class CommandContractTest extends FakeNodeTestBase {
     }
 
     @Test
-    void waitReturnsWhenConditionHoldsOrTimesOut() {
+    void waitCommandReturnsWhenConditionHoldsOrTimesOut() {
         assertOutput(0, "", "wait", "healthy");
         assertOutput(0, "", "wait", "leader(g1)");
         assertOutput(0, "", "wait", "leader(3)");
         assertOutput(0, "", "wait", "leader:g1");
         assertOutput(0, "", "wait", "leader-of:any key");
-        node.setMode(FakeNode.Mode.LEADERLESS);
+        node.setResponseMode(FakeNode.ResponseMode.LEADERLESS);
         assertThat(kv.connectAndRun("wait leader(g1) --timeout 200ms")).isEqualTo(10);
         assertThat(kv.err()).contains("Waited 200 ms for 'leader(g1)': g1 has no leader.");
         assertError(2, "There is no group 'g9'.", "wait", "leader(g9)");
@@ -311,7 +310,7 @@ final class CommandContractTest extends FakeNodeTestBase {
     }
 
     @Test
-    void failedExpectationExitsWithCode10() {
+    void failedExpectCommandExitsWithCode10() {
         kv.run("put", "a", "1");
         assertOutput(0, "", "expect", "get", "a", "1");
         assertError(10, "Expected '2' from 'get a', got '1'.", "expect", "get", "a", "2");
@@ -322,12 +321,12 @@ final class CommandContractTest extends FakeNodeTestBase {
         assertError(10, "Expected NOT_FOUND from 'get a', but it succeeded.", "expect-error", "NOT_FOUND", "get", "a");
         assertThat(kv.run("expect", "get", "b", "1")).isEqualTo(10);
         assertThat(kv.err()).startsWith("Expected '1' from 'get b', but it failed: Key 'b' not found");
-        node.setMode(FakeNode.Mode.LEADERLESS);
+        node.setResponseMode(FakeNode.ResponseMode.LEADERLESS);
         assertOutput(0, "", "expect-error", "--timeout", "1s", "NO_QUORUM,UNKNOWN_OUTCOME", "put", "k", "v");
     }
 
     @Test
-    void brokenPipeIsIgnoredUnlessCommandsRemain() {
+    void brokenPipeIsIgnoredUnlessScriptHasMoreCommands() {
         for (int i = 0; i < 50; i++) {
             kv.run("put", "k" + i, "v".repeat(1000));
         }
@@ -377,8 +376,8 @@ final class CommandContractTest extends FakeNodeTestBase {
     }
 
     @Test
-    void bugsWriteAReportAndExitWithCode1() throws IOException {
-        Shell shell = new Shell(kv.console(), Settings.fromEnvironment(kv.env));
+    void internalErrorWritesBugReportAndExitsWithCode1() throws IOException {
+        Shell shell = new Shell(kv.console(), GlobalSettings.fromEnvironment(kv.env));
         assertThat(shell.errorReporter().report(new IllegalStateException("boom")))
                 .isEqualTo(1);
         assertThat(kv.err())
@@ -417,7 +416,7 @@ final class CommandContractTest extends FakeNodeTestBase {
     @Test
     void everyCommandHasHelpWithExamplesFirst() {
         CommandDispatcher commands =
-                new CommandDispatcher(new Shell(new TestConsole().console(), Settings.fromEnvironment(Map.of())));
+                new CommandDispatcher(new Shell(new TestConsole().console(), GlobalSettings.fromEnvironment(Map.of())));
         for (String name : commands.commandTree().getSubcommands().keySet()) {
             assertThat(kv.run(name, "--help")).as(name).isZero();
             assertThat(kv.out())
@@ -434,7 +433,7 @@ final class CommandContractTest extends FakeNodeTestBase {
     @Test
     void helpTextsAreValidFormatStrings() {
         Deque<CommandSpec> pending = new ArrayDeque<>();
-        pending.add(new CommandDispatcher(new Shell(kv.console(), Settings.fromEnvironment(Map.of())))
+        pending.add(new CommandDispatcher(new Shell(kv.console(), GlobalSettings.fromEnvironment(Map.of())))
                 .commandTree()
                 .getCommandSpec());
         int texts = 0;
@@ -506,7 +505,7 @@ final class CommandContractTest extends FakeNodeTestBase {
     }
 
     @Test
-    void versionAndCompletionArePrinted() {
+    void versionAndCompletionScriptArePrinted() {
         assertThat(kv.run("--version")).isZero();
         assertThat(kv.out()).startsWith("kvctl ");
         assertThat(kv.run("--version", "-o", "json")).isZero();
@@ -522,13 +521,13 @@ final class CommandContractTest extends FakeNodeTestBase {
     void argumentsKeepTheirBytesInAnyLocale() {
         byte[] line = "java\0-jar\0kvctl.jar\0put\0k\0gr\u00fcn\0".getBytes(StandardCharsets.UTF_8);
         assertThat(RawArgumentReader.splitAtNulBytes(line)).endsWith("put", "k", "grün");
-        assertThat(Bytes.of(RawArgumentReader.splitAtNulBytes(new byte[] {'a', (byte) 0xff, 0})
+        assertThat(Bytes.fromText(RawArgumentReader.splitAtNulBytes(new byte[] {'a', (byte) 0xff, 0})
                         .get(0)))
                 .containsExactly('a', 0xff);
     }
 
     private static int shardOf(String key) {
-        return kvctl.protocol.Shards.forKey(Bytes.of(key), FakeNode.SHARDS);
+        return kvctl.protocol.Shards.forKey(Bytes.fromText(key), FakeNode.SHARDS);
     }
 
     @Test

@@ -23,7 +23,7 @@ import kvctl.node.kv.command.TxnCommand;
 import kvctl.protocol.Ack;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Frame;
-import kvctl.protocol.Frames;
+import kvctl.protocol.FrameCodec;
 import kvctl.protocol.Freshness;
 import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
@@ -35,7 +35,7 @@ import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Shards;
 import kvctl.raft.Entry;
-import kvctl.raft.Store;
+import kvctl.raft.RaftStore;
 import kvctl.storage.MemoryDisk;
 import kvctl.storage.Storage;
 import kvctl.storage.StorageConfig;
@@ -51,7 +51,7 @@ public final class FakeNode implements AutoCloseable {
     private static final long TERM = 3;
 
     /** How the fake node responds to key-value requests. */
-    public enum Mode {
+    public enum ResponseMode {
         OK,
         /** Rejects key-value requests because the group has no leader. */
         LEADERLESS,
@@ -67,7 +67,7 @@ public final class FakeNode implements AutoCloseable {
     private final KvStateMachine machine;
     private final List<Socket> sockets = new ArrayList<>();
     private final Thread acceptor;
-    private volatile Mode mode = Mode.OK;
+    private volatile ResponseMode mode = ResponseMode.OK;
     private volatile FakeShardedCluster shards;
     private final Set<String> writtenKeys = ConcurrentHashMap.newKeySet();
     private volatile long faultResponseDelayMs = -1;
@@ -81,10 +81,10 @@ public final class FakeNode implements AutoCloseable {
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
-        storage.restore(GROUP);
+        storage.loadRaftState(GROUP);
         machine = new KvStateMachine(
                 GROUP,
-                storage.tables(GROUP),
+                storage.groupTables(GROUP),
                 new TreeSet<>(List.of(0, 1, 2, 3)),
                 new WatchEventBuffer(1 << 16),
                 () -> nowMs);
@@ -119,11 +119,11 @@ public final class FakeNode implements AutoCloseable {
     public synchronized void advanceClock(long ms) {
         nowMs += ms;
         machine.shardClocks()
-                .shardsDueForTick()
+                .shardsDueForClockTick()
                 .forEach(shard -> commitAndApply(machine.shardClocks().encodeClockTick(shard, Limits.MAX_PAGE_ROWS)));
     }
 
-    public void setMode(Mode newMode) {
+    public void setResponseMode(ResponseMode newMode) {
         mode = newMode;
     }
 
@@ -164,15 +164,15 @@ public final class FakeNode implements AutoCloseable {
             DataInputStream in = new DataInputStream(new BufferedInputStream(socket.getInputStream()));
             OutputStream out = socket.getOutputStream();
             while (true) {
-                byte[] header = in.readNBytes(Frames.HEADER_BYTES);
-                if (header.length < Frames.HEADER_BYTES) {
+                byte[] header = in.readNBytes(FrameCodec.HEADER_BYTES);
+                if (header.length < FrameCodec.HEADER_BYTES) {
                     return;
                 }
-                int length = Frames.readBodyLength(header, 0, Limits.MAX_FRAME_BYTES);
-                byte[] frame = Arrays.copyOf(header, Frames.HEADER_BYTES + length);
-                in.readFully(frame, Frames.HEADER_BYTES, length);
-                Frame received = Frames.read(frame, Frames.HEADER_BYTES, length);
-                if (mode == Mode.OLD_RELEASE
+                int length = FrameCodec.readBodyLength(header, 0, Limits.MAX_FRAME_BYTES);
+                byte[] frame = Arrays.copyOf(header, FrameCodec.HEADER_BYTES + length);
+                in.readFully(frame, FrameCodec.HEADER_BYTES, length);
+                Frame received = FrameCodec.read(frame, FrameCodec.HEADER_BYTES, length);
+                if (mode == ResponseMode.OLD_RELEASE
                         && received instanceof Frame.Ask ask
                         && ask.request() instanceof Request.GetVersion) {
                     return; // Close the connection, as a real node does when it receives an unknown request type.
@@ -193,7 +193,7 @@ public final class FakeNode implements AutoCloseable {
                 }
                 Frame response = handleRequest(received);
                 if (response != null) {
-                    send(out, response);
+                    writeResponseFrame(out, response);
                 }
             }
         } catch (IOException | ProtocolException closed) {
@@ -201,9 +201,9 @@ public final class FakeNode implements AutoCloseable {
         }
     }
 
-    private static void send(OutputStream out, Frame response) throws IOException {
+    private static void writeResponseFrame(OutputStream out, Frame response) throws IOException {
         BytesWriter writer = new BytesWriter();
-        Frames.write(writer, response);
+        FrameCodec.write(writer, response);
         out.write(writer.array(), 0, writer.size());
     }
 
@@ -233,7 +233,7 @@ public final class FakeNode implements AutoCloseable {
         if (shardsResponse != null) {
             return shardsResponse == FakeShardedCluster.NO_RESPONSE ? null : shardsResponse;
         }
-        if (mode == Mode.LEADERLESS) {
+        if (mode == ResponseMode.LEADERLESS) {
             return new Response.Refused(Response.Code.NOT_LEADER, "no leader", 0);
         }
         if (request instanceof Request.ReadAs readAs) {
@@ -262,7 +262,7 @@ public final class FakeNode implements AutoCloseable {
             // The fake node does not long-poll, so the watch client polls again immediately. Pause briefly to avoid a
             // busy loop.
             LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(2));
-            return machine.readEvents(watch, watch.afterVersion());
+            return machine.readWatchEvents(watch, watch.afterVersion());
         }
         acceptedWriteCount++;
         if (request instanceof Request.Transact transact) {
@@ -271,7 +271,7 @@ public final class FakeNode implements AutoCloseable {
                     new TxnCommand(shard, transact.tag(), machine.shardClocks().issueTimestamp(shard), transact.txn())
                             .encode());
         }
-        return mode == Mode.UNRESPONSIVE ? null : applyWrite((Request.Write) request);
+        return mode == ResponseMode.UNRESPONSIVE ? null : applyWrite((Request.Write) request);
     }
 
     private static int shardOf(Request request) {
@@ -283,8 +283,8 @@ public final class FakeNode implements AutoCloseable {
     }
 
     private Response commitAndApply(byte[] command) {
-        List<Entry> entries = List.of(Entry.command(machine.lastApplied() + 1, TERM, command));
-        storage.save(List.of(new Store.StateUpdate(GROUP, null, null, entries, null)));
+        List<Entry> entries = List.of(Entry.ofCommand(machine.lastApplied() + 1, TERM, command));
+        storage.save(List.of(new RaftStore.RaftStateUpdate(GROUP, null, null, entries, null)));
         List<Object> replies = new ArrayList<>();
         storage.applyAtomically(() -> replies.addAll(machine.apply(entries)));
         return (Response) replies.get(0);
@@ -300,7 +300,7 @@ public final class FakeNode implements AutoCloseable {
                 "fake",
                 new int[] {1, 1, 1, 1},
                 new int[4],
-                List.of(new ShardMap.Group(1, "g1", List.of(1), mode == Mode.LEADERLESS ? 0 : 1)),
+                List.of(new ShardMap.Group(1, "g1", List.of(1), mode == ResponseMode.LEADERLESS ? 0 : 1)),
                 List.of(new ShardMap.Node(1, "solo", "127.0.0.1", server.getLocalPort())),
                 ShardMap.Steering.FREE);
     }
@@ -308,7 +308,7 @@ public final class FakeNode implements AutoCloseable {
     public static final NodeStatus.Store STORE_STATUS = new NodeStatus.Store(true, 2048, 61, 0, 1L << 40, 1 << 20);
 
     private NodeStatus status() {
-        boolean isLeader = mode != Mode.LEADERLESS;
+        boolean isLeader = mode != ResponseMode.LEADERLESS;
         NodeStatus.Replica replica = new NodeStatus.Replica(
                 1,
                 "g1",

@@ -12,7 +12,7 @@ import java.util.Deque;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.Tokenizer;
 import org.junit.jupiter.api.Test;
@@ -33,7 +33,7 @@ final class HelpExamplesTest {
 
     private final TestConsole kv = new TestConsole();
     private final CommandDispatcher commands =
-            new CommandDispatcher(new Shell(kv.console(), Settings.fromEnvironment(Map.of())));
+            new CommandDispatcher(new Shell(kv.console(), GlobalSettings.fromEnvironment(Map.of())));
 
     @Test
     void eachExampleIsValidCommandOnItsOwnLine() {
@@ -119,7 +119,7 @@ final class HelpExamplesTest {
                 return "the command is followed by a comment or other text";
             }
             String[] args = startsWithKvctl ? Arrays.copyOfRange(tokens, 1, tokens.length) : tokens;
-            if ((startsWithKvctl || isScriptCommand) && commands.validate(args) != 0) {
+            if ((startsWithKvctl || isScriptCommand) && commands.validateArguments(args) != 0) {
                 return kv.err().lines().reduce((before, last) -> last).orElse("it can't be parsed");
             }
         }

@@ -9,7 +9,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
-import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CommandTable;
 import kvctl.cluster.process.CdsArchive;
@@ -76,7 +76,7 @@ final class HelpTest {
      * the full JIT compiler and heap.
      */
     @Test
-    void launcherListsAllCpuIntensiveCommands() throws IOException {
+    void launcherScriptListsAllCpuIntensiveCommands() throws IOException {
         CommandTable.HelpGroup judge = CommandTable.helpGroups().stream()
                 .filter(group -> group.name().equals("judge"))
                 .findFirst()
@@ -90,7 +90,7 @@ final class HelpTest {
      * (CDS) archive before the JVM starts.
      */
     @Test
-    void launcherListsAllFastPathCommands() throws IOException {
+    void launcherScriptListsAllFastPathCommands() throws IOException {
         String casePattern = CdsArchive.FAST_PATH_COMMANDS.stream()
                 .map(line -> "yes" + line.split(" ")[0])
                 .distinct()
@@ -104,14 +104,15 @@ final class HelpTest {
      */
     @Test
     void commandTableMatchesCommandTree() {
-        CommandDispatcher commands = new CommandDispatcher(new Shell(kv.console(), Settings.fromEnvironment(Map.of())));
+        CommandDispatcher commands =
+                new CommandDispatcher(new Shell(kv.console(), GlobalSettings.fromEnvironment(Map.of())));
         Map<String, CommandLine> tree = commands.commandTree().getSubcommands();
         assertThat(tree.keySet())
                 .containsExactlyElementsOf(CommandTable.helpGroups().stream()
                         .flatMap(group -> group.commands().stream())
                         .toList());
         for (CommandTable.BeginnerCommand first : CommandTable.beginnerCommands()) {
-            assertThat(commands.validate(first.commandLine().split(" ")))
+            assertThat(commands.validateArguments(first.commandLine().split(" ")))
                     .as(first.commandLine())
                     .isZero();
         }

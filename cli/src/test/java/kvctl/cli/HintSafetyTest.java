@@ -27,7 +27,7 @@ final class HintSafetyTest extends FakeNodeTestBase {
                 "--dry-run delete keep",
                 "cluster down --pretend"
             })
-    void unknownOptionIsNotTurnedIntoAWrite(String line) {
+    void hintForUnknownOptionNeverSuggestsAWrite(String line) {
         kv.run("put", "keep", "me");
         assertThat(kv.run(line.split(" "))).isEqualTo(2);
         assertThat(kv.err()).doesNotContainPattern("kvctl (?!help).* -- ").doesNotContain("Did you mean");
@@ -36,7 +36,7 @@ final class HintSafetyTest extends FakeNodeTestBase {
 
     @ParameterizedTest
     @CsvSource({"-c other put k -5, kvctl -c other put k -- -5", "explain put k -5, kvctl explain put k -- -5"})
-    void suggestedCommandKeepsTheArgumentsBeforeItsName(String line, String suggested) {
+    void suggestionKeepsArgumentsThatPrecedeCommandName(String line, String suggested) {
         assertThat(kv.run(line.split(" "))).isEqualTo(2);
         assertThat(kv.err()).contains(suggested + "\n");
     }

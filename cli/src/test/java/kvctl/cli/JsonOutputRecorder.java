@@ -29,7 +29,7 @@ public final class JsonOutputRecorder {
     }
 
     /** Runs setup commands without recording their output. */
-    public void runSetup(String... lines) throws Exception {
+    public void runWithoutRecording(String... lines) throws Exception {
         for (String line : lines) {
             run(line).assertSuccess();
         }
@@ -64,7 +64,7 @@ public final class JsonOutputRecorder {
      * Runs a command line that must fail with {@code exitCode}, and records the fields of the JSON error on standard
      * error.
      */
-    public void recordError(String line, int exitCode) throws Exception {
+    public void recordJsonErrorFields(String line, int exitCode) throws Exception {
         addJsonFields(line, run("-o json " + line).assertExitCode(exitCode).err());
     }
 
@@ -93,7 +93,7 @@ public final class JsonOutputRecorder {
         names.addJsonFields(line, json);
     }
 
-    public void verifyReleasedFields() throws IOException {
+    public void assertNoReleasedFieldRemoved() throws IOException {
         names.assertNoneRemoved();
     }
 

@@ -164,7 +164,7 @@ final class LauncherIT {
 
     /** The launcher must detect a deleted working directory, because the JVM would crash with a stack trace. */
     @Test
-    void deletedWorkingDirectoryIsReportedOrReenteredIfRecreated() throws Exception {
+    void deletedWorkingDirectoryIsAnErrorUnlessRecreated() throws Exception {
         String directory = "'" + home.toRealPath().resolve("checkout") + "'";
         String enterAndDelete = "mkdir " + directory + "; cd " + directory + "; rmdir " + directory + "; ";
         ProcessResult deleted = run(Map.of("KVCTL_JAVA", JAVA), "sh", "-c", enterAndDelete + COMMAND + " version");
@@ -223,9 +223,9 @@ final class LauncherIT {
         ProcessResult full = run(env, "sh", "-c", COMMAND + " help >/dev/full; echo $?");
         assertThat(full.out).isEqualTo("13\n");
         assertThat(full.err).startsWith("Cannot write the output: ");
-        ProcessResult brokenPipe = run(env, "sh", "-c", pipeToClosedReader("help"));
+        ProcessResult brokenPipe = run(env, "sh", "-c", commandPipedToClosedReader("help"));
         assertThat(brokenPipe.err).isEqualTo("0\n");
-        ProcessResult more = run(env, "sh", "-c", pipeToClosedReader("-e help -e version"));
+        ProcessResult more = run(env, "sh", "-c", commandPipedToClosedReader("-e help -e version"));
         assertThat(more.err)
                 .startsWith("-e#2:1:1: The program that reads the output has exited")
                 .endsWith("\n13\n");
@@ -235,7 +235,7 @@ final class LauncherIT {
      * Returns a shell command line that pipes kvctl into a reader which closes the pipe before kvctl starts. The exit
      * code of kvctl is written to standard error.
      */
-    private String pipeToClosedReader(String args) {
+    private String commandPipedToClosedReader(String args) {
         String marker = "'" + home.resolve("left") + "'";
         return "rm -f " + marker + "; { until [ -e " + marker + " ]; do sleep 0.02; done; " + COMMAND + " " + args
                 + "; echo $? >&2; } | { exec <&-; : >" + marker + "; }";

@@ -32,26 +32,26 @@ final class ReleasedApiTest {
     @Test
     void releasedTypesKeepTheirMembers() throws Exception {
         api = new ReleasedNames("released-api.txt");
-        MainSources.classesContaining(API_PACKAGE).forEach(this::visitTypes);
+        ProductionSources.classesWithSourceMatching(API_PACKAGE).forEach(this::addTypesToApiListing);
         // Add these exceptions to the API listing explicitly: they are unchecked, so they do not appear in any method
         // signature.
-        visitTypes(UserException.class, TopologyException.class);
+        addTypesToApiListing(UserException.class, TopologyException.class);
         api.assertNoneRemoved();
     }
 
     /** Adds to the API listing every public kvctl class among the given types and their type arguments. */
-    private void visitTypes(Type... types) {
+    private void addTypesToApiListing(Type... types) {
         for (Type type : types) {
             if (type instanceof ParameterizedType generic) {
-                visitTypes(generic.getRawType());
-                visitTypes(generic.getActualTypeArguments());
+                addTypesToApiListing(generic.getRawType());
+                addTypesToApiListing(generic.getActualTypeArguments());
             } else if (type instanceof WildcardType wildcard) {
-                visitTypes(wildcard.getUpperBounds());
-                visitTypes(wildcard.getLowerBounds());
+                addTypesToApiListing(wildcard.getUpperBounds());
+                addTypesToApiListing(wildcard.getLowerBounds());
             } else if (type instanceof GenericArrayType array) {
-                visitTypes(array.getGenericComponentType());
+                addTypesToApiListing(array.getGenericComponentType());
             } else if (type instanceof Class<?> array && array.isArray()) {
-                visitTypes(array.getComponentType());
+                addTypesToApiListing(array.getComponentType());
             } else if (type instanceof Class<?> rawClass
                     && isKvctlClass(rawClass)
                     && isPublic(rawClass)
@@ -67,11 +67,11 @@ final class ReleasedApiTest {
      */
     private Set<String> collectSignatures(Class<?> type) {
         Set<String> signatures = new HashSet<>();
-        visitTypes(type.getGenericSuperclass());
-        visitTypes(type.getGenericInterfaces());
-        visitTypes(type.getClasses());
+        addTypesToApiListing(type.getGenericSuperclass());
+        addTypesToApiListing(type.getGenericInterfaces());
+        addTypesToApiListing(type.getClasses());
         if (type.isSealed()) {
-            visitTypes(type.getPermittedSubclasses());
+            addTypesToApiListing(type.getPermittedSubclasses());
         }
         if (type.getSuperclass() != null && type.getSuperclass() != Object.class && isPublic(type.getSuperclass())) {
             signatures.add("is " + type.getSuperclass().getTypeName());
@@ -80,26 +80,26 @@ final class ReleasedApiTest {
                 .filter(ReleasedApiTest::isPublic)
                 .forEach(each -> signatures.add("is " + each.getTypeName()));
         for (Field field : type.getFields()) {
-            visitTypes(field.getGenericType());
+            addTypesToApiListing(field.getGenericType());
             signatures.add(field.getName() + " " + field.getType().getTypeName());
         }
         for (Constructor<?> constructor : type.getConstructors()) {
-            addMethodOrConstructor(constructor, "new", "", signatures);
+            addExecutableSignature(constructor, "new", "", signatures);
         }
         for (Method method : type.getMethods()) {
             if (isKvctlClass(method.getDeclaringClass()) && !method.isBridge()) {
-                visitTypes(method.getGenericReturnType());
+                addTypesToApiListing(method.getGenericReturnType());
                 String name = (Modifier.isStatic(method.getModifiers()) ? "static " : "") + method.getName();
-                addMethodOrConstructor(
+                addExecutableSignature(
                         method, name, " " + method.getReturnType().getTypeName(), signatures);
             }
         }
         return signatures;
     }
 
-    private void addMethodOrConstructor(Executable executable, String name, String result, Set<String> signatures) {
-        visitTypes(executable.getGenericParameterTypes());
-        visitTypes(executable.getGenericExceptionTypes());
+    private void addExecutableSignature(Executable executable, String name, String result, Set<String> signatures) {
+        addTypesToApiListing(executable.getGenericParameterTypes());
+        addTypesToApiListing(executable.getGenericExceptionTypes());
         String call = Arrays.stream(executable.getParameterTypes())
                 .map(Class::getTypeName)
                 .collect(Collectors.joining(", ", name + "(", ")"));

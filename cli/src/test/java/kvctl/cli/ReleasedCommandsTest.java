@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.Map;
 import kvctl.ReleasedNames;
 import kvctl.cli.command.repl.MetaCommands;
-import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.text.ExitCode;
 import org.junit.jupiter.api.Test;
@@ -18,8 +18,9 @@ final class ReleasedCommandsTest {
     @Test
     void releasedCommandsKeepTheirOptions() throws IOException {
         ReleasedNames commands = new ReleasedNames("released-commands.txt");
-        Shell shell = new Shell(new TestConsole().console(), Settings.fromEnvironment(Map.of()));
-        addCommand("kvctl", new CommandDispatcher(shell).commandTree().getCommandSpec(), commands);
+        Shell shell = new Shell(new TestConsole().console(), GlobalSettings.fromEnvironment(Map.of()));
+        recordCommandAndOptionNames(
+                "kvctl", new CommandDispatcher(shell).commandTree().getCommandSpec(), commands);
         commands.addCurrentNames("kvctl repl", MetaCommands.NAMES);
         commands.assertNoneRemoved();
     }
@@ -39,7 +40,7 @@ final class ReleasedCommandsTest {
      * Records a command and its subcommands under all their aliases. The name of an option that takes a value is
      * recorded with a trailing {@code =}.
      */
-    private static void addCommand(String name, CommandSpec command, ReleasedNames commands) {
+    private static void recordCommandAndOptionNames(String name, CommandSpec command, ReleasedNames commands) {
         commands.addCurrentNames(name, List.of());
         for (OptionSpec option : command.options()) {
             String suffix = option.arity().max() > 0 ? "=" : "";
@@ -49,6 +50,8 @@ final class ReleasedCommandsTest {
                         Arrays.stream(option.names()).map(each -> each + suffix).toList());
             }
         }
-        command.subcommands().forEach((alias, sub) -> addCommand(name + " " + alias, sub.getCommandSpec(), commands));
+        command.subcommands()
+                .forEach((alias, sub) ->
+                        recordCommandAndOptionNames(name + " " + alias, sub.getCommandSpec(), commands));
     }
 }

@@ -53,14 +53,15 @@ final class ReleasedJsonTest {
 
     @Test
     void everyReleasedCommandHasRecordedJsonFieldsOrIsExempt() throws IOException {
-        Set<String> commands =
-                new ReleasedNames("released-commands.txt").namesByHeading().keySet();
+        Set<String> commands = new ReleasedNames("released-commands.txt")
+                .releasedNamesBySection()
+                .keySet();
         Set<String> unpinned = new TreeSet<>(commands);
         COMMANDS_WITHOUT_JSON
                 .values()
                 .forEach(exempt -> exempt.forEach(command -> unpinned.remove("kvctl " + command)));
         for (String file : RELEASED_FIELD_FILES) {
-            new ReleasedNames(file).namesByHeading().forEach((line, fields) -> {
+            new ReleasedNames(file).releasedNamesBySection().forEach((line, fields) -> {
                 if (!fields.isEmpty()) {
                     unpinned.remove(findInvokedCommand(line, commands));
                 }
@@ -94,8 +95,8 @@ final class ReleasedJsonTest {
         output.recordJson("simulate --seed 1 --nodes 3 --groups 1");
         output.recordCsvColumns("simulate --seed 1 --nodes 3 --groups 1");
         output.recordNdjson("simulate --seed 1 --nodes 3 --groups 1 --coverage");
-        output.recordError("-e 'client nowhere'", 2);
-        output.verifyReleasedFields();
+        output.recordJsonErrorFields("-e 'client nowhere'", 2);
+        output.assertNoReleasedFieldRemoved();
     }
 
     @Test
@@ -108,7 +109,7 @@ final class ReleasedJsonTest {
             recordStatusCommands(output);
             recordFaultCommands(output);
             recordReconfigurationCommands(output);
-            output.verifyReleasedFields();
+            output.assertNoReleasedFieldRemoved();
         }
     }
 
@@ -136,9 +137,9 @@ final class ReleasedJsonTest {
     private static void recordStatusCommands(JsonOutputRecorder output) throws Exception {
         output.recordJson("status", "shards", "locate city", "query");
         output.recordCsvColumns("status");
-        output.runSetup("kill n4");
+        output.runWithoutRecording("kill n4");
         output.recordJson("status");
-        output.runSetup("start n4", "wait healthy");
+        output.runWithoutRecording("start n4", "wait healthy");
     }
 
     private static void recordFaultCommands(JsonOutputRecorder output) throws Exception {
@@ -146,17 +147,17 @@ final class ReleasedJsonTest {
         output.recordJson("duplicate n1-n4 1%", "reorder n1-n4 1%", "disk n4 slow 1ms");
         output.recordJson("clock n4 rate 1.01", "faults", "heal");
         output.recordJson("transfer g1 n2", "campaign g1 n1");
-        output.runSetup("wait healthy");
+        output.runWithoutRecording("wait healthy");
     }
 
     private static void recordReconfigurationCommands(JsonOutputRecorder output) throws Exception {
         output.recordJson("replica add g1 n4 --plan", "replica add g1 n4 --wait", "replica remove g1 n4 --yes --wait");
         output.recordJson("replica move g1 n3 n4 --wait", "rebalance --without n4 --wait");
         output.recordJson("join g2 n1 n2 n3 --plan", "explain join g2 n1 n2 n3");
-        output.runSetup("wait migrated");
+        output.runWithoutRecording("wait migrated");
         output.recordJson("migrate throttle 1MiB/s", "migrate pause", "leave g2 --no-wait", "migrations");
         output.recordJson("migrate resume");
-        output.runSetup("wait migrated");
+        output.runWithoutRecording("wait migrated");
         output.recordJson("join g3 n1 n2 n3 --wait", "move 0 g3 --wait");
     }
 }

@@ -19,16 +19,16 @@ final class ReleasedKeywordsTest {
     @Test
     void enumConstantsUsedAsKeywordsAreNotRenamed() throws Exception {
         List<List<String>> enums = new ArrayList<>();
-        MainSources.classesContaining(Pattern.compile("\\benum [A-Z]"))
+        ProductionSources.classesWithSourceMatching(Pattern.compile("\\benum [A-Z]"))
                 .forEach(type -> collectEnumConstants(type, enums));
         ReleasedNames keywords = new ReleasedNames("released-keywords.txt");
-        keywords.namesByHeading()
+        keywords.releasedNamesBySection()
                 .forEach((heading, released) -> keywords.addCurrentNames(
                         heading,
                         Collections.max(
                                 enums,
-                                Comparator.comparingLong(
-                                                (List<String> constants) -> countReleasedConstants(constants, released))
+                                Comparator.comparingLong((List<String> constants) ->
+                                                countConstantsInReleasedSet(constants, released))
                                         .thenComparing(List::size, Comparator.reverseOrder()))));
         keywords.assertNoneRemoved();
     }
@@ -44,7 +44,7 @@ final class ReleasedKeywordsTest {
         }
     }
 
-    private static long countReleasedConstants(List<String> constants, Set<String> released) {
+    private static long countConstantsInReleasedSet(List<String> constants, Set<String> released) {
         return constants.stream().filter(released::contains).count();
     }
 }

@@ -88,7 +88,7 @@ final class ReleasedOptionsTest {
     }
 
     @Test
-    void oneWayPartitionCutsHalfAsManyLinks() {
+    void oneWayPartitionCutsHalfAsManyLinksAsTwoWay() {
         assertThat(runAndGetOutput("partition n1 --one-way -o json")).contains("\"rules\":3");
         assertThat(runAndGetOutput("partition n1 -o json")).contains("\"rules\":6");
     }
@@ -100,7 +100,7 @@ final class ReleasedOptionsTest {
         "replica move g1 n3 n4, n1 n2 n4",
         "rebalance --without n3, n1 n2 n4"
     })
-    void replicaChangeSupportsPlanExpectAndNoWaitOptions(String change, String nodes) {
+    void replicaCommandsSupportPlanAndExpectAndNoWaitOptions(String change, String nodes) {
         String before = runAndGetOutput("query");
 
         runAndGetOutput(change + " --plan");
@@ -121,7 +121,7 @@ final class ReleasedOptionsTest {
     }
 
     @Test
-    void leaveRequiresExpectedConfigurationNumberToMatch() {
+    void groupLeaveFailsIfExpectedConfigNumberDiffers() {
         String configNumber =
                 runAndGetOutput("join g2 n1 n2 n3 --wait").replaceFirst("(?s)^configuration (\\d+).*", "$1");
         String joined = runAndGetOutput("query");

@@ -10,7 +10,7 @@ import java.util.SplittableRandom;
 import java.util.random.RandomGenerator;
 import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.options.NodeSelector;
-import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.Tokenizer;
 import kvctl.cluster.SimulatedCluster;
@@ -30,7 +30,7 @@ public final class SimulatedShell implements AutoCloseable {
             "check", "demo", "doctor", "lesson", "nemesis", "repl", "top", "ui", "verify", "--rate", "--report");
 
     private static final CommandLine COMMAND_TREE = new CommandDispatcher(
-                    new Shell(new TestConsole().console(), Settings.fromEnvironment(Map.of())))
+                    new Shell(new TestConsole().console(), GlobalSettings.fromEnvironment(Map.of())))
             .commandTree();
 
     private final TestConsole kv = new TestConsole();
@@ -62,7 +62,9 @@ public final class SimulatedShell implements AutoCloseable {
         kv.env.put("KVCTL_HOME", home.toString());
         ShardMap.Node first = cluster.map().nodes().get(0);
         shell = new Shell(
-                kv.console(), Settings.fromEnvironment(kv.env).withCluster(first.host() + ":" + first.port()), cluster);
+                kv.console(),
+                GlobalSettings.fromEnvironment(kv.env).withCluster(first.host() + ":" + first.port()),
+                cluster);
         commands = new CommandDispatcher(shell);
     }
 

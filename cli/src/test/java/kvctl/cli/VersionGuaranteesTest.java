@@ -30,7 +30,7 @@ final class VersionGuaranteesTest {
         kvctl.close();
     }
 
-    private long runAndGetVersion(String command) {
+    private long runAndGetKeyVersion(String command) {
         String json = kvctl.run(command + " -o json").assertSuccess().out();
         return Long.parseLong(json.replaceFirst("(?s).*\"version\":(\\d+).*", "$1"));
     }
@@ -40,15 +40,15 @@ final class VersionGuaranteesTest {
     }
 
     @Test
-    void T6_restoringMissingKeysRevokesOldTokensAndCancelsWatches() {
-        long oldToken = runAndGetVersion("cas {r}lock 0 ann --ttl 10m");
-        long held = runAndGetVersion("put {r}held carl");
+    void T6_restoringMissingKeysRevokesFencingTokensAndCancelsWatches() {
+        long oldToken = runAndGetKeyVersion("cas {r}lock 0 ann --ttl 10m");
+        long held = runAndGetKeyVersion("put {r}held carl");
         kvctl.run("backup " + backup).assertSuccess();
-        long position = runAndGetVersion("delete {r}lock");
+        long position = runAndGetKeyVersion("delete {r}lock");
 
         kvctl.run("restore --missing " + backup).assertSuccess();
 
-        assertThat(runAndGetVersion("get {r}lock")).isGreaterThan(position).isLessThan(1L << 53);
+        assertThat(runAndGetKeyVersion("get {r}lock")).isGreaterThan(position).isLessThan(1L << 53);
         kvctl.run("txn if {r}lock version " + oldToken + " then put {r}text stale")
                 .assertExitCode(7);
         kvctl.run("txn if {r}held version " + held + " then put {r}text fine").assertSuccess();
@@ -63,15 +63,15 @@ final class VersionGuaranteesTest {
         kvctl.run("backup " + backup).assertSuccess();
         for (int seed = 2; seed <= 3; seed++) {
             kvctl.run("put lock bob").assertSuccess();
-            long lastToken = runAndGetVersion("put lock carl");
-            long inEmptyShard = runAndGetVersion("put other x");
+            long lastToken = runAndGetKeyVersion("put lock carl");
+            long inEmptyShard = runAndGetKeyVersion("put other x");
             kvctl.close();
             kvctl = new SimulatedShell(seed, 3, home);
 
             kvctl.run("restore " + backup).assertSuccess();
 
-            assertThat(runAndGetVersion("get lock")).isGreaterThan(lastToken);
-            assertThat(runAndGetVersion("put other x")).isGreaterThan(inEmptyShard);
+            assertThat(runAndGetKeyVersion("get lock")).isGreaterThan(lastToken);
+            assertThat(runAndGetKeyVersion("put other x")).isGreaterThan(inEmptyShard);
             runWatchCommand("lock", lastToken).assertExitCode(7);
         }
     }
@@ -82,11 +82,11 @@ final class VersionGuaranteesTest {
             kvctl.run("put busy " + i).assertSuccess();
         }
         kvctl.run("backup " + backup).assertSuccess();
-        long position = runAndGetVersion("put {q}a 1");
+        long position = runAndGetKeyVersion("put {q}a 1");
 
         assertThat(kvctl.run("restore " + backup).assertExitCode(7).err()).contains("This cluster has 2 keys");
 
-        assertThat(runAndGetVersion("put {q}b 2")).isEqualTo(position + 1);
+        assertThat(runAndGetKeyVersion("put {q}b 2")).isEqualTo(position + 1);
         assertThat(runWatchCommand("--prefix {q}", position).assertSuccess().out())
                 .contains("{q}b");
     }
@@ -104,8 +104,8 @@ final class VersionGuaranteesTest {
 
     @Test
     void watchCanStartAtCurrentKeyVersionAfterEventsAreDiscarded() {
-        long quiet = runAndGetVersion("put {q}quiet x");
-        long outdated = runAndGetVersion("put {q}changed x");
+        long quiet = runAndGetKeyVersion("put {q}quiet x");
+        long outdated = runAndGetKeyVersion("put {q}changed x");
         kvctl.run("put {q}changed y").assertSuccess();
         kvctl.run("backup " + backup).assertSuccess();
         // This restore discards all watch events but does not change any key.
@@ -122,11 +122,11 @@ final class VersionGuaranteesTest {
     @Test
     void requestIdReusedForDifferentWriteIsRejected() {
         String id = " --request-id 19a2b3c4d5e-7c1e9a0b12345678-1";
-        long version = runAndGetVersion("put n 1" + id);
+        long version = runAndGetKeyVersion("put n 1" + id);
         for (String other : new String[] {"put n 2", "put n 2 --ack leader", "incr n 5", "delete n"}) {
             assertThat(kvctl.run(other + id).assertExitCode(2).err()).contains("already used for another write");
         }
-        assertThat(runAndGetVersion("put n 1" + id)).isEqualTo(version);
+        assertThat(runAndGetKeyVersion("put n 1" + id)).isEqualTo(version);
         assertThat(kvctl.run("get n").out()).startsWith("1");
     }
 }

@@ -36,7 +36,7 @@ public final class SimulatedCluster implements Cluster {
     private final SimKvCluster cluster;
     private final ShardMap map;
     private final SimKvCluster.Client adminClient;
-    private final ClusterFaults faults;
+    private final ClusterFaultManager faults;
 
     /**
      * Starts all nodes and waits until the groups have leaders.
@@ -61,10 +61,12 @@ public final class SimulatedCluster implements Cluster {
         cluster = new SimKvCluster(new Simulation(seed), topology, false);
         map = topology.shardMap();
         adminClient = cluster.newClient();
-        faults = new ClusterFaults(adminClient.kv(), map, this);
-        cluster.enableFaultCommands().startAll();
+        faults = new ClusterFaultManager(adminClient.kv(), map, this);
+        cluster.enableFaultCommands().startAllNodes();
         cluster.await(
-                "leaders", () -> cluster.leader(1) != 0 && cluster.leader(ShardMap.CONTROLLER) != 0, WAIT_TIMEOUT_MS);
+                "leaders",
+                () -> cluster.leaderId(1) != 0 && cluster.leaderId(ShardMap.CONTROLLER) != 0,
+                WAIT_TIMEOUT_MS);
     }
 
     @Override
@@ -125,17 +127,17 @@ public final class SimulatedCluster implements Cluster {
 
     @Override
     public void kill(Collection<String> nodes) {
-        nodes.forEach(node -> cluster.crash(map.nodeId(node)));
+        nodes.forEach(node -> cluster.crashNode(map.nodeId(node)));
     }
 
     @Override
     public void start(Collection<String> nodes) {
-        nodes.forEach(node -> cluster.start(map.nodeId(node)));
+        nodes.forEach(node -> cluster.startNode(map.nodeId(node)));
     }
 
     /** Pauses the nodes, simulating SIGSTOP. */
     public void pause(Collection<String> nodes) {
-        servers(nodes).filter(SimServer::isRunning).forEach(SimServer::pause);
+        servers(nodes).filter(SimServer::isUpAndNotPaused).forEach(SimServer::pause);
     }
 
     public void resume(Collection<String> nodes) {
@@ -149,7 +151,7 @@ public final class SimulatedCluster implements Cluster {
     // --- final checks ---
 
     /** Waits until no operations are in flight and then compares all replicas. All faults must have been healed. */
-    public void awaitQuiescence() {
+    public void awaitQuiescenceAndVerify() {
         cluster.awaitQuiescenceAndVerify(WAIT_TIMEOUT_MS);
     }
 

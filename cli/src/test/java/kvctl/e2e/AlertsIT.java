@@ -44,7 +44,7 @@ final class AlertsIT {
     @TempDir
     Path temp;
 
-    private Kvctl kvctl;
+    private KvctlRunner kvctl;
     private Process prometheus;
     private String address;
 
@@ -76,27 +76,27 @@ final class AlertsIT {
 
     @Test
     void alertsFireOnFullDiskLeaderLossAndDataLoss() throws Exception {
-        kvctl = new Kvctl(temp.resolve("home"));
+        kvctl = new KvctlRunner(temp.resolve("home"));
         kvctl.startCluster("--name", "demo", "--groups", "1");
         startPrometheus();
-        awaitFiring("BackupIsOld");
+        awaitAlertsFiring("BackupIsOld");
         kvctl.run("-e", "put city Delhi", "-e", "get city", "-e", "backup " + temp.resolve("demo.backup"))
-                .succeeds();
+                .assertSuccess();
         awaitAlertsResolved();
         assertThat(runPromtool(httpGet("127.0.0.1:" + kvctl.basePort(), "/metrics"), "check", "metrics"))
                 .isEmpty();
         assertEveryPanelHasData();
 
-        kvctl.run("disk", "n1", "full").succeeds();
-        awaitFiring("NodeIsFull", "FaultIsActive");
-        assertThat(kvctl.run("doctor").fails(10).out()).contains("n1 is full");
-        kvctl.run("heal").succeeds();
+        kvctl.run("disk", "n1", "full").assertSuccess();
+        awaitAlertsFiring("NodeIsFull", "FaultIsActive");
+        assertThat(kvctl.run("doctor").assertExitCode(10).out()).contains("n1 is full");
+        kvctl.run("heal").assertSuccess();
         awaitAlertsResolved();
 
-        kvctl.run("-e", "transfer g1 n1", "-e", "kill n1").succeeds();
-        awaitFiring("NodeIsDown", "PeerIsOutOfReach", "GroupCannotLoseANode");
-        kvctl.run("kill", "n2").succeeds();
-        awaitFiring("GroupHasNoLeader", "GroupHasNoMajority");
+        kvctl.run("-e", "transfer g1 n1", "-e", "kill n1").assertSuccess();
+        awaitAlertsFiring("NodeIsDown", "PeerIsOutOfReach", "GroupCannotLoseANode");
+        kvctl.run("kill", "n2").assertSuccess();
+        awaitAlertsFiring("GroupHasNoLeader", "GroupHasNoMajority");
 
         for (String node : List.of("n1", "n2")) {
             Path data = kvctl.clusterDir("demo").dataDir(node);
@@ -104,14 +104,15 @@ final class AlertsIT {
             Files.delete(data.resolveSibling("origin"));
             Files.delete(data.resolveSibling("origin.copy"));
         }
-        kvctl.run("start", "n1", "n2", "--wait", "0").succeeds();
+        kvctl.run("start", "n1", "n2", "--wait", "0").assertSuccess();
         assertEventually(() -> assertThat(firingAlerts())
                 .contains("DiskIsLost", "GroupHasNoMajority")
                 .doesNotContain("NodeIsDown"));
-        assertEventually(() -> assertThat(kvctl.run("doctor").fails(10).out()).contains("lost most of their disks"));
+        assertEventually(
+                () -> assertThat(kvctl.run("doctor").assertExitCode(10).out()).contains("lost most of their disks"));
 
-        kvctl.run("kill", "all").succeeds();
-        awaitFiring("GroupIsSilent");
+        kvctl.run("kill", "all").assertSuccess();
+        awaitAlertsFiring("GroupIsSilent");
     }
 
     /**
@@ -166,7 +167,7 @@ final class AlertsIT {
                 .untilAsserted(assertion);
     }
 
-    private void awaitFiring(String... alerts) {
+    private void awaitAlertsFiring(String... alerts) {
         assertEventually(() -> assertThat(firingAlerts()).contains(alerts));
     }
 

@@ -14,11 +14,11 @@ final class ApplyTopologyIT {
     @TempDir
     private static Path home;
 
-    private static Kvctl kvctl;
+    private static KvctlRunner kvctl;
 
     @BeforeAll
     static void startCluster() throws Exception {
-        kvctl = new Kvctl(home);
+        kvctl = new KvctlRunner(home);
         kvctl.startCluster("--nodes", "5", "--groups", "1");
     }
 
@@ -28,7 +28,7 @@ final class ApplyTopologyIT {
     }
 
     @Test
-    void applyMovesControllerAndListsChangesThatNeedRestart() throws Exception {
+    void applyMovesControllerGroupAndListsChangesThatNeedRestart() throws Exception {
         int port = kvctl.basePort();
         Path file = Files.writeString(home.resolve("edited.yaml"), """
                 cluster: demo
@@ -38,13 +38,13 @@ final class ApplyTopologyIT {
                 groups: { g1: [n1, n2, n3, n4, n5] }
                 """.formatted(port));
         String[] apply = {"cluster", "up", "-f", file.toString(), "--apply"};
-        assertThat(kvctl.run(apply).succeeds().err())
+        assertThat(kvctl.run(apply).assertSuccess().err())
                 .containsPattern("replica move controller n\\d n\\d")
                 .contains("now matches " + file);
-        assertThat(kvctl.run("status", "-o", "json").succeeds().out())
+        assertThat(kvctl.run("status", "-o", "json").assertSuccess().out())
                 .containsPattern("\"group\":\"controller\"[^\\]]*\"n3\"[^\\]]*\"n4\"[^\\]]*\"n5\"");
         Files.writeString(file, Files.readString(file) + "read: stale\n");
-        assertThat(kvctl.run(apply).succeeds().err())
+        assertThat(kvctl.run(apply).assertSuccess().err())
                 .contains(
                         "the cluster needs a restart for: read.",
                         "To restart it: kvctl cluster down demo, then kvctl cluster up -f " + file)

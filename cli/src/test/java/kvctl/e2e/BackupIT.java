@@ -38,17 +38,17 @@ final class BackupIT {
     @TempDir
     private static Path temp;
 
-    private static Kvctl kvctl;
+    private static KvctlRunner kvctl;
 
     @BeforeAll
     static void startCluster() throws Exception {
-        kvctl = new Kvctl(temp.resolve("home"));
+        kvctl = new KvctlRunner(temp.resolve("home"));
         kvctl.startCluster("--name", "three", "--groups", "3");
         kvctl.run("bench", "--fill", "--keys", KEYS, "--prefix", "k:", "--clients", "64")
-                .succeeds();
-        kvctl.run("-e", "put k:7 seven", "-e", "put ending x --ttl 2h").succeeds();
-        kvctl.run("put", "gone", "x").succeeds();
-        kvctl.run("delete", "gone").succeeds();
+                .assertSuccess();
+        kvctl.run("-e", "put k:7 seven", "-e", "put ending x --ttl 2h").assertSuccess();
+        kvctl.run("put", "gone", "x").assertSuccess();
+        kvctl.run("delete", "gone").assertSuccess();
     }
 
     @AfterAll
@@ -59,21 +59,23 @@ final class BackupIT {
     @Order(2)
     @Test
     void restoresAllKeysIntoDifferentTopology() throws Exception {
-        kvctl.run("-e", "start all", "-e", "wait healthy").succeeds();
+        kvctl.run("-e", "start all", "-e", "wait healthy").assertSuccess();
         String file = temp.resolve("all.backup").toString();
         String saved = scanKeysAndValues();
         long deletedKeyVersion = putAndGetVersion("gone");
-        try (KvClient client = Kvctl.newClient(kvctl.basePort())) {
+        try (KvClient client = KvctlRunner.newClient(kvctl.basePort())) {
             SequenceAppender writer = SequenceAppender.start(client, "log", 5);
             await().atMost(1, TimeUnit.MINUTES).until(() -> writer.acknowledgedCount() >= 3);
-            assertThat(kvctl.run("-q", "backup", file).succeeds().out()).isEmpty();
-            assertThat(kvctl.run("-q", "backup", file, "-o", "json").succeeds().out())
+            assertThat(kvctl.run("-q", "backup", file).assertSuccess().out()).isEmpty();
+            assertThat(kvctl.run("-q", "backup", file, "-o", "json")
+                            .assertSuccess()
+                            .out())
                     .startsWith("{\"schema\":\"kvctl/backup/1\"");
             writer.stopAndVerify();
         }
-        assertThat(kvctl.run("cluster", "verify").succeeds().err()).contains("All replicas are equal: ");
+        assertThat(kvctl.run("cluster", "verify").assertSuccess().err()).contains("All replicas are equal: ");
 
-        kvctl.run("cluster", "down").succeeds();
+        kvctl.run("cluster", "down").assertSuccess();
         Path singleNodeTopology = Files.writeString(temp.resolve("one.yaml"), """
                 cluster: one
                 shards: 5
@@ -85,28 +87,29 @@ final class BackupIT {
         byte[] bytes = Files.readAllBytes(Path.of(file));
         bytes[bytes.length / 2] ^= 1;
         Path corrupt = Files.write(temp.resolve("damaged.backup"), bytes);
-        assertThat(kvctl.run("restore", corrupt.toString()).fails(8).err())
+        assertThat(kvctl.run("restore", corrupt.toString()).assertExitCode(8).err())
                 .startsWith(corrupt + " is corrupt in block ")
                 .contains("Nothing was restored.");
-        assertThat(kvctl.run("scan", "--count").succeeds().out()).isEqualTo("0\n");
+        assertThat(kvctl.run("scan", "--count").assertSuccess().out()).isEqualTo("0\n");
 
-        kvctl.run("restore", file).succeeds();
+        kvctl.run("restore", file).assertSuccess();
         assertThat(scanKeysAndValues()).isEqualTo(saved);
-        assertThat(new String(kvctl.run("get", "log").succeeds().out().getBytes(UTF_8), UTF_8))
+        assertThat(new String(kvctl.run("get", "log").assertSuccess().out().getBytes(UTF_8), UTF_8))
                 .startsWith("1;2;3;");
         assertThat(putAndGetVersion("gone")).isGreaterThan(deletedKeyVersion);
-        assertThat(Long.parseLong(kvctl.run("ttl", "ending").succeeds().out().strip()))
+        assertThat(Long.parseLong(
+                        kvctl.run("ttl", "ending").assertSuccess().out().strip()))
                 .isBetween(3_600L, 7_199L);
-        assertThat(kvctl.run("restore", file).fails(7).err()).contains("a restore needs an empty one");
-        kvctl.run("delete", "log").succeeds();
-        kvctl.run("restore", file, "--missing").succeeds();
-        kvctl.run("get", "log").succeeds();
+        assertThat(kvctl.run("restore", file).assertExitCode(7).err()).contains("a restore needs an empty one");
+        kvctl.run("delete", "log").assertSuccess();
+        kvctl.run("restore", file, "--missing").assertSuccess();
+        kvctl.run("get", "log").assertSuccess();
         assertThat(scanKeysAndValues()).isEqualTo(saved);
     }
 
     /** Returns the output of a scan without its version column, because restored keys get new versions. */
     private static String scanKeysAndValues() throws Exception {
-        return kvctl.run("scan", "k:").succeeds().out().replaceAll("(?m)^(k:[^\t]*)\t\\d+\t", "$1\t");
+        return kvctl.run("scan", "k:").assertSuccess().out().replaceAll("(?m)^(k:[^\t]*)\t\\d+\t", "$1\t");
     }
 
     /**
@@ -118,34 +121,36 @@ final class BackupIT {
     @Test
     void divergentReplicaIsReportedAndRepairedFromPeers() throws Exception {
         overwriteStoredRow("n3", "k:7", true);
-        Kvctl.CommandResult mismatch = kvctl.run("cluster", "verify").fails(11);
+        KvctlRunner.CommandResult mismatch = kvctl.run("cluster", "verify").assertExitCode(11);
         assertThat(mismatch.out().lines().skip(1))
                 .hasSize(3)
                 .allMatch(line -> line.contains("\tk:7\tn"))
                 .anyMatch(line -> line.matches("g\\d\t\\d+\tk:7\tn3\t1\t7"));
         assertThat(mismatch.err()).contains("The replicas of 1 keys differ.");
-        assertThat(kvctl.run("cluster", "repair", "n3").succeeds().out()).contains("env.damaged-1");
+        assertThat(kvctl.run("cluster", "repair", "n3").assertSuccess().out()).contains("env.damaged-1");
         // If a replica cannot reach its leader when "cluster verify" starts, the command does not fail but reads that
         // replica a little later.
-        kvctl.run("-e", "isolate n2 --for 3s", "-e", "cluster verify").succeeds();
+        kvctl.run("-e", "isolate n2 --for 3s", "-e", "cluster verify").assertSuccess();
 
         overwriteStoredRow("n2", "k:7", false);
-        assertThat(kvctl.run("cluster", "verify").fails(4).err())
+        assertThat(kvctl.run("cluster", "verify").assertExitCode(4).err())
                 .contains("Not compared: n2 ", "kvctl cluster repair n2 makes it copy");
         // Like "cluster verify", "cluster repair" waits for a node that is still starting (n1), because the node being
         // repaired (n2) may have no other replica to copy from.
-        kvctl.run("-e", "restart n1 --wait 0", "-e", "cluster repair n2").succeeds();
-        kvctl.run("cluster", "verify").succeeds();
-        kvctl.run("stop", "n1").succeeds();
-        assertThat(kvctl.run("cluster", "repair", "n2").fails(9).err()).contains("Nothing was done.");
+        kvctl.run("-e", "restart n1 --wait 0", "-e", "cluster repair n2").assertSuccess();
+        kvctl.run("cluster", "verify").assertSuccess();
+        kvctl.run("stop", "n1").assertSuccess();
+        assertThat(kvctl.run("cluster", "repair", "n2").assertExitCode(9).err()).contains("Nothing was done.");
     }
 
     /** Stops the node, overwrites the key's row directly in its storage, and starts the node again. */
     private void overwriteStoredRow(String node, String key, boolean validChecksum) throws Exception {
         kvctl.awaitCommittedEntriesApplied("three", node);
-        kvctl.run("stop", node).succeeds();
-        int groupId = Integer.parseInt(
-                kvctl.run("locate", key, "--no-header").succeeds().out().replaceFirst("(?s).*\\bg(\\d)\\b.*", "$1"));
+        kvctl.run("stop", node).assertSuccess();
+        int groupId = Integer.parseInt(kvctl.run("locate", key, "--no-header")
+                .assertSuccess()
+                .out()
+                .replaceFirst("(?s).*\\bg(\\d)\\b.*", "$1"));
         byte[] keyBytes = key.getBytes(UTF_8);
         int shard = Shards.forKey(keyBytes, 16);
         byte[] rowKey = ByteBuffer.allocate(2 + keyBytes.length)
@@ -159,18 +164,18 @@ final class BackupIT {
                 .array();
         StorageIdentity identity = new StorageIdentity("three", node, node.charAt(1) - '0');
         try (Storage storage = Storage.open(kvctl.clusterDir("three").dataDir(node), identity, StorageConfig.DEFAULT)) {
-            storage.restore(groupId);
-            GroupTables tables = storage.tables(groupId);
+            storage.loadRaftState(groupId);
+            GroupTables tables = storage.groupTables(groupId);
             assertThat(tables.table("kv").get(rowKey)).isNotNull();
             storage.applyAtomically(() ->
                     tables.table("kv").put(rowKey, validChecksum ? new RowChecksum().writeChecksum(rowKey, row) : row));
         }
-        kvctl.run("start", node).succeeds();
+        kvctl.run("start", node).assertSuccess();
     }
 
     /** Writes the key and returns the version that the write was assigned. */
     private long putAndGetVersion(String key) throws IOException, InterruptedException {
-        String json = kvctl.run("put", key, "x", "-o", "json").succeeds().out();
+        String json = kvctl.run("put", key, "x", "-o", "json").assertSuccess().out();
         return Long.parseLong(json.replaceFirst("(?s).*\"version\":(\\d+).*", "$1"));
     }
 }

@@ -26,7 +26,7 @@ final class BenchIT {
     private static final ObjectMapper JSON = new ObjectMapper();
 
     private Path temp;
-    private Kvctl kvctl;
+    private KvctlRunner kvctl;
 
     @BeforeAll
     void acquireCluster(@TempDir Path dir) throws Exception {
@@ -41,11 +41,11 @@ final class BenchIT {
 
     @Test
     void sigtermStopsBenchmarkAndPrintsPartialResults() throws Exception {
-        Kvctl.RunningCommand bench = kvctl.start(
+        KvctlRunner.RunningCommand bench = kvctl.startCommand(
                 "bench", "--duration", "1h", "--warmup", "0", "--prefix", "end:", "-o", "json", "--mix", "0/100");
         await().atMost(60, SECONDS).until(() -> !scanKeys("end:").isEmpty());
         sendSigterm(bench);
-        Kvctl.CommandResult result = bench.awaitExit().fails(143);
+        KvctlRunner.CommandResult result = bench.awaitExit().assertExitCode(143);
         JsonNode json = JSON.readTree(result.out());
         assertThat(json.get("writes").asLong())
                 .isPositive()
@@ -56,16 +56,16 @@ final class BenchIT {
 
     @Test
     void sigtermStopsBenchmarkWhileQuorumIsLost() throws Exception {
-        Kvctl.RunningCommand bench = kvctl.start(
+        KvctlRunner.RunningCommand bench = kvctl.startCommand(
                 "bench", "--duration", "1h", "--warmup", "0", "--prefix", "gap:", "--timeout", "3s", "--clients", "1");
         await().atMost(60, SECONDS).until(() -> !scanKeys("gap:").isEmpty());
-        kvctl.run("pause", "n1", "n2").succeeds();
+        kvctl.run("pause", "n1", "n2").assertSuccess();
         try {
             sendSigterm(bench);
 
-            assertThat(bench.awaitExit().fails(143).err()).contains("failed: ");
+            assertThat(bench.awaitExit().assertExitCode(143).err()).contains("failed: ");
         } finally {
-            kvctl.run("-e", "resume all", "-e", "wait healthy").succeeds();
+            kvctl.run("-e", "resume all", "-e", "wait healthy").assertSuccess();
         }
     }
 
@@ -76,7 +76,7 @@ final class BenchIT {
     @Test
     void fixedRateLatencyIncludesAllRequestsDelayedByPause() throws Exception {
         Path report = temp.resolve("bench.html");
-        Kvctl.RunningCommand bench = kvctl.start(
+        KvctlRunner.RunningCommand bench = kvctl.startCommand(
                 "bench",
                 "--rate",
                 "100",
@@ -93,13 +93,13 @@ final class BenchIT {
                 "-o",
                 "json");
         await().atMost(60, SECONDS).until(() -> !scanKeys("due:").isEmpty());
-        kvctl.run("pause", "all").succeeds();
+        kvctl.run("pause", "all").assertSuccess();
         // Keep the nodes paused until the status polling for the benchmark report has timed out on them.
         assertThat(kvctl.run("get", "due:x", "--timeout", "3s").code()).isNotZero();
-        kvctl.run("resume", "all").succeeds();
+        kvctl.run("resume", "all").assertSuccess();
 
         sendSigterm(bench);
-        JsonNode json = JSON.readTree(bench.awaitExit().fails(143).out());
+        JsonNode json = JSON.readTree(bench.awaitExit().assertExitCode(143).out());
 
         assertThat(json.get("rate").asLong()).isEqualTo(100);
         assertThat(json.get("errors").asLong() + json.get("unknown").asLong()).isZero();
@@ -111,9 +111,9 @@ final class BenchIT {
 
     @Test
     void dataCommandsDoNotLoadBenchmarkClasses() throws Exception {
-        Kvctl.CommandResult result =
+        KvctlRunner.CommandResult result =
                 kvctl.run("bench", "--ops", "1", "--warmup", "0", "--prefix", "one:", "--timeout", "30s");
-        assertThat(result.succeeds().out().lines()).hasSize(2);
+        assertThat(result.assertSuccess().out().lines()).hasSize(2);
         for (List<String> args : List.of(List.of("put", "k", "v"), List.of("get", "k"), List.of("get", "k", "-q"))) {
             Process process = new ProcessBuilder(Stream.concat(
                                     Stream.of(
@@ -137,14 +137,14 @@ final class BenchIT {
 
     private List<String> scanKeys(String prefix) throws Exception {
         return kvctl.run("scan", prefix, "--keys-only", "--no-header", "--timeout", "20s")
-                .succeeds()
+                .assertSuccess()
                 .out()
                 .lines()
                 .map(line -> line.substring(0, line.indexOf('\t')))
                 .toList();
     }
 
-    private static void sendSigterm(Kvctl.RunningCommand running) throws Exception {
+    private static void sendSigterm(KvctlRunner.RunningCommand running) throws Exception {
         Process kill = new ProcessBuilder(
                         "kill", "-TERM", Long.toString(running.process().pid()))
                 .start();

@@ -55,7 +55,7 @@ public final class BrowserPage implements AutoCloseable {
         this.process = process;
         this.socket = HttpClient.newHttpClient()
                 .newWebSocketBuilder()
-                .buildAsync(address, new ResponseListener(responses))
+                .buildAsync(address, new DevToolsMessageListener(responses))
                 .join();
     }
 
@@ -99,11 +99,11 @@ public final class BrowserPage implements AutoCloseable {
     }
 
     /** Reassembles fragmented WebSocket messages and queues the complete ones. */
-    private static final class ResponseListener implements WebSocket.Listener {
+    private static final class DevToolsMessageListener implements WebSocket.Listener {
         private final BlockingQueue<String> messages;
         private final StringBuilder fragments = new StringBuilder();
 
-        ResponseListener(BlockingQueue<String> messages) {
+        DevToolsMessageListener(BlockingQueue<String> messages) {
             this.messages = messages;
         }
 
@@ -119,23 +119,23 @@ public final class BrowserPage implements AutoCloseable {
         }
     }
 
-    private String call(String method, String parameters) {
-        return call(method, parameters, TIMEOUT);
+    private String callDevToolsMethod(String method, String parameters) {
+        return callDevToolsMethod(method, parameters, TIMEOUT);
     }
 
     /**
      * Sends a DevTools request and waits for its response. While the response is overdue, sends dummy requests in case
      * the response is ready but has not been read yet.
      */
-    private String call(String method, String parameters, Duration timeout) {
+    private String callDevToolsMethod(String method, String parameters, Duration timeout) {
         int id = ++lastRequestId;
-        send(id, method, parameters);
+        sendDevToolsRequest(id, method, parameters);
         long deadlineNs = System.nanoTime() + timeout.toNanos();
         try {
             while (System.nanoTime() < deadlineNs) {
                 String response = responses.poll(RESPONSE_OVERDUE_S, TimeUnit.SECONDS);
                 if (response == null) {
-                    send(++lastRequestId, "Browser.getVersion", "{}");
+                    sendDevToolsRequest(++lastRequestId, "Browser.getVersion", "{}");
                 } else if (response.startsWith("{\"id\":" + id + ",")) {
                     return response;
                 }
@@ -146,7 +146,7 @@ public final class BrowserPage implements AutoCloseable {
         throw new AssertionError("the browser did not respond to " + method + " " + parameters);
     }
 
-    private void send(int id, String method, String parameters) {
+    private void sendDevToolsRequest(int id, String method, String parameters) {
         socket.sendText("{\"id\":" + id + ",\"method\":\"" + method + "\",\"params\":" + parameters + "}", true)
                 .join();
     }
@@ -160,9 +160,9 @@ public final class BrowserPage implements AutoCloseable {
         // Return the value as Base64, so that it needs no JSON unescaping.
         String encoded =
                 "Promise.resolve(" + expression + ").then(it => btoa(unescape(encodeURIComponent(String(it)))))";
-        String response = call(
+        String response = callDevToolsMethod(
                 "Runtime.evaluate",
-                "{\"awaitPromise\":true,\"expression\":" + new JsonWriter().stringValue(encoded) + "}",
+                "{\"awaitPromise\":true,\"expression\":" + new JsonWriter().writeString(encoded) + "}",
                 timeout);
         Matcher value = VALUE_FIELD.matcher(response);
         assertThat(value.find()).as("%s: %s", expression, response).isTrue();
@@ -170,7 +170,7 @@ public final class BrowserPage implements AutoCloseable {
     }
 
     /** Waits until a JavaScript expression evaluates to {@code expected}. */
-    public void awaitValue(String expression, String expected) {
+    public void awaitExpressionValue(String expression, String expected) {
         await(expression)
                 .atMost(TIMEOUT)
                 .pollInterval(Duration.ofMillis(50))
@@ -182,20 +182,20 @@ public final class BrowserPage implements AutoCloseable {
      * Returns a JavaScript expression that finds the enabled button with the given label inside the element that
      * matches a CSS selector.
      */
-    public static String buttonExpression(String containerSelector, String label) {
+    public static String buttonLookupScript(String containerSelector, String label) {
         return "[...document.querySelectorAll('" + containerSelector
                 + " button:enabled')].find(each => each.textContent.includes('" + label + "'))";
     }
 
     /** Clicks the center of the element that a JavaScript expression evaluates to. */
     public void click(String element) {
-        awaitValue("!!(" + element + ")", "true");
+        awaitExpressionValue("!!(" + element + ")", "true");
         String[] center = evaluate("(box => [box.x + box.width / 2, box.y + box.height / 2])(" + element
                         + ".getBoundingClientRect())")
                 .split(",");
         for (String kind : List.of("mousePressed", "mouseReleased")) {
             String event = "{\"type\":\"%s\",\"x\":%s,\"y\":%s,\"button\":\"left\",\"clickCount\":1}";
-            call("Input.dispatchMouseEvent", event.formatted(kind, center[0], center[1]));
+            callDevToolsMethod("Input.dispatchMouseEvent", event.formatted(kind, center[0], center[1]));
         }
     }
 
@@ -204,7 +204,8 @@ public final class BrowserPage implements AutoCloseable {
                 .pollDelay(Duration.ZERO)
                 .pollInSameThread()
                 .until(
-                        () -> call("Page.navigate", "{\"url\":" + new JsonWriter().stringValue(url) + "}"),
+                        () -> callDevToolsMethod(
+                                "Page.navigate", "{\"url\":" + new JsonWriter().writeString(url) + "}"),
                         response -> !response.contains("\"errorText\""));
     }
 
@@ -214,18 +215,18 @@ public final class BrowserPage implements AutoCloseable {
      */
     public void navigateViaBlankPage(String url) {
         navigate("about:blank");
-        awaitValue("location.href", "about:blank");
+        awaitExpressionValue("location.href", "about:blank");
         navigate(url);
     }
 
     public void resize(int width, int height) {
         String size = "{\"width\":%d,\"height\":%d,\"deviceScaleFactor\":1,\"mobile\":false}";
-        call("Emulation.setDeviceMetricsOverride", size.formatted(width, height));
+        callDevToolsMethod("Emulation.setDeviceMetricsOverride", size.formatted(width, height));
     }
 
     /** Emulates the user's preferred color scheme, either {@code light} or {@code dark}. */
     public void setColorScheme(String scheme) {
-        call(
+        callDevToolsMethod(
                 "Emulation.setEmulatedMedia",
                 "{\"features\":[{\"name\":\"prefers-color-scheme\",\"value\":\"" + scheme + "\"}]}");
     }
@@ -240,7 +241,7 @@ public final class BrowserPage implements AutoCloseable {
     }
 
     /** Returns a WebP screenshot of one element, at a lower quality that suits the many frames of an animation. */
-    byte[] captureElement(String selector) {
+    byte[] captureElementScreenshot(String selector) {
         String box = evaluate(
                 "(box => JSON.stringify({x: box.x, y: box.y, width: box.width, height: box.height, scale: 1}))("
                         + "document.querySelector('" + selector + "').getBoundingClientRect())");
@@ -248,7 +249,8 @@ public final class BrowserPage implements AutoCloseable {
     }
 
     private byte[] captureScreenshot(String format, String options) {
-        String response = call("Page.captureScreenshot", "{\"format\":\"" + format + "\"," + options + "}");
+        String response =
+                callDevToolsMethod("Page.captureScreenshot", "{\"format\":\"" + format + "\"," + options + "}");
         Matcher data = DATA_FIELD.matcher(response);
         assertThat(data.find()).as(response).isTrue();
         return Base64.getDecoder().decode(data.group(1));

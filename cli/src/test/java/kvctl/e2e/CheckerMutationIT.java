@@ -29,7 +29,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * <p>Detection depends on timing and can take minutes on a busy machine. With {@code -Dkvctl.rounds=long}, only one
  * mutant is therefore tested, a stale read, and the test deliberately creates the conditions that expose it. With
  * {@code -Dkvctl.rounds=full} all mutants are tested, and the same commands must find no violation in the unmodified
- * product. {@link CheckIT} covers the unmodified product in every build. {@code -Dkvctl.mutant=TEXT} selects the
+ * product. {@link LinearizabilityCheckIT} covers the unmodified product in every build. {@code -Dkvctl.mutant=TEXT} selects the
  * mutants whose id or name contains that text.
  */
 @Tag("long")
@@ -43,7 +43,7 @@ final class CheckerMutationIT {
     @TempDir
     Path temp;
 
-    private Kvctl kvctl;
+    private KvctlRunner kvctl;
 
     static List<Mutant> planted() throws IOException {
         return Mutant.loadAll().stream()
@@ -66,7 +66,7 @@ final class CheckerMutationIT {
      * Runs a check that reads from an isolated leader. That node's clock is slowed down, so that it still considers
      * itself the leader long after the others have elected a new one.
      */
-    private Kvctl.CommandResult runCheckAgainstDeposedLeader(Path report) throws Exception {
+    private KvctlRunner.CommandResult runCheckAgainstDeposedLeader(Path report) throws Exception {
         Path script = Files.writeString(temp.resolve("old-leader.kv"), """
                 transfer g1 n3
                 clock n3 rate 0.05
@@ -86,7 +86,7 @@ final class CheckerMutationIT {
         Path report = temp.resolve("report.html");
         long startNs = System.nanoTime();
         int round = 0;
-        Kvctl.CommandResult result;
+        KvctlRunner.CommandResult result;
         do {
             round++;
             stopCluster();
@@ -95,18 +95,18 @@ final class CheckerMutationIT {
             startCluster(jar, "round" + round);
             result = FULL || !MUTANT_FILTER.isEmpty()
                     // Start at seed 2, because the check finds fewer of the injected bugs with seed 1.
-                    ? runCheck(mutant, 1 + round, report)
+                    ? runMutantCheckCommand(mutant, 1 + round, report)
                     : runCheckAgainstDeposedLeader(report);
         } while (result.code() != EXIT_VIOLATED && round < MAX_ROUNDS);
         long ms = (System.nanoTime() - startNs) / 1_000_000;
-        assertThat(result.fails(EXIT_VIOLATED).out()).contains("\nviolated\t");
+        assertThat(result.assertExitCode(EXIT_VIOLATED).out()).contains("\nviolated\t");
         System.out.printf("planted %s: round %d, %d ms%n", mutant, round, ms);
         assertThat(result.err()).as("the operations that prove the violation").contains("\n  p");
         assertThat(Files.readString(report)).contains("not linearizable");
         if (FULL) {
             stopCluster();
             startCluster(BuildArtifacts.COMMAND, "sound");
-            assertThat(runCheck(mutant, 1, report).succeeds().out())
+            assertThat(runMutantCheckCommand(mutant, 1, report).assertSuccess().out())
                     .as("without the bug")
                     .contains("\nok\t");
         }
@@ -116,7 +116,7 @@ final class CheckerMutationIT {
      * Runs the mutant's check command with a low minimum number of operations. The verdict depends on the bug and not
      * on the throughput, and machines are sometimes slow.
      */
-    private Kvctl.CommandResult runCheck(Mutant mutant, int seed, Path report) throws Exception {
+    private KvctlRunner.CommandResult runMutantCheckCommand(Mutant mutant, int seed, Path report) throws Exception {
         List<String> args = new ArrayList<>(mutant.checkCommand());
         args.addAll(List.of("--min-ops", "100", "--seed", "" + seed, "--report", report.toString()));
         // After a fault, a long request timeout would leave the checker's clients waiting instead of sending requests.
@@ -141,9 +141,9 @@ final class CheckerMutationIT {
     }
 
     private void startCluster(Path jar, String home) throws Exception {
-        kvctl = new Kvctl(temp.resolve(home), jar, temp.resolve("cache"));
+        kvctl = new KvctlRunner(temp.resolve(home), jar, temp.resolve("cache"));
         kvctl.startCluster("--nodes", "3", "--groups", "2");
         // Throttle migrations, or they would finish before any client writes to the shard.
-        kvctl.run("migrate", "throttle", "512").succeeds();
+        kvctl.run("migrate", "throttle", "512").assertSuccess();
     }
 }

@@ -35,16 +35,16 @@ final class CheckpointIT {
     @TempDir
     Path home;
 
-    private Kvctl privateKvctl;
+    private KvctlRunner privateKvctl;
 
     /** The kvctl command runner that the test uses: either {@code privateKvctl} or the runner of the shared cluster. */
-    private Kvctl kvctl;
+    private KvctlRunner kvctl;
 
     private ClusterDir dir;
 
     @BeforeEach
     void setUp() throws Exception {
-        privateKvctl = new Kvctl(home);
+        privateKvctl = new KvctlRunner(home);
         kvctl = privateKvctl;
         dir = kvctl.clusterDir("demo");
     }
@@ -71,28 +71,28 @@ final class CheckpointIT {
     }
 
     /** Polls the status of the running nodes, with a timeout that is long enough for busy nodes. */
-    private Survey pollRunningNodes() {
+    private Survey pollRunningNodeStatuses() {
         List<Endpoints.Node> running = dir.endpoints().nodes().stream()
                 .filter(node -> dir.state(node.name()) == State.RUNNING)
                 .toList();
         return Survey.of(dir, running, 60_000);
     }
 
-    private String get(String key) throws Exception {
-        return kvctl.run("get", key).succeeds().out();
+    private String readValue(String key) throws Exception {
+        return kvctl.run("get", key).assertSuccess().out();
     }
 
     @Tag("long")
     @Test
     void restoresLeadersFaultsNodeStatesAndAcknowledgedWrites() throws Exception {
         startCluster("n1: , n2: , n3: , n4: , n5: ", "g1: [n1, n2, n3, n4, n5]");
-        kvctl.run("transfer", "g1", "n2").succeeds();
+        kvctl.run("transfer", "g1", "n2").assertSuccess();
         // Make n1 the controller's leader. The other nodes keep following n1 for a while after it is isolated.
-        kvctl.run("transfer", "controller", "n1").succeeds();
-        kvctl.run("put", "city", "Delhi").succeeds();
-        kvctl.run("isolate", "n1", "--seed", "7").succeeds();
-        kvctl.run("kill", "n5").succeeds();
-        kvctl.run("put", "city", "Agra").succeeds();
+        kvctl.run("transfer", "controller", "n1").assertSuccess();
+        kvctl.run("put", "city", "Delhi").assertSuccess();
+        kvctl.run("isolate", "n1", "--seed", "7").assertSuccess();
+        kvctl.run("kill", "n5").assertSuccess();
+        kvctl.run("put", "city", "Agra").assertSuccess();
         try (KvClient client = KvClient.builder()
                 .endpoints(dir.endpoints().nodes().stream()
                         .map(node -> node.address())
@@ -106,11 +106,11 @@ final class CheckpointIT {
             appender.stopAndVerify();
             modifyClusterAfterCheckpoint();
 
-            kvctl.run(RESTORE_ARGS).succeeds();
-            String log = get("log");
+            kvctl.run(RESTORE_ARGS).assertSuccess();
+            String log = readValue("log");
             assertMatchesCheckpoint(log, acknowledged);
             client.append("log".getBytes(UTF_8), "once;".getBytes(UTF_8));
-            assertThat(get("log"))
+            assertThat(readValue("log"))
                     .as("append by a client that was open across the restore")
                     .isEqualTo(log + "once;");
         }
@@ -121,26 +121,26 @@ final class CheckpointIT {
      * elected since leadership was transferred.
      */
     private void saveCheckpointWithLeaders(Map<String, String> leaders) throws Exception {
-        kvctl.run("checkpoint", "save", "scene").succeeds();
+        kvctl.run("checkpoint", "save", "scene").assertSuccess();
         while (!Checkpoint.requireExisting(dir, "scene")
                 .manifest()
                 .leaders()
                 .entrySet()
                 .containsAll(leaders.entrySet())) {
-            kvctl.run("checkpoint", "delete", "scene", "--yes").succeeds();
+            kvctl.run("checkpoint", "delete", "scene", "--yes").assertSuccess();
             for (Map.Entry<String, String> each : leaders.entrySet()) {
-                kvctl.run("transfer", each.getKey(), each.getValue()).succeeds();
+                kvctl.run("transfer", each.getKey(), each.getValue()).assertSuccess();
             }
-            kvctl.run("checkpoint", "save", "scene").succeeds();
+            kvctl.run("checkpoint", "save", "scene").assertSuccess();
         }
     }
 
     private void modifyClusterAfterCheckpoint() throws Exception {
-        kvctl.run("heal").succeeds();
-        kvctl.run("start", "n5", "--wait", "120s").succeeds();
-        kvctl.run("put", "city", "Rome").succeeds();
-        kvctl.run("stop", "n2").succeeds();
-        kvctl.run("put", "other", "Pune").succeeds();
+        kvctl.run("heal").assertSuccess();
+        kvctl.run("start", "n5", "--wait", "120s").assertSuccess();
+        kvctl.run("put", "city", "Rome").assertSuccess();
+        kvctl.run("stop", "n2").assertSuccess();
+        kvctl.run("put", "other", "Pune").assertSuccess();
     }
 
     private void assertMatchesCheckpoint(String log, int acknowledged) throws Exception {
@@ -150,13 +150,13 @@ final class CheckpointIT {
                 .isEqualTo(IntStream.rangeClosed(1, last)
                         .mapToObj(number -> number + ";")
                         .collect(Collectors.joining()));
-        assertThat(get("log")).isEqualTo(log);
-        assertThat(get("city")).isEqualTo("Agra");
-        kvctl.run("get", "other").fails(3);
-        assertThat(kvctl.run("faults", "--as-script").succeeds().out()).isEqualTo("isolate n1 --seed 7\n");
+        assertThat(readValue("log")).isEqualTo(log);
+        assertThat(readValue("city")).isEqualTo("Agra");
+        kvctl.run("get", "other").assertExitCode(3);
+        assertThat(kvctl.run("faults", "--as-script").assertSuccess().out()).isEqualTo("isolate n1 --seed 7\n");
         assertThat(dir.state("n5")).isEqualTo(State.KILLED);
         assertWasLeaderSinceRestore("g1", "n2");
-        Survey survey = pollRunningNodes();
+        Survey survey = pollRunningNodeStatuses();
         assertThat(survey.replica("n1", "g1").lastLogIndex())
                 .as("the isolated node is still missing the same log entries")
                 .isLessThan(survey.replica("n2", "g1").commitIndex() - acknowledged);
@@ -169,32 +169,32 @@ final class CheckpointIT {
     private void assertWasLeaderSinceRestore(String group, String node) throws Exception {
         // Retry, because the output of "kvctl timeline" omits a node that responds late.
         await().atMost(Duration.ofMinutes(1))
-                .untilAsserted(
-                        () -> assertThat(kvctl.run("timeline", group).succeeds().out())
-                                .containsPattern("(?m)\\t%s\\t%s\\tleads\\t".formatted(node, group)));
+                .untilAsserted(() -> assertThat(
+                                kvctl.run("timeline", group).assertSuccess().out())
+                        .containsPattern("(?m)\\t%s\\t%s\\tleads\\t".formatted(node, group)));
     }
 
     @Tag("long")
     @Test
     void restoresMembershipAndShardMapAndClientsFollow() throws Exception {
         startCluster("n1: , n2: , n3: ", "g1: [n1, n2, n3], g2: [n1, n2, n3]");
-        kvctl.run("transfer", "g1", "n1").succeeds();
-        kvctl.run("transfer", "g2", "n2").succeeds();
-        kvctl.run("transfer", "controller", "n1").succeeds();
-        kvctl.run("pause", "n3").succeeds();
-        kvctl.run("put", "city", "Delhi").succeeds();
+        kvctl.run("transfer", "g1", "n1").assertSuccess();
+        kvctl.run("transfer", "g2", "n2").assertSuccess();
+        kvctl.run("transfer", "controller", "n1").assertSuccess();
+        kvctl.run("pause", "n3").assertSuccess();
+        kvctl.run("put", "city", "Delhi").assertSuccess();
         saveCheckpointWithLeaders(Map.of("g1", "n1", "g2", "n2", "controller", "n1"));
-        String shards = kvctl.run("query").succeeds().out();
-        kvctl.run("resume", "n3").succeeds();
-        try (KvClient client = Kvctl.newClient(kvctl.basePort())) {
-            kvctl.run("node", "add", "n4", "--wait", "120s").succeeds();
-            kvctl.run("leave", "g2", "--wait", "--timeout", "120s").succeeds();
+        String shards = kvctl.run("query").assertSuccess().out();
+        kvctl.run("resume", "n3").assertSuccess();
+        try (KvClient client = KvctlRunner.newClient(kvctl.basePort())) {
+            kvctl.run("node", "add", "n4", "--wait", "120s").assertSuccess();
+            kvctl.run("leave", "g2", "--wait", "--timeout", "120s").assertSuccess();
             awaitNodeCount(client, 4);
 
             String restore = String.join(" ", RESTORE_ARGS);
-            Kvctl.CommandResult session =
+            KvctlRunner.CommandResult session =
                     kvctl.run("-e", "put city Rome", "-e", restore, "-e", "get city --read stale --from n2");
-            assertThat(session.succeeds().out())
+            assertThat(session.assertSuccess().out())
                     .as("a session that saw later writes does not wait for them")
                     .endsWith("Delhi");
             awaitNodeCount(client, 3);
@@ -205,12 +205,12 @@ final class CheckpointIT {
         assertWasLeaderSinceRestore("g1", "n1");
         assertWasLeaderSinceRestore("g2", "n2");
         assertWasLeaderSinceRestore("controller", "n1");
-        assertThat(kvctl.run("query").succeeds().out()).isEqualTo(shards);
-        assertThat(get("city")).isEqualTo("Delhi");
+        assertThat(kvctl.run("query").assertSuccess().out()).isEqualTo(shards);
+        assertThat(readValue("city")).isEqualTo("Delhi");
         assertThat(dir.state("n3")).isEqualTo(State.PAUSED);
         assertThat(dir.state("n4")).isEqualTo(State.NEW);
-        kvctl.run("resume", "n3").succeeds();
-        kvctl.run("wait", "healthy", "--timeout", "120s").succeeds();
+        kvctl.run("resume", "n3").assertSuccess();
+        kvctl.run("wait", "healthy", "--timeout", "120s").assertSuccess();
     }
 
     /**
@@ -226,34 +226,36 @@ final class CheckpointIT {
     void killedRestoreIsCompletedByNextRestore() throws Exception {
         kvctl = SharedCluster.acquire();
         dir = kvctl.clusterDir("demo");
-        kvctl.run("put", "city", "Delhi").succeeds();
-        kvctl.run("checkpoint", "save", "scene").succeeds();
-        kvctl.run("put", "city", "Agra").succeeds();
+        kvctl.run("put", "city", "Delhi").assertSuccess();
+        kvctl.run("checkpoint", "save", "scene").assertSuccess();
+        kvctl.run("put", "city", "Agra").assertSuccess();
         List<Long> before = runningPids();
         startRestoreAndKillWhen(() -> Checkpoint.stagingPath(dir).toFile().exists());
         while (!runningPids().equals(before)) {
             // The test must kill the restore command before it stops any node, so retry if the kill came too late.
-            kvctl.run(RESTORE_ARGS).succeeds();
-            kvctl.run("put", "city", "Agra").succeeds();
+            kvctl.run(RESTORE_ARGS).assertSuccess();
+            kvctl.run("put", "city", "Agra").assertSuccess();
             before = runningPids();
             startRestoreAndKillWhen(() -> Checkpoint.stagingPath(dir).toFile().exists());
         }
-        assertThat(get("city")).as("the restore had not been committed yet").isEqualTo("Agra");
-        long lostVersion = readVersion("city");
+        assertThat(readValue("city"))
+                .as("the restore had not been committed yet")
+                .isEqualTo("Agra");
+        long lostVersion = readKeyVersion("city");
         File restoring = dir.root().resolve("restoring").toFile();
         do {
             startRestoreAndKillWhen(restoring::exists);
         } while (!restoring.exists()); // Retry if the restore finished before it was killed.
         startRestoreAndKillWhen(() -> dir.state("n1") == State.RUNNING);
-        kvctl.run(RESTORE_ARGS).succeeds();
-        assertThat(readVersion("city")).isGreaterThan(lostVersion);
-        kvctl.run("watch", "city", "--from", "" + lostVersion, "--for", "1s").fails(7);
-        assertThat(get("city")).isEqualTo("Delhi");
-        kvctl.run("checkpoint", "delete", "scene", "--yes").succeeds();
+        kvctl.run(RESTORE_ARGS).assertSuccess();
+        assertThat(readKeyVersion("city")).isGreaterThan(lostVersion);
+        kvctl.run("watch", "city", "--from", "" + lostVersion, "--for", "1s").assertExitCode(7);
+        assertThat(readValue("city")).isEqualTo("Delhi");
+        kvctl.run("checkpoint", "delete", "scene", "--yes").assertSuccess();
     }
 
-    private long readVersion(String key) throws Exception {
-        String json = kvctl.run("get", key, "-o", "json").succeeds().out();
+    private long readKeyVersion(String key) throws Exception {
+        String json = kvctl.run("get", key, "-o", "json").assertSuccess().out();
         return Long.parseLong(json.replaceFirst("(?s).*\"version\":(\\d+).*", "$1"));
     }
 
@@ -271,7 +273,7 @@ final class CheckpointIT {
     }
 
     private void startRestoreAndKillWhen(KillCondition condition) throws Exception {
-        Kvctl.RunningCommand restore = kvctl.start(RESTORE_ARGS);
+        KvctlRunner.RunningCommand restore = kvctl.startCommand(RESTORE_ARGS);
         await().atMost(Duration.ofMinutes(4))
                 .pollDelay(Duration.ZERO)
                 .pollInterval(Duration.ofMillis(1))

@@ -139,7 +139,7 @@ final class ClusterApiIT {
         try (URLClassLoader loader =
                 new URLClassLoader(urls.toArray(URL[]::new), ClassLoader.getPlatformClassLoader())) {
             Class<?> test = loader.loadClass(name);
-            Object instance = instantiate(test);
+            Object instance = newInstanceByReflection(test);
             for (Method method : test.getDeclaredMethods()) {
                 if (!method.isSynthetic()) {
                     method.setAccessible(true);
@@ -150,7 +150,7 @@ final class ClusterApiIT {
         assertThat(listTestClusterDirs()).isEqualTo(before);
     }
 
-    private static Object instantiate(Class<?> type) throws ReflectiveOperationException {
+    private static Object newInstanceByReflection(Class<?> type) throws ReflectiveOperationException {
         var constructor = type.getDeclaredConstructor();
         constructor.setAccessible(true);
         return constructor.newInstance();

@@ -44,7 +44,7 @@ final class ComposeIT {
     }
 
     private String runCompose(String args) throws IOException, InterruptedException {
-        return engine.run(temp, "docker-compose --file compose.yaml " + args);
+        return engine.runScript(temp, "docker-compose --file compose.yaml " + args);
     }
 
     private void runNodeLifecycleAction(String action, String node) throws IOException, InterruptedException {
@@ -58,10 +58,12 @@ final class ComposeIT {
                 "start")) { // Like kvctl's own "start" and "restart", return only once the node is listening.
             String healthCheck =
                     "%s curl --silent --noproxy localhost --cacert certs/ca.pem https://localhost:%d/healthz || true"
-                            .formatted(String.join(" ", engine.commandPrefix()), 7101 + NODES.indexOf(node));
+                            .formatted(
+                                    String.join(" ", engine.networkNamespaceCommandPrefix()),
+                                    7101 + NODES.indexOf(node));
             await().atMost(120, TimeUnit.SECONDS)
                     .pollInterval(500, TimeUnit.MILLISECONDS)
-                    .until(() -> engine.run(temp, healthCheck).startsWith("ok"));
+                    .until(() -> engine.runScript(temp, healthCheck).startsWith("ok"));
         }
     }
 
@@ -70,14 +72,14 @@ final class ComposeIT {
     }
 
     private void assertContainersMatchExportedConfig() throws IOException, InterruptedException {
-        assertThat(engine.run(
+        assertThat(engine.runScript(
                                 temp,
                                 INSPECT_COMMAND + "'{{.Name}} {{.HostConfig.Memory}} {{.HostConfig.LogConfig.Config}}'")
                         .lines())
                 .containsExactlyInAnyOrderElementsOf(NODES.stream()
                         .map(node -> "/demo-" + node + "-1 " + (512 << 20) + " map[max-file:3 max-size:10m]")
                         .toList());
-        assertThat(engine.run(temp, INSPECT_COMMAND + "'{{range .State.Health.Log}}{{.Output}}{{end}}'")
+        assertThat(engine.runScript(temp, INSPECT_COMMAND + "'{{range .State.Health.Log}}{{.Output}}{{end}}'")
                         .lines())
                 .as("the /readyz response, as printed by curl")
                 .contains("ready");
@@ -98,30 +100,30 @@ final class ComposeIT {
     }
 
     @Test
-    void containersPassTourAndStayLinearizableUnderPartitions() throws Exception {
+    void containersRunTourScriptAndStayLinearizableUnderPartitions() throws Exception {
         String missing = DockerEngine.unavailableReason();
         if (missing != null) {
             System.out.println("ComposeIT is skipped because a Docker engine cannot be started: " + missing);
         }
         assumeTrue(missing == null, "no Docker engine: " + missing);
         copyExampleFiles();
-        Kvctl user = new Kvctl(temp.resolve("home"));
+        KvctlRunner user = new KvctlRunner(temp.resolve("home"));
         user.run("cluster", "certs", "-f", temp.resolve("topology.yaml").toString())
-                .succeeds();
+                .assertSuccess();
         engine = new DockerEngine();
         runCompose("up -d --build");
         String certs = temp.resolve("certs").toString();
-        Kvctl kvctl = user.withHomeAndEnvironment(
+        KvctlRunner kvctl = user.withHomeAndEnvironment(
                 "beside",
-                engine.commandPrefix(),
+                engine.networkNamespaceCommandPrefix(),
                 Map.ofEntries(
                         entry("KVCTL_CLUSTER", "localhost:7101,localhost:7102,localhost:7103"),
                         entry("KVCTL_TLS", certs),
                         entry("KVCTL_TOKENS", certs),
                         entry("KVCTL_TIMEOUT", "30s")));
-        kvctl.run("wait", "healthy", "--timeout", "120s").succeeds();
+        kvctl.run("wait", "healthy", "--timeout", "120s").assertSuccess();
         await().atMost(240, TimeUnit.SECONDS)
-                .until(() -> engine.run(temp, "docker ps --filter health=healthy --quiet")
+                .until(() -> engine.runScript(temp, "docker ps --filter health=healthy --quiet")
                                 .lines()
                                 .count()
                         == 3);
@@ -129,29 +131,30 @@ final class ComposeIT {
 
         TourScriptRunner.run(kvctl, temp, NODES, this::runNodeLifecycleAction);
 
-        Kvctl.RunningCommand check = kvctl.start("check", "run", "--for", "60s", "--seed", "1", "--timeout", "10s");
-        String network = engine.run(temp, "docker network ls --quiet --filter name=_default")
+        KvctlRunner.RunningCommand check =
+                kvctl.startCommand("check", "run", "--for", "60s", "--seed", "1", "--timeout", "10s");
+        String network = engine.runScript(temp, "docker network ls --quiet --filter name=_default")
                 .strip();
         for (String node : List.of("n3", "n2")) {
-            kvctl.run("sleep", "5s").succeeds();
-            String container = engine.run(temp, "docker-compose --file compose.yaml ps --quiet " + node)
+            kvctl.run("sleep", "5s").assertSuccess();
+            String container = engine.runScript(temp, "docker-compose --file compose.yaml ps --quiet " + node)
                     .strip();
-            engine.run(temp, "docker network disconnect " + network + " " + container);
-            kvctl.run("sleep", "10s").succeeds();
-            engine.run(temp, "docker network connect --alias " + node + " " + network + " " + container);
-            kvctl.run("wait", "healthy", "--timeout", "60s").succeeds();
+            engine.runScript(temp, "docker network disconnect " + network + " " + container);
+            kvctl.run("sleep", "10s").assertSuccess();
+            engine.runScript(temp, "docker network connect --alias " + node + " " + network + " " + container);
+            kvctl.run("wait", "healthy", "--timeout", "60s").assertSuccess();
         }
-        assertThat(check.awaitExit().succeeds().out()).contains("\nok\t");
+        assertThat(check.awaitExit().assertSuccess().out()).contains("\nok\t");
 
         runCompose("exec -T n1 kvctl put city Delhi --timeout 30s");
-        assertThat(engine.run(temp, INSPECT_COMMAND + "'{{.State.OOMKilled}} {{.RestartCount}}'")
+        assertThat(engine.runScript(temp, INSPECT_COMMAND + "'{{.State.OOMKilled}} {{.RestartCount}}'")
                         .lines())
                 .as("the memory limit is sufficient")
                 .containsOnly("false 0");
         runCompose("down");
         runCompose("up -d");
-        kvctl.run("wait", "healthy", "--timeout", "120s").succeeds();
-        assertThat(kvctl.run("get", "city").succeeds().out()).isEqualTo("Delhi");
+        kvctl.run("wait", "healthy", "--timeout", "120s").assertSuccess();
+        assertThat(kvctl.run("get", "city").assertSuccess().out()).isEqualTo("Delhi");
         runCompose("down --volumes");
     }
 }

@@ -18,12 +18,12 @@ import org.junit.jupiter.params.provider.CsvSource;
  */
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
 final class ConsistencyIT {
-    private static Kvctl kvctl;
+    private static KvctlRunner kvctl;
 
     @BeforeAll
     static void acquireCluster() throws Exception {
         kvctl = SharedCluster.acquire();
-        kvctl.run("put", "demo:city", "mine").succeeds();
+        kvctl.run("put", "demo:city", "mine").assertSuccess();
     }
 
     @AfterAll
@@ -36,9 +36,9 @@ final class ConsistencyIT {
      * use a separate key.
      */
     private static void assertClusterUnchanged() throws Exception {
-        Kvctl.CommandResult state = kvctl.run(
+        KvctlRunner.CommandResult state = kvctl.run(
                 "-e", "wait healthy --timeout 60s", "-e", "scan demo: --no-header", "-e", "faults --no-header");
-        assertThat(state.succeeds().out()).matches("demo:city\t\\d+\tmine\n");
+        assertThat(state.assertSuccess().out()).matches("demo:city\t\\d+\tmine\n");
     }
 
     @ParameterizedTest
@@ -47,8 +47,8 @@ final class ConsistencyIT {
         "lost-write, --ack leader +ok \\(only on n\\d\\)",
         "lease, --read lease --from n\\d +Delhi \\(wrong: it is old\\)"
     })
-    void C10_demoShowsItsAnomalyAndCleansUp(String name, String step) throws Exception {
-        Kvctl.CommandResult result = kvctl.run("demo", name).succeeds();
+    void C10_consistencyDemoShowsItsAnomalyAndCleansUp(String name, String step) throws Exception {
+        KvctlRunner.CommandResult result = kvctl.run("demo", name).assertSuccess();
         assertThat(result.out()).matches("name\tshown\tms\treason\n" + name + "\ttrue\t\\d+\t\n");
         assertThat(result.err()).containsPattern(step).contains("heal: isolate n");
         assertClusterUnchanged();
@@ -56,17 +56,19 @@ final class ConsistencyIT {
 
     @Test
     void interruptedDemoLeavesClusterUnchanged() throws Exception {
-        Kvctl.CommandResult result = runAndInterruptDemo();
+        KvctlRunner.CommandResult result = runAndInterruptDemo();
         while (result.out().contains("\ttrue\t")) { // Retry if the demo finished before the signal arrived.
             result = runAndInterruptDemo();
         }
-        assertThat(result.fails(143).out()).contains("lost-write\tfalse\t").contains("interrupted");
+        assertThat(result.assertExitCode(143).out())
+                .contains("lost-write\tfalse\t")
+                .contains("interrupted");
         assertClusterUnchanged();
     }
 
     /** Starts a demo, sends it SIGTERM as soon as it has isolated a node, and returns its result. */
-    private static Kvctl.CommandResult runAndInterruptDemo() throws Exception {
-        Kvctl.RunningCommand running = kvctl.start("demo", "lost-write");
+    private static KvctlRunner.CommandResult runAndInterruptDemo() throws Exception {
+        KvctlRunner.RunningCommand running = kvctl.startCommand("demo", "lost-write");
         await().atMost(Duration.ofSeconds(60)).until(() -> running.readStderr().contains("  isolate n"));
         running.process().destroy();
         return running.awaitExit();
@@ -74,7 +76,7 @@ final class ConsistencyIT {
 
     @Test
     void C10_staleReadsRespectStalenessBoundUnderNetworkFaults() throws Exception {
-        Kvctl.CommandResult result = kvctl.run(
+        KvctlRunner.CommandResult result = kvctl.run(
                         "check",
                         "run",
                         "--for",
@@ -89,15 +91,15 @@ final class ConsistencyIT {
                         "3",
                         "--min-ops",
                         "20")
-                .succeeds();
+                .assertSuccess();
         assertThat(result.out()).contains("\nok\t");
     }
 
     @Test
     void followersServeLinearizableReads() throws Exception {
-        Kvctl.CommandResult result = kvctl.run(
+        KvctlRunner.CommandResult result = kvctl.run(
                         "check", "run", "--for", "3s", "--read", "linearizable", "--from", "each", "--min-ops", "20")
-                .succeeds();
+                .assertSuccess();
         assertThat(result.out()).contains("\nok\t");
     }
 }

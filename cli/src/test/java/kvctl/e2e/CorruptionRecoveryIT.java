@@ -29,34 +29,34 @@ final class CorruptionRecoveryIT {
     @TempDir
     Path home;
 
-    private Kvctl kvctl;
+    private KvctlRunner kvctl;
 
     @Test
     void D5_D11_suggestedCommandRepairsCorruptNode() throws Exception {
         kvctl = SharedCluster.acquire();
-        kvctl.run("put", "city", "Delhi").succeeds();
+        kvctl.run("put", "city", "Delhi").assertSuccess();
         // Write a large value, because a node whose Raft log is still short would rebuild its corrupt store by itself
         // from the write-ahead log.
         Path large = Files.write(home.resolve("large"), new byte[1 << 20]);
-        kvctl.run("put", "large", "--from-file", large.toString()).succeeds();
+        kvctl.run("put", "large", "--from-file", large.toString()).assertSuccess();
         Path data = kvctl.clusterDir("demo").dataDir("n3");
         kvctl.awaitCommittedEntriesApplied("demo", "n3");
-        kvctl.run("stop", "n3").succeeds();
+        kvctl.run("stop", "n3").assertSuccess();
         flipBit(newestXodusFile(data.resolve("env")), 0);
         assertThat(runSuggestedRepair("is corrupt near byte 0")).isEqualTo("cluster repair n3");
 
-        kvctl.run("stop", "n3").succeeds();
+        kvctl.run("stop", "n3").assertSuccess();
         Files.delete(data.resolve("promises"));
         assertThat(runSuggestedRepair("the record of the votes of n3 is missing"))
                 .isEqualTo("node replace n3");
-        kvctl.run("cluster", "verify").succeeds();
-        kvctl.run("stop", "n1").succeeds();
-        assertThat(kvctl.run("get", "city").succeeds().out()).isEqualTo("Delhi");
+        kvctl.run("cluster", "verify").assertSuccess();
+        kvctl.run("stop", "n1").assertSuccess();
+        assertThat(kvctl.run("get", "city").assertSuccess().out()).isEqualTo("Delhi");
         SharedCluster.release();
     }
 
     private String runSuggestedRepair(String expectedError) throws Exception {
-        String stderr = kvctl.run("start", "n3").fails(8).err();
+        String stderr = kvctl.run("start", "n3").assertExitCode(8).err();
         String message = stderr.lines()
                 .filter(line -> line.startsWith("n3 did not start: "))
                 .findFirst()
@@ -64,16 +64,16 @@ final class CorruptionRecoveryIT {
         assertThat(message).contains(expectedError);
         Matcher command = SUGGESTED_COMMAND.matcher(message);
         assertThat(command.find()).as(message).isTrue();
-        kvctl.run(command.group(1).split(" ")).succeeds();
+        kvctl.run(command.group(1).split(" ")).assertSuccess();
         return command.group(1);
     }
 
     @Tag("long")
     @Test
     void D19_recoversFromCorruptClusterFilesAndLossOfMostDisks() throws Exception {
-        kvctl = new Kvctl(home);
+        kvctl = new KvctlRunner(home);
         kvctl.startCluster();
-        kvctl.run("put", "city", "Delhi").succeeds();
+        kvctl.run("put", "city", "Delhi").assertSuccess();
         try {
             assertClusterFilesSelfHeal();
             recoverFromLossOfMostDisks();
@@ -87,18 +87,18 @@ final class CorruptionRecoveryIT {
      * exactly as printed.
      */
     private void recoverFromLossOfMostDisks() throws Exception {
-        kvctl.run("kill", "n2", "n3").succeeds();
+        kvctl.run("kill", "n2", "n3").assertSuccess();
         deleteRecursively(kvctl.clusterDir("demo").root().resolve("nodes/n2"));
         deleteRecursively(kvctl.clusterDir("demo").root().resolve("nodes/n3"));
         assertThat(kvctl.run("start", "all").err()).contains("without its data");
         assertThat(kvctl.run("get", "city", "--timeout", "2s").code()).isEqualTo(5);
         assertThat(kvctl.run("node", "replace", "n1", "--timeout", "2s")
-                        .fails(9)
+                        .assertExitCode(9)
                         .err())
                 .contains("n1 is still needed");
 
         List<String> suggested = kvctl.run("status")
-                .succeeds()
+                .assertSuccess()
                 .err()
                 .lines()
                 .filter(line -> line.startsWith("  kvctl "))
@@ -110,11 +110,11 @@ final class CorruptionRecoveryIT {
             List<String> args = new ArrayList<>(List.of(command.split(" ")));
             args.remove("kvctl");
             if (args.contains("up")) {
-                args.addAll(List.of("--base-port", Integer.toString(kvctl.basePort()), Kvctl.FAST_STARTUP_ARG));
+                args.addAll(List.of("--base-port", Integer.toString(kvctl.basePort()), KvctlRunner.FAST_STARTUP_ARG));
             }
-            kvctl.run(args.toArray(String[]::new)).succeeds();
+            kvctl.run(args.toArray(String[]::new)).assertSuccess();
         }
-        assertThat(kvctl.run("get", "city").succeeds().out()).isEqualTo("Delhi");
+        assertThat(kvctl.run("get", "city").assertSuccess().out()).isEqualTo("Delhi");
         Files.delete(Path.of("demo.backup"));
     }
 
@@ -140,17 +140,19 @@ final class CorruptionRecoveryIT {
         for (Path file : files) {
             flipBit(file, 3);
         }
-        kvctl.run("restart", "n3").succeeds();
+        kvctl.run("restart", "n3").assertSuccess();
         for (Path file : files) {
             Files.delete(file);
         }
-        kvctl.run("restart", "n3").succeeds();
+        kvctl.run("restart", "n3").assertSuccess();
         await().atMost(1, TimeUnit.MINUTES) // Retry, because a busy node may be briefly unresponsive.
-                .untilAsserted(() -> assertThat(
-                                kvctl.run("cluster", "status").succeeds().out().lines())
+                .untilAsserted(() -> assertThat(kvctl.run("cluster", "status")
+                                .assertSuccess()
+                                .out()
+                                .lines())
                         .filteredOn(line -> line.contains("running"))
                         .hasSize(3));
-        assertThat(kvctl.run("get", "city").succeeds().out()).isEqualTo("Delhi");
+        assertThat(kvctl.run("get", "city").assertSuccess().out()).isEqualTo("Delhi");
         assertThat(files).allSatisfy(file -> assertThat(file).isNotEmptyFile());
     }
 

@@ -79,7 +79,7 @@ final class CounterWorkload {
         this.nodeCount = nodeCount;
     }
 
-    String key(int number) {
+    String counterKey(int number) {
         return name + number;
     }
 
@@ -97,7 +97,7 @@ final class CounterWorkload {
         for (int node = 0; !stopped; node++) {
             try (Connection connection = connectionFactory.connect(basePort + node % nodeCount)) {
                 for (int i = 0; !stopped; i++) {
-                    incrementAndRecord(connection, key(i % KEY_COUNT));
+                    incrementAndRecordOutcome(connection, counterKey(i % KEY_COUNT));
                     LockSupport.parkNanos(PAUSE_NS);
                 }
             } catch (Exception e) {
@@ -106,15 +106,15 @@ final class CounterWorkload {
         }
     }
 
-    private void incrementAndRecord(Connection connection, String key) throws Exception {
+    private void incrementAndRecordOutcome(Connection connection, String key) throws Exception {
         try {
             connection.increment(key);
             acknowledged.incrementAndGet();
         } catch (Exception e) {
-            String response = String.valueOf(e.getMessage());
-            if (response.matches("(?s)(UNKNOWN|\\d+ Unknown outcome).*")) {
+            String errorMessage = String.valueOf(e.getMessage());
+            if (errorMessage.matches("(?s)(UNKNOWN|\\d+ Unknown outcome).*")) {
                 unknown.incrementAndGet();
-            } else if (!response.matches("(?s)(TRYAGAIN|CLUSTERDOWN|503) .*")) {
+            } else if (!errorMessage.matches("(?s)(TRYAGAIN|CLUSTERDOWN|503) .*")) {
                 // A refused connection means that nothing was sent.
                 unanswered.addAndGet(e instanceof ConnectException ? 0 : 1);
                 throw e;

@@ -49,16 +49,16 @@ final class DockerEngine {
 
     DockerEngine() throws IOException, InterruptedException {
         Path log = directory.resolve("log");
-        ProcessBuilder builder = newShellProcess("""
+        ProcessBuilder builder = newShellProcessBuilder("""
                 exec unshare --net --mount sh -c 'ip link set lo up && exec dockerd --storage-driver vfs \\
                   --data-root %1$s/data --exec-root %1$s/exec --pidfile %1$s/pid --host unix://%1$s/socket'
                 """.formatted(directory));
         daemon = builder.redirectOutput(log.toFile()).start();
         await().atMost(60, TimeUnit.SECONDS).until(() -> {
             assertThat(daemon.isAlive()).as(Files.readString(log)).isTrue();
-            return newShellProcess("docker version").start().waitFor() == 0;
+            return newShellProcessBuilder("docker version").start().waitFor() == 0;
         });
-        run(directory, BUILD_IMAGE_SCRIPT);
+        runScript(directory, BUILD_IMAGE_SCRIPT);
     }
 
     /** Returns the reason why this machine cannot run the daemon, such as a missing program, or null if it can. */
@@ -72,7 +72,7 @@ final class DockerEngine {
         return VirtualHosts.unavailableReason();
     }
 
-    private ProcessBuilder newShellProcess(String script) {
+    private ProcessBuilder newShellProcessBuilder(String script) {
         ProcessBuilder builder = new ProcessBuilder("sh", "-c", script).redirectErrorStream(true);
         builder.environment().merge("PATH", "/usr/sbin:/sbin", (path, extra) -> path + ":" + extra);
         builder.environment().put("DOCKER_HOST", "unix://" + directory + "/socket");
@@ -86,8 +86,9 @@ final class DockerEngine {
     /**
      * Runs a shell script against this daemon in the given directory, asserts that it succeeds and returns its output.
      */
-    String run(Path workingDir, String script) throws IOException, InterruptedException {
-        Process process = newShellProcess(script).directory(workingDir.toFile()).start();
+    String runScript(Path workingDir, String script) throws IOException, InterruptedException {
+        Process process =
+                newShellProcessBuilder(script).directory(workingDir.toFile()).start();
         String output = new String(process.getInputStream().readAllBytes(), UTF_8);
         assertThat(process.waitFor()).as("%s%n%s", script, output).isZero();
         return output;
@@ -96,7 +97,7 @@ final class DockerEngine {
     /**
      * Returns the prefix that runs a command in the daemon's network namespace, where container ports are published.
      */
-    List<String> commandPrefix() {
+    List<String> networkNamespaceCommandPrefix() {
         return List.of("nsenter", "--target", Long.toString(daemon.pid()), "--net");
     }
 

@@ -26,11 +26,11 @@ final class ExamplesIT {
     @TempDir
     Path temp;
 
-    private Kvctl kvctl;
+    private KvctlRunner kvctl;
 
     @BeforeEach
     void setUp() throws IOException {
-        kvctl = new Kvctl(temp.resolve("home"));
+        kvctl = new KvctlRunner(temp.resolve("home"));
     }
 
     @AfterEach
@@ -42,11 +42,11 @@ final class ExamplesIT {
     void wordCountAndTourScriptsSucceed() throws Exception {
         kvctl.startCluster("-f", copyTopologyWithFreePorts("three-nodes.yaml"));
         if (LONG) { // Run the word count script only in long test runs, because it has 3,800 lines.
-            kvctl.run("-f", EXAMPLES.resolve("wordcount.kv").toString()).succeeds();
-            assertThat(kvctl.run("get", "word:cruel").succeeds().out()).isEqualTo("I");
+            kvctl.run("-f", EXAMPLES.resolve("wordcount.kv").toString()).assertSuccess();
+            assertThat(kvctl.run("get", "word:cruel").assertSuccess().out()).isEqualTo("I");
         }
-        Kvctl.CommandResult tour =
-                kvctl.run("-f", EXAMPLES.resolve("tour.kv").toString()).succeeds();
+        KvctlRunner.CommandResult tour =
+                kvctl.run("-f", EXAMPLES.resolve("tour.kv").toString()).assertSuccess();
         assertThat(tour.out()).contains("hello, world", "INDIA GATE", "That was the tour.");
     }
 
@@ -67,8 +67,8 @@ final class ExamplesIT {
         Files.writeString(
                 temp.resolve("scale-out.kv"),
                 Files.readString(EXAMPLES.resolve("scale-out.kv")).replace("50000", keys));
-        Kvctl.CommandResult result =
-                kvctl.runScript(temp.resolve("scale-out.sh")).succeeds();
+        KvctlRunner.CommandResult result =
+                kvctl.runScript(temp.resolve("scale-out.sh")).assertSuccess();
         Matcher moved = Pattern.compile("(?m)^(\\d+) shards? moved in").matcher(result.err());
         Matcher fewest = Pattern.compile("(\\d+) moves are the fewest").matcher(result.err());
         assertThat(moved.results().map(each -> each.group(1))).containsExactly("16", "10", "1", "10");
@@ -77,9 +77,9 @@ final class ExamplesIT {
                 .contains("All 50,000 keys are still there", "\"errors\":0,\"unknown\":0,")
                 .contains("\ng1\t1\tn1 n2 n3\t32\t0-31\n")
                 .contains("\ng2\t1\tn4 n5 n6\t16\t");
-        assertThat(kvctl.run("scan", "load:", "--count").succeeds().out()).isEqualTo(keys + "\n");
+        assertThat(kvctl.run("scan", "load:", "--count").assertSuccess().out()).isEqualTo(keys + "\n");
         assertThat(kvctl.run("cluster", "status", "--no-header")
-                        .succeeds()
+                        .assertSuccess()
                         .out()
                         .lines())
                 .filteredOn(line -> line.contains("\tstopped\t"))

@@ -15,8 +15,8 @@ import java.util.regex.Pattern;
 import kvctl.cli.core.monitor.MessageLogReader;
 import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.local.ProgramHostDir;
-import kvctl.node.external.LoggedMessage;
-import kvctl.node.external.LoggedMessage.Outcome;
+import kvctl.node.external.MessageLogEntry;
+import kvctl.node.external.MessageLogEntry.Outcome;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -40,11 +40,11 @@ final class ExternalProgramsIT {
     @TempDir
     Path temp;
 
-    private Kvctl kvctl;
+    private KvctlRunner kvctl;
 
     @BeforeEach
     void setUp() throws Exception {
-        kvctl = new Kvctl(temp.resolve("home"));
+        kvctl = new KvctlRunner(temp.resolve("home"));
     }
 
     @AfterEach
@@ -66,12 +66,12 @@ final class ExternalProgramsIT {
                 .contains("is not a valid message, because it is longer than 16 MiB:");
         assertThat(startExpectingFailure("python3 -c 'import nothing'", "60s"))
                 .contains("exit code 1 before it was ready. Last error output: ModuleNotFoundError");
-        assertThat(programHostDir().runningProcess()).isEmpty();
+        assertThat(programHostDir().findRunningHostProcess()).isEmpty();
 
         assertThat(kvctl.startCluster("--program", FAULTY_PROGRAM, "--nodes", "2")
                         .err())
                 .contains("It runs with your privileges");
-        assertThat(kvctl.run("check", "echo").succeeds().out()).contains("\nok\t200");
+        assertThat(kvctl.run("check", "echo").assertSuccess().out()).contains("\nok\t200");
     }
 
     private String startExpectingFailure(String program, String wait) throws Exception {
@@ -88,38 +88,42 @@ final class ExternalProgramsIT {
                         port,
                         "--wait",
                         wait)
-                .fails(8)
+                .assertExitCode(8)
                 .err();
     }
 
     @Test
     void eachRuntimeErrorOfProgramIsReported() throws Exception {
         kvctl.startCluster("--program", FAULTY_PROGRAM, "--nodes", "1");
-        assertThat(kvctl.run("put", "error", "1").fails(6).err()).contains("n1: error 13, out of cheese; it may still");
-        assertThat(kvctl.run("put", "a", "1", "--request-id", "1-2-3").fails(2).err())
+        assertThat(kvctl.run("put", "error", "1").assertExitCode(6).err())
+                .contains("n1: error 13, out of cheese; it may still");
+        assertThat(kvctl.run("put", "a", "1", "--request-id", "1-2-3")
+                        .assertExitCode(2)
+                        .err())
                 .contains("--request-id doesn't apply");
         assertThat(programHostDir().allocateConsistencyCheckId(7) + 1)
                 .isEqualTo(programHostDir().allocateConsistencyCheckId(7));
-        assertMistakeReported(
+        assertProgramBugDiagnosed(
                 "print",
                 "Line 3 of n1's output is not a valid message, because it is not valid JSON: 'got a request'.");
-        assertMistakeReported("dest", "n1 sent 'gossip' to 'n9', but there is no such node");
-        assertMistakeReported("reply", "in reply to 4711, but c1 has sent no request");
-        assertMistakeReported("crash", "n1 exited with code 1. Last error output: KeyError: 'no handler'");
-        assertThat(kvctl.run("cluster", "logs", "n1").succeeds().out()).contains("Traceback", "exited with code 1");
-        assertThat(kvctl.run("get", "a").fails(4).err()).contains("Last error output: KeyError");
+        assertProgramBugDiagnosed("dest", "n1 sent 'gossip' to 'n9', but there is no such node");
+        assertProgramBugDiagnosed("reply", "in reply to 4711, but c1 has sent no request");
+        assertProgramBugDiagnosed("crash", "n1 exited with code 1. Last error output: KeyError: 'no handler'");
+        assertThat(kvctl.run("cluster", "logs", "n1").assertSuccess().out())
+                .contains("Traceback", "exited with code 1");
+        assertThat(kvctl.run("get", "a").assertExitCode(4).err()).contains("Last error output: KeyError");
 
-        kvctl.run("start", "n1").succeeds();
-        assertMistakeReported("flush", "If it has replied, its output is buffered");
-        assertThat(kvctl.run("status").succeeds().err()).contains("'got a request'", "'n9'", "4711", "KeyError");
+        kvctl.run("start", "n1").assertSuccess();
+        assertProgramBugDiagnosed("flush", "If it has replied, its output is buffered");
+        assertThat(kvctl.run("status").assertSuccess().err()).contains("'got a request'", "'n9'", "4711", "KeyError");
     }
 
     @Test
-    void checkReportsCrashedOrModifiedProgram() throws Exception {
+    void checkerReportsCrashedOrModifiedProgram() throws Exception {
         Path copy = Files.copy(PROGRAMS.resolve("clumsy.py"), temp.resolve("copy.py"));
         kvctl.startCluster("--program", "python3 " + copy, "--nodes", "1");
         Files.setLastModifiedTime(copy, FileTime.from(Instant.now().plusSeconds(10)));
-        Kvctl.CommandResult result = kvctl.run(
+        KvctlRunner.CommandResult result = kvctl.run(
                 "--keep-going",
                 "--timeout",
                 "3s",
@@ -135,7 +139,7 @@ final class ExternalProgramsIT {
         assertThat(result.err()).contains("copy.py has changed since the nodes were started");
     }
 
-    private void assertMistakeReported(String mistake, String diagnostic) throws Exception {
+    private void assertProgramBugDiagnosed(String mistake, String diagnostic) throws Exception {
         kvctl.run("put", mistake, "1", "--timeout", "3s");
         await().atMost(TIMEOUT)
                 .until(() -> programHostDir().readDiagnostics(0).stream()
@@ -145,7 +149,7 @@ final class ExternalProgramsIT {
     @Test
     void linkFaultsApplyAndUnsupportedCommandsAreRejected() throws Exception {
         kvctl.startCluster("--program", RING_PROGRAM, "--nodes", "2");
-        kvctl.run("wait", "healthy").succeeds();
+        kvctl.run("wait", "healthy").assertSuccess();
         assertThat(sendMessageUnderFault("cut n1>n2", 1)).containsExactly(Outcome.CUT);
         assertThat(sendMessageUnderFault("drop n1>n2 100%", 1)).containsExactly(Outcome.DROPPED);
         assertThat(sendMessageUnderFault("duplicate n1>n2 100%", 2)).containsExactly(Outcome.ARRIVED, Outcome.ARRIVED);
@@ -153,16 +157,19 @@ final class ExternalProgramsIT {
         assertThat(sendMessageUnderFault("clog n1>n2", 1)).containsExactly(Outcome.HELD);
         assertThat(sendMessageUnderFault("kill n2", 1)).containsExactly(Outcome.UNHEARD);
 
-        assertThat(kvctl.run("delete", "a").fails(2).err()).contains("lin-kv does not support 'delete'");
-        assertThat(kvctl.run("disk", "n1", "full").fails(2).err()).contains("'disk' needs kvctl's own nodes");
+        assertThat(kvctl.run("delete", "a").assertExitCode(2).err()).contains("lin-kv does not support 'delete'");
+        assertThat(kvctl.run("disk", "n1", "full").assertExitCode(2).err()).contains("'disk' needs kvctl's own nodes");
         assertThat(kvctl.run("--keep-going", "-e", "incr a", "-e", "watch a", "-e", "cas a 1 2 --ttl 1s")
-                        .fails(2)
+                        .assertExitCode(2)
                         .err())
                 .contains("'incr' needs kvctl's own", "'watch' needs kvctl's own", "'--ttl' needs kvctl's own");
-        assertThat(kvctl.run("node", "add", "n3").fails(2).err()).contains("'node add' needs kvctl's own nodes");
-        assertThat(kvctl.run("check", "run", "--nemesis", "clock").fails(2).err())
+        assertThat(kvctl.run("node", "add", "n3").assertExitCode(2).err())
+                .contains("'node add' needs kvctl's own nodes");
+        assertThat(kvctl.run("check", "run", "--nemesis", "clock")
+                        .assertExitCode(2)
+                        .err())
                 .contains("'clock' needs");
-        assertThat(kvctl.run("checkpoint", "save", "a").fails(7).err()).contains("has no {data}");
+        assertThat(kvctl.run("checkpoint", "save", "a").assertExitCode(7).err()).contains("has no {data}");
     }
 
     /**
@@ -170,24 +177,24 @@ final class ExternalProgramsIT {
      * have been logged.
      */
     private List<Outcome> sendMessageUnderFault(String fault, int lines) throws Exception {
-        long before = readRingMessages().stream()
-                .mapToLong(LoggedMessage::number)
+        long before = readLoggedRingProgramMessages().stream()
+                .mapToLong(MessageLogEntry::number)
                 .max()
                 .orElse(0);
-        kvctl.run("-e", "heal", "-e", fault).succeeds();
+        kvctl.run("-e", "heal", "-e", fault).assertSuccess();
         kvctl.run("send", "n1", "{\"type\": \"begin\", \"messages\": 1, \"seconds\": 0}")
-                .succeeds();
+                .assertSuccess();
         return await().atMost(TIMEOUT)
                 .until(
-                        () -> readRingMessages().stream()
+                        () -> readLoggedRingProgramMessages().stream()
                                 .filter(each -> each.number() > before)
-                                .map(LoggedMessage::outcome)
+                                .map(MessageLogEntry::outcome)
                                 .toList(),
                         outcomes -> outcomes.size() >= lines);
     }
 
-    private List<LoggedMessage> readRingMessages() throws Exception {
-        List<LoggedMessage> all = new ArrayList<>();
+    private List<MessageLogEntry> readLoggedRingProgramMessages() throws Exception {
+        List<MessageLogEntry> all = new ArrayList<>();
         new MessageLogReader(programHostDir().root()).readForward(0, all::add);
         all.removeIf(message -> !message.type().equals("pass"));
         return all;
@@ -198,29 +205,29 @@ final class ExternalProgramsIT {
         kvctl.startCluster("--program", PROGRAM_WITH_CHILD, "--nodes", "2");
         List<ProcessRef> first = processTree("n1");
         List<ProcessRef> second = processTree("n2");
-        kvctl.run("pause", "all").succeeds();
+        kvctl.run("pause", "all").assertSuccess();
         awaitProcessState(first, ProcessRef.Life.PAUSED);
-        assertThat(kvctl.run("status").succeeds().out()).contains("n1\tsilent", "n2\tsilent");
-        kvctl.run("kill", "n1").succeeds();
+        assertThat(kvctl.run("status").assertSuccess().out()).contains("n1\tsilent", "n2\tsilent");
+        kvctl.run("kill", "n1").assertSuccess();
         awaitProcessState(first, ProcessRef.Life.GONE);
 
-        programHostDir().runningProcess().orElseThrow().kill();
+        programHostDir().findRunningHostProcess().orElseThrow().kill();
         awaitProcessState(second, ProcessRef.Life.GONE);
-        kvctl.run("mend").succeeds();
+        kvctl.run("mend").assertSuccess();
         List<ProcessRef> again = processTree("n1");
-        again.add(programHostDir().runningProcess().orElseThrow());
-        kvctl.run("cluster", "down").succeeds();
+        again.add(programHostDir().findRunningHostProcess().orElseThrow());
+        kvctl.run("cluster", "down").assertSuccess();
         awaitProcessState(again, ProcessRef.Life.GONE);
     }
 
     @Test
     void programsExitWithTheirForegroundLauncher() throws Exception {
         String port = Integer.toString(kvctl.basePort());
-        Kvctl.RunningCommand up = kvctl.start(
+        KvctlRunner.RunningCommand up = kvctl.startCommand(
                 "cluster", "up", "--program", PROGRAM_WITH_CHILD, "--nodes", "1", "--base-port", port, "--wait", "60s");
         await().atMost(TIMEOUT).until(() -> up.readStderr().contains("Ctrl-C stops the nodes."));
         List<ProcessRef> all = processTree("n1");
-        all.add(programHostDir().runningProcess().orElseThrow());
+        all.add(programHostDir().findRunningHostProcess().orElseThrow());
         up.process().destroyForcibly();
         awaitProcessState(all, ProcessRef.Life.GONE);
     }
@@ -247,14 +254,15 @@ final class ExternalProgramsIT {
     void routesTenThousandMessagesPerSecondAtSubMillisecondLatency() throws Exception {
         String port = Integer.toString(kvctl.basePort());
         kvctl.run("cluster", "up", "-d", "--program", RING_PROGRAM, "--nodes", "5", "--base-port", port)
-                .succeeds();
+                .assertSuccess();
         long[] results = {};
         for (int seconds : new int[] {2, 5}) { // The first measurement is a warm-up, and its results are discarded.
             kvctl.run("send", "n1", "{\"type\": \"begin\", \"messages\": 8, \"seconds\": " + seconds + "}")
-                    .succeeds();
-            kvctl.run("sleep", seconds + "s").succeeds(); // Throughput and latency are measured during this sleep.
-            String output =
-                    kvctl.run("send", "n1", "{\"type\": \"tell\"}").succeeds().out();
+                    .assertSuccess();
+            kvctl.run("sleep", seconds + "s").assertSuccess(); // Throughput and latency are measured during this sleep.
+            String output = kvctl.run("send", "n1", "{\"type\": \"tell\"}")
+                    .assertSuccess()
+                    .out();
             Matcher found =
                     Pattern.compile("\"count\": (\\d+), \"p50_us\": (\\d+)").matcher(output);
             assertThat(found.find()).as(output).isTrue();

@@ -22,7 +22,7 @@ final class FaultScriptsIT {
     @TempDir
     static Path temp;
 
-    private static Kvctl kvctl;
+    private static KvctlRunner kvctl;
 
     @BeforeAll
     static void acquireCluster() throws Exception {
@@ -41,12 +41,12 @@ final class FaultScriptsIT {
         // Some scripts need a separate process: a command that the script pipes into finds the cluster through the
         // process environment, and a failed check writes its findings to the working directory.
         boolean needsOwnProcess = text.contains("\\|") || text.contains("VIOLATED");
-        Kvctl runner = needsOwnProcess
+        KvctlRunner runner = needsOwnProcess
                 ? kvctl.withHomeAndEnvironment("", List.of("env", "-C", temp.toString()), Map.of())
                 : kvctl;
-        runner.run("-f", script.file().toString(), "--echo").succeeds();
+        runner.run("-f", script.file().toString(), "--echo").assertSuccess();
         assertThat(kvctl.run("-e", "faults --no-header", "-e", "wait healthy --timeout 60s")
-                        .succeeds()
+                        .assertSuccess()
                         .out())
                 .as("a script heals the faults that it injected")
                 .isEmpty();
@@ -58,8 +58,8 @@ final class FaultScriptsIT {
     @Test
     void D12_nodesWithFullDiskServeReadsAndRecoverWithoutRestart() throws Exception {
         assumeThat(canMountUnprivileged()).as("unshare --map-root-user --mount").isTrue();
-        Kvctl.CommandResult result =
-                kvctl.runScript(FaultScript.DIRECTORY.resolve("full-disk.sh")).succeeds();
+        KvctlRunner.CommandResult result =
+                kvctl.runScript(FaultScript.DIRECTORY.resolve("full-disk.sh")).assertSuccess();
         assertThat(result.out()).contains("\n2000\n", "\tfull\t", "== The disk has free space again\n3\n");
         assertThat(result.err()).contains("the disk of n", "is nearly full");
     }

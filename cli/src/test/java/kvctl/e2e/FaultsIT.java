@@ -21,7 +21,7 @@ final class FaultsIT {
     @TempDir
     Path temp;
 
-    private Kvctl kvctl;
+    private KvctlRunner kvctl;
 
     @BeforeEach
     void acquireCluster() throws Exception {
@@ -35,99 +35,102 @@ final class FaultsIT {
 
     @Test
     void C2_isolatedLeaderStopsServingWhileMajorityContinues() throws Exception {
-        kvctl.run("put", "k", "before").succeeds();
+        kvctl.run("put", "k", "before").assertSuccess();
 
-        Kvctl.CommandResult injected =
-                kvctl.run("isolate", "leader(g1)", "--seed", "1").succeeds();
+        KvctlRunner.CommandResult injected =
+                kvctl.run("isolate", "leader(g1)", "--seed", "1").assertSuccess();
         Matcher cut = Pattern.compile("f1\tisolate (n\\d)\t4\t1\t\tverified").matcher(injected.out());
         assertThat(cut.find()).as(injected.out()).isTrue();
         String leader = cut.group(1);
         assertThat(injected.err()).contains("undo: kvctl heal f1");
-        kvctl.run("put", "k", "during").succeeds();
+        kvctl.run("put", "k", "during").assertSuccess();
         await().atMost(TIMEOUT)
                 .untilAsserted(() -> assertThat(
-                                kvctl.run("cluster", "status").succeeds().out())
+                                kvctl.run("cluster", "status").assertSuccess().out())
                         .as("the isolated node does not follow the new leader")
                         .containsPattern("\t" + leader + "\trunning\t.*\\bg1:[a-z-]+:[0-9]+\n"));
-        Kvctl.CommandResult colocated = kvctl.run("--timeout", "2s", "-e", "client at " + leader, "-e", "get k");
+        KvctlRunner.CommandResult colocated = kvctl.run("--timeout", "2s", "-e", "client at " + leader, "-e", "get k");
         assertThat(colocated.out())
                 .as("a client that reaches only the isolated node")
                 .isEmpty();
         assertThat(colocated.code()).as(colocated.err()).isIn(4, 5);
 
-        assertThat(kvctl.run("faults", "--no-header").succeeds().out()).startsWith("f1\tisolate " + leader);
-        assertThat(kvctl.run("status", "-o", "json").succeeds().out()).contains("\"faults\":[\"f1\"]");
+        assertThat(kvctl.run("faults", "--no-header").assertSuccess().out()).startsWith("f1\tisolate " + leader);
+        assertThat(kvctl.run("status", "-o", "json").assertSuccess().out()).contains("\"faults\":[\"f1\"]");
         await("cluster-wide commands reach all nodes regardless of the client's location")
                 .atMost(TIMEOUT)
                 .until(() -> kvctl.run("-e", "client at " + leader, "-e", "status")
                         .out()
                         .matches("(?s).*n1\tup.*n2\tup.*n3\tup.*"));
         assertThat(kvctl.run("-e", "client at " + leader, "-e", "heal")
-                        .succeeds()
+                        .assertSuccess()
                         .out())
                 .contains("f1\tisolate");
-        kvctl.run("wait", "healthy").succeeds();
-        assertThat(kvctl.run("faults", "--no-header").succeeds().out()).isEmpty();
+        kvctl.run("wait", "healthy").assertSuccess();
+        assertThat(kvctl.run("faults", "--no-header").assertSuccess().out()).isEmpty();
         assertThat(kvctl.run("-e", "client at " + leader, "-e", "get k")
-                        .succeeds()
+                        .assertSuccess()
                         .out())
                 .isEqualTo("during");
 
         // This fault expires before the command can confirm that it is active. The command must still succeed.
-        kvctl.run("cut", "n1>n2", "--for", "1ms").succeeds();
+        kvctl.run("cut", "n1>n2", "--for", "1ms").assertSuccess();
     }
 
     @Test
     void mendCommandHealsFaultsAndRevivesAllNodes() throws Exception {
-        kvctl.run("isolate", "n1").succeeds();
-        kvctl.run("pause", "n2").succeeds();
-        kvctl.run("kill", "n3").succeeds();
-        assertThat(kvctl.run("mend", "--no-header", "--wait", "60s").succeeds().out())
+        kvctl.run("isolate", "n1").assertSuccess();
+        kvctl.run("pause", "n2").assertSuccess();
+        kvctl.run("kill", "n3").assertSuccess();
+        assertThat(kvctl.run("mend", "--no-header", "--wait", "60s")
+                        .assertSuccess()
+                        .out())
                 .contains("n2\tresumed\t\n", "n3\tstarted\t\n", "f1\thealed\tisolate n1");
-        assertThat(kvctl.run("faults", "--no-header").succeeds().out()).isEmpty();
-        kvctl.run("put", "k", "v").succeeds();
+        assertThat(kvctl.run("faults", "--no-header").assertSuccess().out()).isEmpty();
+        kvctl.run("put", "k", "v").assertSuccess();
 
-        assertThat(kvctl.run("mend", "--no-header").succeeds().out()).isEmpty();
+        assertThat(kvctl.run("mend", "--no-header").assertSuccess().out()).isEmpty();
     }
 
     @Test
     void faultsOutliveInjectingProcessAndAnyClientCanHealThem() throws Exception {
-        Kvctl.RunningCommand injector = kvctl.start("isolate", "leader-of:k", "--follow");
+        KvctlRunner.RunningCommand injector = kvctl.startCommand("isolate", "leader-of:k", "--follow");
         try {
-            String first = awaitFault(injector, "");
-            kvctl.run("put", "k", "v").succeeds();
-            awaitFault(injector, first);
+            String first = awaitNextFault(injector, "");
+            kvctl.run("put", "k", "v").assertSuccess();
+            awaitNextFault(injector, first);
             injector.process().destroyForcibly().waitFor();
         } finally {
             injector.process().destroyForcibly();
         }
-        String script = kvctl.run("faults", "--as-script").succeeds().out();
+        String script = kvctl.run("faults", "--as-script").assertSuccess().out();
         assertThat(script).startsWith("isolate n").contains(" --seed ");
-        assertThat(kvctl.run("heal").succeeds().out().lines()).hasSize(2);
-        kvctl.run("wait", "healthy", "--timeout", "60s").succeeds();
+        assertThat(kvctl.run("heal").assertSuccess().out().lines()).hasSize(2);
+        kvctl.run("wait", "healthy", "--timeout", "60s").assertSuccess();
 
         Path again = temp.resolve("again.kv");
         Files.writeString(again, script);
-        kvctl.run("-f", again.toString()).succeeds();
-        assertThat(kvctl.run("faults", "--as-script").succeeds().out()).isEqualTo(script);
+        kvctl.run("-f", again.toString()).assertSuccess();
+        assertThat(kvctl.run("faults", "--as-script").assertSuccess().out()).isEqualTo(script);
     }
 
     @Test
     void faultIdOnPausedNodeIsNotReused() throws Exception {
         kvctl.run("-e", "disk n1 slow 1ms", "-e", "pause n1", "-e", "delay n2-n3 1ms", "-e", "resume n1")
-                .succeeds();
-        assertThat(kvctl.run("faults", "--no-header").succeeds().out()).contains("f1\tdisk n1", "f2\tdelay n2-n3");
-        kvctl.run("heal", "f1").succeeds();
-        kvctl.run("heal", "f1").succeeds(); // Healing a fault that is no longer active succeeds, even if it expired.
-        assertThat(kvctl.run("heal", "f99").fails(7).err()).contains("There is no fault 'f99'");
+                .assertSuccess();
+        assertThat(kvctl.run("faults", "--no-header").assertSuccess().out()).contains("f1\tdisk n1", "f2\tdelay n2-n3");
+        kvctl.run("heal", "f1").assertSuccess();
+        kvctl.run("heal", "f1")
+                .assertSuccess(); // Healing a fault that is no longer active succeeds, even if it expired.
+        assertThat(kvctl.run("heal", "f99").assertExitCode(7).err()).contains("There is no fault 'f99'");
         assertThat(kvctl.run("-e", "faults --no-header", "-e", "heal", "-e", "disk n2 slow 1ms")
-                        .succeeds()
+                        .assertSuccess()
                         .out())
                 .startsWith("f2\tdelay n2-n3")
                 .contains("f1\tdisk n2");
 
-        kvctl.run("cut", "all").succeeds();
-        Kvctl.CommandResult put = kvctl.run("put", "a", "1", "--timeout", "2s");
+        kvctl.run("cut", "all").assertSuccess();
+        KvctlRunner.CommandResult put = kvctl.run("put", "a", "1", "--timeout", "2s");
         assertThat(put.code())
                 .as("a deposed leader may have accepted the write")
                 .isIn(5, 6);
@@ -137,7 +140,7 @@ final class FaultsIT {
     /**
      * Waits until a fault other than {@code before} is active, and returns the output of {@code faults --as-script}.
      */
-    private String awaitFault(Kvctl.RunningCommand injector, String before) {
+    private String awaitNextFault(KvctlRunner.RunningCommand injector, String before) {
         String[] active = {""};
         await().atMost(TIMEOUT).until(() -> {
             assertThat(injector.process().isAlive()).as(injector.readStderr()).isTrue();
@@ -149,7 +152,7 @@ final class FaultsIT {
 
     @Test
     void A10_nodeRejectsFaultsUnlessFaultInjectionIsEnabled() throws Exception {
-        Kvctl strict = new Kvctl(temp.resolve("home"));
+        KvctlRunner strict = new KvctlRunner(temp.resolve("home"));
         Path topology = temp.resolve("strict.yaml");
         Files.writeString(topology, """
                 cluster: strict
@@ -166,10 +169,11 @@ final class FaultsIT {
                 List.of("delay", "all", "10ms"),
                 List.of("disk", "n1", "error"),
                 List.of("clock", "n1", "+5s"))) {
-            Kvctl.CommandResult result = strict.run(args.toArray(String[]::new)).fails(9);
+            KvctlRunner.CommandResult result =
+                    strict.run(args.toArray(String[]::new)).assertExitCode(9);
             assertThat(result.err()).contains("Put 'faults: true' under 'node:' in the topology");
         }
-        strict.run("put", "k", "v").succeeds();
+        strict.run("put", "k", "v").assertSuccess();
         strict.cleanUp();
     }
 }

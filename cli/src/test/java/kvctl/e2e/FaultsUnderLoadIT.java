@@ -40,7 +40,7 @@ final class FaultsUnderLoadIT {
     private static final long PAUSE_NS = 10_000_000;
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
-    private static Kvctl kvctl;
+    private static KvctlRunner kvctl;
 
     private final List<Writer> writers = new ArrayList<>();
     private final AtomicLong acknowledged = new AtomicLong();
@@ -49,7 +49,7 @@ final class FaultsUnderLoadIT {
 
     @BeforeAll
     static void startCluster(@TempDir Path temp) throws Exception {
-        kvctl = new Kvctl(temp.resolve("home"));
+        kvctl = new KvctlRunner(temp.resolve("home"));
         kvctl.startCluster("--groups", "2");
     }
 
@@ -69,7 +69,7 @@ final class FaultsUnderLoadIT {
             writers.add(new Writer(test.getDisplayName() + i));
         }
         writers.forEach(Thread::start);
-        awaitWrites();
+        awaitMoreAcknowledgedWrites();
     }
 
     @AfterEach
@@ -82,9 +82,9 @@ final class FaultsUnderLoadIT {
     void killingLeadersLosesNoAcknowledgedWrite() throws Exception {
         for (int round = 0; round < (FULL ? 20 : 2); round++) {
             String leader = awaitLeader(round % 2 == 0 ? "g1" : "g2");
-            kvctl.run("kill", leader).succeeds();
-            awaitWrites();
-            kvctl.run("start", leader).succeeds();
+            kvctl.run("kill", leader).assertSuccess();
+            awaitMoreAcknowledgedWrites();
+            kvctl.run("start", leader).assertSuccess();
             awaitHealthy();
         }
         stopWritersAndVerify("kill -9 of the leader", FULL ? 20 : 2);
@@ -93,10 +93,10 @@ final class FaultsUnderLoadIT {
     @Test
     void killingAllNodesLosesNoAcknowledgedWrite() throws Exception {
         for (int round = 0; round < (FULL ? 5 : 1); round++) {
-            kvctl.run("kill", "all").succeeds();
-            kvctl.run("start", "all").succeeds();
+            kvctl.run("kill", "all").assertSuccess();
+            kvctl.run("start", "all").assertSuccess();
             awaitHealthy();
-            awaitWrites();
+            awaitMoreAcknowledgedWrites();
         }
         stopWritersAndVerify("kill -9 of all nodes", FULL ? 5 : 1);
     }
@@ -105,16 +105,16 @@ final class FaultsUnderLoadIT {
     void pausingLeadersLosesNoAcknowledgedWrite() throws Exception {
         for (int round = 0; round < (FULL ? 10 : 1); round++) {
             String leader = awaitLeader(round % 2 == 0 ? "g1" : "g2");
-            kvctl.run("pause", leader).succeeds();
-            awaitWrites();
-            kvctl.run("resume", leader).succeeds();
+            kvctl.run("pause", leader).assertSuccess();
+            awaitMoreAcknowledgedWrites();
+            kvctl.run("resume", leader).assertSuccess();
             awaitHealthy();
         }
         stopWritersAndVerify("SIGSTOP of the leader", FULL ? 10 : 1);
     }
 
     /** Waits until every writer has had three more writes acknowledged. */
-    private void awaitWrites() {
+    private void awaitMoreAcknowledgedWrites() {
         List<Integer> before =
                 writers.stream().map(writer -> writer.acknowledgedCount.get()).toList();
         Awaitility.await().atMost(TIMEOUT).until(() -> {
@@ -128,7 +128,7 @@ final class FaultsUnderLoadIT {
     }
 
     private void awaitHealthy() throws Exception {
-        kvctl.run("-e", "wait healthy --timeout 60s").succeeds();
+        kvctl.run("-e", "wait healthy --timeout 60s").assertSuccess();
     }
 
     private String awaitLeader(String group) throws Exception {
@@ -154,7 +154,7 @@ final class FaultsUnderLoadIT {
         int unknown = 0;
         for (Writer writer : writers) {
             writer.join();
-            writer.verifyStoredNumbers();
+            writer.verifyAppendedSequence();
             unknown += writer.unknownNumbers.size();
         }
         System.out.printf(
@@ -221,7 +221,7 @@ final class FaultsUnderLoadIT {
             }
         }
 
-        void verifyStoredNumbers() {
+        void verifyAppendedSequence() {
             assertThat(failure).isNull();
             Result result = client.get(key);
             List<Integer> stored = new String(result.value(), UTF_8)

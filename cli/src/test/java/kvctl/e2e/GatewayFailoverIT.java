@@ -29,12 +29,12 @@ final class GatewayFailoverIT {
     @TempDir
     Path temp;
 
-    private Kvctl kvctl;
+    private KvctlRunner kvctl;
     private List<CounterWorkload> workloads;
 
     @BeforeEach
     void startCluster() throws Exception {
-        kvctl = new Kvctl(temp.resolve("home"));
+        kvctl = new KvctlRunner(temp.resolve("home"));
         Path file = Files.writeString(temp.resolve("guests.yaml"), """
                 cluster: guests
                 base_port: %d
@@ -57,20 +57,20 @@ final class GatewayFailoverIT {
     @Test
     void acknowledgedIncrementsSurviveRestartsAndMigration() throws Exception {
         runUnderLoad(() -> {
-            kvctl.run("cluster", "restart").succeeds();
+            kvctl.run("cluster", "restart").assertSuccess();
         });
         workloads.forEach(workload -> assertThat(sumStoredCounters(workload))
                 .as("%s, with a response to every request and %s unknown outcomes", workload.name, workload.unknown)
                 .isBetween(workload.acknowledged.get(), workload.acknowledged.get() + workload.unknown.get()));
         runUnderLoad(() -> {
-            kvctl.run("kill", "leader:g1").succeeds();
-            awaitProgress();
-            kvctl.run("start", "all").succeeds();
-            kvctl.run("move", "0", "g2").succeeds();
-            kvctl.run("wait", "migrated").succeeds();
-            awaitProgress();
-            kvctl.run("kill", "leader:g2").succeeds();
-            awaitProgress();
+            kvctl.run("kill", "leader:g1").assertSuccess();
+            awaitMoreIncrements();
+            kvctl.run("start", "all").assertSuccess();
+            kvctl.run("move", "0", "g2").assertSuccess();
+            kvctl.run("wait", "migrated").assertSuccess();
+            awaitMoreIncrements();
+            kvctl.run("kill", "leader:g2").assertSuccess();
+            awaitMoreIncrements();
         });
         workloads.forEach(workload -> assertThat(sumStoredCounters(workload))
                 .as(
@@ -89,15 +89,15 @@ final class GatewayFailoverIT {
     private void runUnderLoad(ThrowingAction step) throws Exception {
         workloads.forEach(CounterWorkload::start);
         try {
-            awaitProgress();
+            awaitMoreIncrements();
             step.run();
-            awaitProgress();
+            awaitMoreIncrements();
         } finally {
             workloads.forEach(CounterWorkload::stop);
         }
     }
 
-    private void awaitProgress() {
+    private void awaitMoreIncrements() {
         for (CounterWorkload workload : workloads) {
             int before = workload.acknowledged.get();
             await().atMost(Duration.ofMinutes(2)).until(() -> workload.acknowledged.get() > before + 20);
@@ -106,10 +106,10 @@ final class GatewayFailoverIT {
 
     private int sumStoredCounters(CounterWorkload workload) {
         int port = kvctl.basePort();
-        try (KvClient client = Kvctl.newClient(port, port + 1, port + 2)) {
+        try (KvClient client = KvctlRunner.newClient(port, port + 1, port + 2)) {
             // The client is given the ports of all nodes, because any of them may have been killed.
             return IntStream.range(0, CounterWorkload.KEY_COUNT)
-                    .mapToObj(i -> client.get(workload.key(i)))
+                    .mapToObj(i -> client.get(workload.counterKey(i)))
                     .mapToInt(value ->
                             value == null ? 0 : value.startsWith(".") ? value.length() : Integer.parseInt(value))
                     .sum();

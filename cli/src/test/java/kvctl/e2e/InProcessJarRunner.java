@@ -32,7 +32,7 @@ final class InProcessJarRunner {
             classLoader = new URLClassLoader(
                     "shipped", new URL[] {jar.toUri().toURL()}, ClassLoader.getPlatformClassLoader());
             Class<?> console = classLoader.loadClass("kvctl.cli.core.output.Console");
-            consoleFactory = console.getMethod("capturing", OutputStream.class, OutputStream.class, Map.class);
+            consoleFactory = console.getMethod("withCapturedOutput", OutputStream.class, OutputStream.class, Map.class);
             mainMethod = classLoader.loadClass("kvctl.cli.Main").getMethod("run", console, String[].class);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
@@ -46,7 +46,7 @@ final class InProcessJarRunner {
      *
      * @param environment the complete environment of the command; the environment of this process is ignored
      */
-    Kvctl.CommandResult run(Map<String, String> environment, String... args) {
+    KvctlRunner.CommandResult run(Map<String, String> environment, String... args) {
         ByteArrayOutputStream out = new ByteArrayOutputStream();
         ByteArrayOutputStream err = new ByteArrayOutputStream();
         Thread thread = Thread.currentThread();
@@ -54,7 +54,7 @@ final class InProcessJarRunner {
         thread.setContextClassLoader(classLoader);
         try {
             int code = (int) mainMethod.invoke(null, consoleFactory.invoke(null, out, err, environment), args);
-            return new Kvctl.CommandResult(code, out.toString(UTF_8), err.toString(UTF_8));
+            return new KvctlRunner.CommandResult(code, out.toString(UTF_8), err.toString(UTF_8));
         } catch (InvocationTargetException e) {
             throw new AssertionError(String.join(" ", args) + "\n" + err.toString(UTF_8), e.getCause());
         } catch (IllegalAccessException e) {

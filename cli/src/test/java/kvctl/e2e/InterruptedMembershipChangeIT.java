@@ -28,7 +28,7 @@ final class InterruptedMembershipChangeIT {
     @TempDir
     private Path home;
 
-    private Kvctl kvctl;
+    private KvctlRunner kvctl;
 
     @AfterEach
     void releaseCluster() throws Exception {
@@ -43,7 +43,7 @@ final class InterruptedMembershipChangeIT {
         return kvctl.clusterDir("demo");
     }
 
-    private List<String> storedNodeNames() {
+    private List<String> nodeNamesInStoredTopology() {
         return StoredTopology.read(clusterDir()).present().stream()
                 .map(Topology.Node::name)
                 .toList();
@@ -53,7 +53,7 @@ final class InterruptedMembershipChangeIT {
      * Runs a command with a different kvctl home directory, so that it changes the cluster's membership but none of the
      * cluster's local files or processes.
      */
-    private Kvctl.CommandResult runFromOtherKvctlHome(String... args) throws Exception {
+    private KvctlRunner.CommandResult runFromOtherKvctlHome(String... args) throws Exception {
         Map<String, String> environment = Map.of(
                 "KVCTL_HOME",
                 home + "/elsewhere",
@@ -66,59 +66,59 @@ final class InterruptedMembershipChangeIT {
 
     @Tag("long")
     @Test
-    void nodeAddedDuringRemovalIsKeptAndBlockingNodeIsReported() throws Exception {
-        kvctl = new Kvctl(home);
+    void removalKeepsConcurrentlyAddedNodeAndNamesNodeItWaitsFor() throws Exception {
+        kvctl = new KvctlRunner(home);
         kvctl.startCluster("--nodes", "4");
-        kvctl.run("kill", "n4").succeeds();
-        Kvctl.RunningCommand removal = kvctl.start("node", "remove", "n1");
+        kvctl.run("kill", "n4").assertSuccess();
+        KvctlRunner.RunningCommand removal = kvctl.startCommand("node", "remove", "n1");
         await().atMost(5, TimeUnit.MINUTES).until(() -> removal.readStderr().contains("kvctl start n4"));
-        kvctl.run("node", "add", "n5", "--empty").succeeds();
-        kvctl.run("start", "n4").succeeds();
-        assertThat(removal.awaitExit().succeeds().err()).containsOnlyOnce("kvctl start n4");
-        assertThat(storedNodeNames()).containsExactly("n2", "n3", "n4", "n5");
+        kvctl.run("node", "add", "n5", "--empty").assertSuccess();
+        kvctl.run("start", "n4").assertSuccess();
+        assertThat(removal.awaitExit().assertSuccess().err()).containsOnlyOnce("kvctl start n4");
+        assertThat(nodeNamesInStoredTopology()).containsExactly("n2", "n3", "n4", "n5");
         kvctl.cleanUp();
     }
 
     @Test
     void repeatingRemoveCompletesInterruptedRemoval() throws Exception {
         kvctl = SharedCluster.acquire();
-        kvctl.run("node", "add", "n4", "--empty").succeeds();
-        runFromOtherKvctlHome("node", "remove", "n4").succeeds();
-        assertThat(kvctl.run("node", "remove", "n4").succeeds().out()).isEqualTo("node\nn4\n");
-        assertThat(storedNodeNames()).containsExactly("n1", "n2", "n3");
+        kvctl.run("node", "add", "n4", "--empty").assertSuccess();
+        runFromOtherKvctlHome("node", "remove", "n4").assertSuccess();
+        assertThat(kvctl.run("node", "remove", "n4").assertSuccess().out()).isEqualTo("node\nn4\n");
+        assertThat(nodeNamesInStoredTopology()).containsExactly("n1", "n2", "n3");
         assertThat(clusterDir().state("n4").alive()).isFalse();
         assertThat(clusterDir().dataDir("n4")).doesNotExist();
-        assertThat(kvctl.run("node", "remove", "n4").succeeds().err()).contains("'n4' was already removed");
+        assertThat(kvctl.run("node", "remove", "n4").assertSuccess().err()).contains("'n4' was already removed");
 
-        kvctl.run("node", "add", "n4", "--empty").succeeds();
-        kvctl.run("kill", "n4").succeeds();
-        kvctl.run("-c", address(4) + "," + address(1), "node", "remove", "n4").succeeds();
-        assertThat(storedNodeNames()).containsExactly("n1", "n2", "n3");
+        kvctl.run("node", "add", "n4", "--empty").assertSuccess();
+        kvctl.run("kill", "n4").assertSuccess();
+        kvctl.run("-c", address(4) + "," + address(1), "node", "remove", "n4").assertSuccess();
+        assertThat(nodeNamesInStoredTopology()).containsExactly("n1", "n2", "n3");
     }
 
     @Test
     void leftoversOfRemovedNodeDoNotBlockReuseOfItsName() throws Exception {
         kvctl = SharedCluster.acquire();
-        kvctl.run("node", "add", "n4", "--empty").succeeds();
-        runFromOtherKvctlHome("node", "remove", "n4").succeeds();
+        kvctl.run("node", "add", "n4", "--empty").assertSuccess();
+        runFromOtherKvctlHome("node", "remove", "n4").assertSuccess();
         Topology next = StoredTopology.read(clusterDir());
         next = next.removing(next.node("n4").id());
         StoredTopology.write(clusterDir(), next);
         clusterDir()
                 .write(StoredTopology.toEndpoints(next, clusterDir().endpoints().startedMs()));
 
-        kvctl.run("node", "add", "n4", "--empty").succeeds();
-        assertThat(storedNodeNames()).containsExactly("n1", "n2", "n3", "n4");
-        kvctl.run("wait", "healthy").succeeds();
-        kvctl.run("node", "remove", "n4").succeeds();
+        kvctl.run("node", "add", "n4", "--empty").assertSuccess();
+        assertThat(nodeNamesInStoredTopology()).containsExactly("n1", "n2", "n3", "n4");
+        kvctl.run("wait", "healthy").assertSuccess();
+        kvctl.run("node", "remove", "n4").assertSuccess();
     }
 
     /**
      * Repeats a command while it exits with "outcome unknown". That includes a rejected request that was also sent to
      * another node, which may have accepted it.
      */
-    private Kvctl.CommandResult runUntilOutcomeKnown(String... args) throws Exception {
-        Kvctl.CommandResult result = runFromOtherKvctlHome(args);
+    private KvctlRunner.CommandResult runUntilOutcomeKnown(String... args) throws Exception {
+        KvctlRunner.CommandResult result = runFromOtherKvctlHome(args);
         while (result.code() == 6) {
             result = runFromOtherKvctlHome(args);
         }
@@ -126,26 +126,28 @@ final class InterruptedMembershipChangeIT {
     }
 
     @Test
-    void addChecksPortFirstAndCompletesInterruptedAttempt() throws Exception {
+    void nodeAddChecksPortFirstAndCompletesInterruptedAttempt() throws Exception {
         kvctl = SharedCluster.acquire();
         int port = kvctl.basePort() + 3;
         try (ServerSocket occupied = new ServerSocket(port, 1, InetAddress.getByName("127.0.0.1"))) {
-            assertThat(kvctl.run("node", "add", "n4").fails(8).err())
+            assertThat(kvctl.run("node", "add", "n4").assertExitCode(8).err())
                     .contains("Port " + occupied.getLocalPort() + " for n4 is in use");
         }
-        kvctl.run("node", "add", "n4", "--empty", "--port", "" + (port + 1)).succeeds();
+        kvctl.run("node", "add", "n4", "--empty", "--port", "" + (port + 1)).assertSuccess();
 
         String[] addArgs = {"node", "add", "n5", "--host", "127.0.0.1", "--port", "" + (port + 2)};
-        runUntilOutcomeKnown(addArgs).succeeds();
-        assertThat(runUntilOutcomeKnown(addArgs).succeeds().err()).contains("added: true");
+        runUntilOutcomeKnown(addArgs).assertSuccess();
+        assertThat(runUntilOutcomeKnown(addArgs).assertSuccess().err()).contains("added: true");
         addArgs[addArgs.length - 1] = "" + port;
-        assertThat(runUntilOutcomeKnown(addArgs).fails(7).err()).contains("Node 'n5' already exists");
-        assertThat(kvctl.run("node", "add", "n5", "--port", "" + port).fails(7).err())
+        assertThat(runUntilOutcomeKnown(addArgs).assertExitCode(7).err()).contains("Node 'n5' already exists");
+        assertThat(kvctl.run("node", "add", "n5", "--port", "" + port)
+                        .assertExitCode(7)
+                        .err())
                 .contains("kvctl node remove n5");
-        kvctl.run("node", "add", "n5", "--empty").succeeds();
-        assertThat(storedNodeNames()).containsExactly("n1", "n2", "n3", "n4", "n5");
-        kvctl.run("wait", "healthy").succeeds();
-        kvctl.run("node", "remove", "n5").succeeds();
-        kvctl.run("node", "remove", "n4").succeeds();
+        kvctl.run("node", "add", "n5", "--empty").assertSuccess();
+        assertThat(nodeNamesInStoredTopology()).containsExactly("n1", "n2", "n3", "n4", "n5");
+        kvctl.run("wait", "healthy").assertSuccess();
+        kvctl.run("node", "remove", "n5").assertSuccess();
+        kvctl.run("node", "remove", "n4").assertSuccess();
     }
 }

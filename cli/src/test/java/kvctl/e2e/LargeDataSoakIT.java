@@ -7,7 +7,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
-import kvctl.cluster.process.ProcessManager;
+import kvctl.cluster.process.NodeProcessManager;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -28,19 +28,20 @@ final class LargeDataSoakIT {
 
     @Test
     void D21_nodesSurviveRandomWritesDuringNodeReplacementAndMigration() throws Exception {
-        Kvctl kvctl = new Kvctl(home);
+        KvctlRunner kvctl = new KvctlRunner(home);
         try {
             runKvctl(kvctl, "cluster up --detach --wait 120s --base-port " + kvctl.basePort());
             runKvctl(kvctl, "bench --fill --prefix big: --value-size 1400 --clients 64 --keys " + KEY_COUNT);
-            ProcessManager processes = new ProcessManager(kvctl.clusterDir("demo"));
+            NodeProcessManager processes = new NodeProcessManager(kvctl.clusterDir("demo"));
             List<Long> pids = List.of(processes.pid("n1"), processes.pid("n2"));
 
-            Kvctl.RunningCommand inserts = kvctl.start((RANDOM_WRITES + " --rate 1000 --keys 1000000").split(" "));
-            Kvctl.RunningCommand overwrites =
-                    kvctl.start((RANDOM_WRITES + " --rate 500 --prefix big: --keys " + KEY_COUNT).split(" "));
+            KvctlRunner.RunningCommand inserts =
+                    kvctl.startCommand((RANDOM_WRITES + " --rate 1000 --keys 1000000").split(" "));
+            KvctlRunner.RunningCommand overwrites =
+                    kvctl.startCommand((RANDOM_WRITES + " --rate 500 --prefix big: --keys " + KEY_COUNT).split(" "));
             try {
                 runKvctl(kvctl, "node replace n3 --yes --wait 8m");
-                Map<String, String> location = firstRow(runKvctl(kvctl, "locate big:"));
+                Map<String, String> location = parseFirstOutputRow(runKvctl(kvctl, "locate big:"));
                 String target = location.get("group").equals("g1") ? "g2" : "g1";
                 runKvctl(kvctl, "move " + location.get("shard") + " " + target + " --wait");
                 assertThat(inserts.process().isAlive()).as("load still runs").isTrue();
@@ -60,12 +61,12 @@ final class LargeDataSoakIT {
         }
     }
 
-    private static Kvctl.CommandResult runKvctl(Kvctl kvctl, String command) throws Exception {
-        return kvctl.run(command.split(" ")).succeeds();
+    private static KvctlRunner.CommandResult runKvctl(KvctlRunner kvctl, String command) throws Exception {
+        return kvctl.run(command.split(" ")).assertSuccess();
     }
 
-    private static void assertNoRequestFailed(Kvctl.CommandResult bench) {
-        Map<String, String> result = firstRow(bench.succeeds());
+    private static void assertNoRequestFailed(KvctlRunner.CommandResult bench) {
+        Map<String, String> result = parseFirstOutputRow(bench.assertSuccess());
         System.out.printf(
                 "soak: %s writes, %s not sent, p99 %s us, longest gap %s ms%n",
                 result.get("writes"), result.get("unsent"), result.get("p99_us"), result.get("longest_gap_ms"));
@@ -74,7 +75,7 @@ final class LargeDataSoakIT {
     }
 
     /** Returns the first row of tab-separated output, by column name. */
-    private static Map<String, String> firstRow(Kvctl.CommandResult result) {
+    private static Map<String, String> parseFirstOutputRow(KvctlRunner.CommandResult result) {
         List<String> lines = result.out().lines().toList();
         String[] columns = lines.get(0).split("\t", -1);
         String[] cells = lines.get(1).split("\t", -1);

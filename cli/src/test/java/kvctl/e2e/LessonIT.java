@@ -39,7 +39,7 @@ final class LessonIT {
 
     private static final Path LECTURE = Path.of("../examples/lecture.kv");
 
-    private Kvctl kvctl;
+    private KvctlRunner kvctl;
 
     @BeforeEach
     void acquireCluster() throws Exception {
@@ -57,28 +57,29 @@ final class LessonIT {
         String first = "$KVCTL -e 'clock all rate 0.2' -e 'pause leader-of:lesson'";
         Path script = Files.writeString(
                 home.resolve("guess.sh"), "printf '\\n3\\n\\n2\\nq\\n' | " + first + " -e 'lesson retry'\n");
-        assertThat(kvctl.runScript(script).succeeds().out())
+        assertThat(kvctl.runScript(script).assertSuccess().out())
                 .contains("Not quite. The answer is 1: x\n", "Right. The answer is 2: xx\n", "1 of 2 right")
                 .doesNotContain("Not quite. The answer is 2");
     }
 
     @Test
     void ctrlCStopsCurrentCommandAndRestoresCluster() throws Exception {
-        Kvctl.CommandResult result = runAndInterruptLesson();
+        KvctlRunner.CommandResult result = runAndInterruptLesson();
         while (result.out().contains("The answer is ")) { // Retry if the command finished before the signal arrived.
             result = runAndInterruptLesson();
         }
-        assertThat(result.fails(130).out()).doesNotContain("A leader needs two of three");
-        assertThat(kvctl.run("cluster", "status", "--no-header").succeeds().out())
+        assertThat(result.assertExitCode(130).out()).doesNotContain("A leader needs two of three");
+        assertThat(kvctl.run("cluster", "status", "--no-header").assertSuccess().out())
                 .doesNotContain("killed");
-        assertThat(kvctl.run("faults", "--no-header").succeeds().out()).isEmpty();
+        assertThat(kvctl.run("faults", "--no-header").assertSuccess().out()).isEmpty();
     }
 
-    private Kvctl.CommandResult runAndInterruptLesson() throws Exception {
+    private KvctlRunner.CommandResult runAndInterruptLesson() throws Exception {
         // If the Maven build runs in the background, it ignores SIGINT, and its child processes inherit that. Restore
         // the default handling for the lesson.
-        Kvctl.RunningCommand lesson = kvctl.withHomeAndEnvironment("", List.of("env", "--default-signal=INT"), Map.of())
-                .start("lesson", "nobody-wins", "--auto");
+        KvctlRunner.RunningCommand lesson = kvctl.withHomeAndEnvironment(
+                        "", List.of("env", "--default-signal=INT"), Map.of())
+                .startCommand("lesson", "nobody-wins", "--auto");
         try {
             await().atMost(2, TimeUnit.MINUTES)
                     .until(() -> Files.readString(lesson.out()).contains("get lesson --timeout 3s"));
@@ -109,11 +110,15 @@ final class LessonIT {
 
     @Test
     void lectureScriptListsAllLessonsInOrder() throws Exception {
-        assertThat(kvctl.run("lesson", "--no-header").succeeds().out().lines().map(line -> line.split("\t")[0]))
-                .containsExactlyElementsOf(readLessonNames());
+        assertThat(kvctl.run("lesson", "--no-header")
+                        .assertSuccess()
+                        .out()
+                        .lines()
+                        .map(line -> line.split("\t")[0]))
+                .containsExactlyElementsOf(readLessonNamesFromLecture());
     }
 
-    private static List<String> readLessonNames() throws Exception {
+    private static List<String> readLessonNamesFromLecture() throws Exception {
         return Files.readAllLines(LECTURE).stream()
                 .filter(line -> line.startsWith("lesson "))
                 .map(line -> line.substring("lesson ".length()))
@@ -127,21 +132,21 @@ final class LessonIT {
      */
     @Test
     void lessonsCompleteOnThreeNodesWithTwoGroups() throws Exception {
-        kvctl.run("join", "g2", "n1", "n2", "n3", "--wait").succeeds();
-        for (String lesson : LONG ? readLessonNames() : List.of("two-nodes", "move", "lock")) {
-            assertThat(kvctl.run("lesson", lesson, "--auto").succeeds().out())
+        kvctl.run("join", "g2", "n1", "n2", "n3", "--wait").assertSuccess();
+        for (String lesson : LONG ? readLessonNamesFromLecture() : List.of("two-nodes", "move", "lock")) {
+            assertThat(kvctl.run("lesson", lesson, "--auto").assertSuccess().out())
                     .doesNotContainPattern(UNRESOLVED_PLACEHOLDER)
                     .contains("\nThe answer is ");
         }
-        kvctl.run("leave", "g2", "--wait").succeeds();
-        assertThat(kvctl.run("keys").succeeds().out().lines()).allMatch(key -> key.startsWith("check:"));
-        assertThat(kvctl.run("faults", "--no-header").succeeds().out()).isEmpty();
+        kvctl.run("leave", "g2", "--wait").assertSuccess();
+        assertThat(kvctl.run("keys").assertSuccess().out().lines()).allMatch(key -> key.startsWith("check:"));
+        assertThat(kvctl.run("faults", "--no-header").assertSuccess().out()).isEmpty();
     }
 
     @Tag("long")
     @Test
     void lectureCompletesInSlowMotionDespiteLeftoverFaults(@TempDir Path temp) throws Exception {
-        Kvctl teacher = new Kvctl(temp.resolve("home"));
+        KvctlRunner teacher = new KvctlRunner(temp.resolve("home"));
         try {
             String topology = Pattern.compile("port: 730(\\d)")
                     .matcher(Files.readString(LECTURE.resolveSibling("class.yaml")))
@@ -149,8 +154,9 @@ final class LessonIT {
             teacher.startCluster(
                     "-f",
                     Files.writeString(temp.resolve("class.yaml"), topology).toString());
-            teacher.run("-e", "slow", "-e", "cut n1-n2", "-e", "pause n3").succeeds();
-            String output = teacher.run("-f", LECTURE.toString()).succeeds().out();
+            teacher.run("-e", "slow", "-e", "cut n1-n2", "-e", "pause n3").assertSuccess();
+            String output =
+                    teacher.run("-f", LECTURE.toString()).assertSuccess().out();
             assertThat(output)
                     .startsWith("The cluster is not ready for a lesson: n3 does not respond. Repairing it first");
             assertThat(output)
@@ -165,12 +171,16 @@ final class LessonIT {
             assertThat(countReceivedSnapshots(teacher.clusterDir("class")))
                     .as("snapshots sent in lesson 'behind'")
                     .isPositive();
-            assertThat(teacher.run("faults", "--no-header").succeeds().out().lines())
+            assertThat(teacher.run("faults", "--no-header")
+                            .assertSuccess()
+                            .out()
+                            .lines())
                     .as("slow motion that was enabled before the lecture stays active")
                     .singleElement()
                     .asString()
                     .startsWith("slow\tslow 10\t");
-            assertThat(teacher.run("query", "--no-header").succeeds().out()).contains("g1\t1\tn1 n2 n3 n4 n5\t16\t");
+            assertThat(teacher.run("query", "--no-header").assertSuccess().out())
+                    .contains("g1\t1\tn1 n2 n3 n4 n5\t16\t");
         } finally {
             teacher.cleanUp();
         }

@@ -74,11 +74,11 @@ final class MarkdownPage {
         return file;
     }
 
-    List<CommandBlock> blocks() {
+    List<CommandBlock> commandBlocks() {
         return blocks;
     }
 
-    List<SampleFile> samples() {
+    List<SampleFile> sampleFiles() {
         return samples;
     }
 
@@ -90,11 +90,11 @@ final class MarkdownPage {
                 switch (lines.get(i).substring(FENCE.length())) {
                     case "sh" ->
                         blocks.add(new CommandBlock(file + ":" + (i + 2), body, findExpectedOutput(lines, end + 1)));
-                    case "yaml" -> findYamlFileName(lines, i, end).ifPresent(name -> addSample(name, body));
+                    case "yaml" -> findYamlFileName(lines, i, end).ifPresent(name -> addSampleFile(name, body));
                     case "java" -> {
                         Matcher name = JAVA_CLASS_NAME.matcher(String.join("\n", body));
                         if (name.find()) {
-                            addSample(name.group(1) + ".java", body);
+                            addSampleFile(name.group(1) + ".java", body);
                         }
                     }
                     default -> {} // Code blocks in other languages are only meant to be read, not run or saved.
@@ -104,7 +104,7 @@ final class MarkdownPage {
         }
     }
 
-    private void addSample(String name, List<String> lines) {
+    private void addSampleFile(String name, List<String> lines) {
         samples.add(new SampleFile(name, String.join("\n", lines) + "\n"));
     }
 

@@ -28,11 +28,11 @@ final class MembershipIT {
     @TempDir
     private Path home;
 
-    private Kvctl kvctl;
+    private KvctlRunner kvctl;
 
     @BeforeEach
     void setUp() throws Exception {
-        kvctl = new Kvctl(home);
+        kvctl = new KvctlRunner(home);
     }
 
     @AfterEach
@@ -42,12 +42,12 @@ final class MembershipIT {
 
     @Tag("long")
     @Test
-    void M5_D11_replacingAllOriginalNodesLosesAndRejectsNoWrite() throws Exception {
+    void M5_D11_noWriteIsLostOrRejectedWhileAllNodesAreReplaced() throws Exception {
         kvctl.startCluster();
         AtomicBoolean stopped = new AtomicBoolean();
         AtomicLong longestMs = new AtomicLong();
         TreeMap<String, String> written = new TreeMap<>();
-        try (KvClient client = Kvctl.newClient(kvctl.basePort())) {
+        try (KvClient client = KvctlRunner.newClient(kvctl.basePort())) {
             CompletableFuture<Void> writer = CompletableFuture.runAsync(() -> {
                 for (int i = 0; !stopped.get(); i++) {
                     LockSupport.parkNanos(30_000_000); // Leave CPU time for the nodes.
@@ -57,37 +57,37 @@ final class MembershipIT {
                     written.put("k" + i % 500, "v" + i);
                 }
             });
-            kvctl.run("node", "add", "n4").succeeds();
-            kvctl.run("node", "add", "n5").succeeds();
+            kvctl.run("node", "add", "n4").assertSuccess();
+            kvctl.run("node", "add", "n5").assertSuccess();
             // A node with a slow disk is unresponsive for a while, but must not be treated as failed.
             kvctl.run("-e", "disk all slow 2s --for 6s", "-e", "node replace n4")
-                    .succeeds();
-            kvctl.run("node", "remove", "n1").succeeds();
-            assertThat(kvctl.run("node", "remove", "n2").succeeds().out()).isEqualTo("node\nn2\n");
-            kvctl.run("node", "add", "n6").succeeds();
-            kvctl.run("cluster", "up", "-f", writeEditedTopology().toString(), "--apply")
-                    .succeeds();
+                    .assertSuccess();
+            kvctl.run("node", "remove", "n1").assertSuccess();
+            assertThat(kvctl.run("node", "remove", "n2").assertSuccess().out()).isEqualTo("node\nn2\n");
+            kvctl.run("node", "add", "n6").assertSuccess();
+            kvctl.run("cluster", "up", "-f", writeReplacementNodesTopology().toString(), "--apply")
+                    .assertSuccess();
             stopped.set(true);
             writer.join(); // Rethrows the writer thread's exception if it failed.
         }
         System.out.println("members: longest put " + longestMs + " ms, " + written.size() + " keys");
         assertThat(written).hasSizeGreaterThan(100);
 
-        kvctl.run("cluster", "down").succeeds();
-        Path file = writeEditedTopology();
+        kvctl.run("cluster", "down").assertSuccess();
+        Path file = writeReplacementNodesTopology();
         // Changing the read consistency setting requires a restart.
         Files.writeString(file, "read: stale\n", StandardOpenOption.APPEND);
-        kvctl.run("cluster", "up", "-f", file.toString(), "-d").succeeds();
+        kvctl.run("cluster", "up", "-f", file.toString(), "-d").assertSuccess();
         assertThat(kvctl.run("cluster", "up", "-f", file.toString(), "--apply")
-                        .succeeds()
+                        .assertSuccess()
                         .err())
                 .contains("now matches " + file);
-        assertThat(kvctl.run("status").succeeds().out().lines().map(line -> line.split("\t")[0]))
+        assertThat(kvctl.run("status").assertSuccess().out().lines().map(line -> line.split("\t")[0]))
                 .containsExactly("node", "n4", "n5", "n6");
-        try (KvClient client = Kvctl.newClient(kvctl.basePort() + 3)) {
+        try (KvClient client = KvctlRunner.newClient(kvctl.basePort() + 3)) {
             written.forEach((key, value) -> assertThat(client.get(key)).isEqualTo(value));
         }
-        assertCommandsWorkByAddress("localhost:" + (kvctl.basePort() + 3));
+        assertClusterSelectableByAddress("localhost:" + (kvctl.basePort() + 3));
     }
 
     /**
@@ -96,23 +96,24 @@ final class MembershipIT {
      *
      * @param address the address of node n4
      */
-    private void assertCommandsWorkByAddress(String address) throws Exception {
-        kvctl.run("-c", address, "kill", "n5").succeeds();
+    private void assertClusterSelectableByAddress(String address) throws Exception {
+        kvctl.run("-c", address, "kill", "n5").assertSuccess();
         String tokens = kvctl.clusterDir("demo").tokensDir().toString();
-        Kvctl elsewhere = kvctl.withHomeAndEnvironment(
+        KvctlRunner elsewhere = kvctl.withHomeAndEnvironment(
                 "elsewhere", List.of(), Map.of("KVCTL_HOME", home + "/elsewhere", "KVCTL_TOKENS", tokens));
-        assertThat(elsewhere.run("-c", address, "start", "n5").fails(2).err())
+        assertThat(elsewhere.run("-c", address, "start", "n5").assertExitCode(2).err())
                 .contains("None of your nodes on this machine runs at localhost:");
         assertThat(elsewhere
                         .run("-c", address, "node", "remove", "n5", "--yes")
-                        .succeeds()
+                        .assertSuccess()
                         .err())
                 .contains("n5: { host: 127.0.0.1, port: " + (kvctl.basePort() + 4) + ", removed: true }");
-        assertThat(kvctl.run("status", "--no-header").succeeds().out().lines()).hasSize(2);
+        assertThat(kvctl.run("status", "--no-header").assertSuccess().out().lines())
+                .hasSize(2);
     }
 
     /** Writes a topology file that lists only the replacement nodes n4 to n6, and returns its path. */
-    private Path writeEditedTopology() throws IOException {
+    private Path writeReplacementNodesTopology() throws IOException {
         int port = kvctl.basePort();
         String nodes = "n4: {port: %d}, n5: {port: %d}, n6: {port: %d}".formatted(port + 3, port + 4, port + 5);
         return Files.writeString(
@@ -122,38 +123,41 @@ final class MembershipIT {
 
     @Test
     void unsafeOrInvalidMembershipChangesAreRejected() throws Exception {
-        Kvctl shared = SharedCluster.acquire();
-        assertThat(shared.run("node", "remove", "n1").fails(9).err()).contains("Only 2 nodes would remain");
-        shared.run("kill", "n2").succeeds();
-        assertThat(shared.run("node", "replace", "n1").fails(9).err()).contains("no majority without n1");
-        assertThat(shared.run("replica", "remove", "g1", "n1").fails(9).err()).contains("2 replicas");
-        assertThat(shared.run("node", "add", "n3").succeeds().err()).contains("already exists", "Already done");
-        assertThat(shared.run("node", "add", "n2").fails(7).err()).as("killed").contains("already exists");
+        KvctlRunner shared = SharedCluster.acquire();
+        assertThat(shared.run("node", "remove", "n1").assertExitCode(9).err()).contains("Only 2 nodes would remain");
+        shared.run("kill", "n2").assertSuccess();
+        assertThat(shared.run("node", "replace", "n1").assertExitCode(9).err()).contains("no majority without n1");
+        assertThat(shared.run("replica", "remove", "g1", "n1").assertExitCode(9).err())
+                .contains("2 replicas");
+        assertThat(shared.run("node", "add", "n3").assertSuccess().err()).contains("already exists", "Already done");
+        assertThat(shared.run("node", "add", "n2").assertExitCode(7).err())
+                .as("killed")
+                .contains("already exists");
         assertThat(shared.run("node", "add", "n7", "--host", "10.0.0.7")
-                        .fails(7)
+                        .assertExitCode(7)
                         .err())
                 .contains("topology export");
-        assertThat(shared.run("node", "remove", "n9").fails(2).err()).contains("There is no node 'n9'");
+        assertThat(shared.run("node", "remove", "n9").assertExitCode(2).err()).contains("There is no node 'n9'");
         SharedCluster.release();
     }
 
     @Test
     void D11_secondReplacementIsRejectedUntilFirstHasCaughtUp() throws Exception {
-        Kvctl shared = SharedCluster.acquire();
-        shared.run("put", "city", "Delhi").succeeds();
-        shared.run("isolate", "n1").succeeds();
+        KvctlRunner shared = SharedCluster.acquire();
+        shared.run("put", "city", "Delhi").assertSuccess();
+        shared.run("isolate", "n1").assertSuccess();
         // The data of n1 is deleted and its peers cannot reach it, as if the user had aborted the replacement during
         // the copy.
         assertThat(shared.run("node", "replace", "n1", "--wait", "5s").code()).isNotZero();
         assertThat(shared.run("--timeout", "10s", "node", "replace", "n2")
-                        .fails(9)
+                        .assertExitCode(9)
                         .err())
                 .contains("no majority without n2", "n1 is not ready yet: ", "hint: kvctl wait healthy");
-        shared.run("heal").succeeds();
-        shared.run("wait", "healthy").succeeds();
-        shared.run("node", "replace", "n2").succeeds();
-        shared.run("stop", "n3").succeeds();
-        assertThat(shared.run("get", "city").succeeds().out()).isEqualTo("Delhi");
+        shared.run("heal").assertSuccess();
+        shared.run("wait", "healthy").assertSuccess();
+        shared.run("node", "replace", "n2").assertSuccess();
+        shared.run("stop", "n3").assertSuccess();
+        assertThat(shared.run("get", "city").assertSuccess().out()).isEqualTo("Delhi");
         SharedCluster.release();
     }
 }

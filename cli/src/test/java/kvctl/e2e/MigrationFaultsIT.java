@@ -149,36 +149,36 @@ final class MigrationFaultsIT {
     @MethodSource("cases")
     void migrationCompletesAfterLeaderIsKilled(MigrationStep step, VictimGroup victim) throws Exception {
         caseCount++;
-        cluster.awaitAllJoined();
+        cluster.awaitAllReplicasKnowLeader();
         int shardId = step == MigrationStep.FROZEN ? SMALL_SHARD : LARGE_SHARD;
         startWriters(shardId);
-        cluster.configureMigrations(false, step == MigrationStep.FROZEN ? SMALL_BYTES_PER_S : LARGE_BYTES_PER_S);
+        cluster.setMigrationPauseAndRate(false, step == MigrationStep.FROZEN ? SMALL_BYTES_PER_S : LARGE_BYTES_PER_S);
         Migration move = startMigration(shardId);
         List<Integer> stopped = new ArrayList<>();
-        int killedNode = advanceToStep(step, victim, move, stopped);
+        int killedNode = advanceMigrationToStep(step, victim, move, stopped);
         while (killedNode == STEP_MISSED) {
             cluster.awaitMigrated();
             awaitShardDropped(move);
             move = startMigration(shardId);
-            killedNode = advanceToStep(step, victim, move, stopped);
+            killedNode = advanceMigrationToStep(step, victim, move, stopped);
         }
         long killedNanos = System.nanoTime();
         cluster.kill(killedNode);
         for (int node : stopped) {
             cluster.resume(node);
         }
-        cluster.configureMigrations(false, 0);
+        cluster.setMigrationPauseAndRate(false, 0);
         cluster.awaitMigrated();
         long movedMs = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - killedNanos);
-        awaitWrites();
+        awaitMoreAcknowledgedWrites();
         cluster.start(killedNode);
-        cluster.awaitAllJoined();
+        cluster.awaitAllReplicasKnowLeader();
         awaitShardDropped(move);
-        awaitWrites();
+        awaitMoreAcknowledgedWrites();
         int target = move.target().groupId();
         awaitCondition(() -> cluster.fetchShardMap().shardGroups()[shardId] == target);
-        long movingGapMs = longestGapMs(migratingWriters);
-        long othersGapMs = longestGapMs(otherWriters);
+        long movingGapMs = longestAckGapMs(migratingWriters);
+        long othersGapMs = longestAckGapMs(otherWriters);
         migratingWriters.forEach(SequenceAppender::stopAndVerify);
         otherWriters.forEach(SequenceAppender::stopAndVerify);
         System.out.printf(
@@ -190,8 +190,8 @@ final class MigrationFaultsIT {
                 movedMs,
                 movingGapMs,
                 othersGapMs,
-                countAppends(migratingWriters),
-                countAppends(otherWriters));
+                countAcknowledgedAppends(migratingWriters),
+                countAcknowledgedAppends(otherWriters));
         for (SequenceAppender appender : migratingWriters) {
             cluster.client().delete(appender.key().getBytes(UTF_8));
         }
@@ -210,11 +210,11 @@ final class MigrationFaultsIT {
             otherWriters.add(SequenceAppender.start(
                     cluster.client(), ShardedTestCluster.keyInShard(2 + i * 2, SHARD_COUNT, name), PAUSE_MS));
         }
-        awaitWrites();
+        awaitMoreAcknowledgedWrites();
     }
 
     /** Waits until every writer has had three more appends acknowledged or has failed. */
-    private void awaitWrites() {
+    private void awaitMoreAcknowledgedWrites() {
         List<SequenceAppender> all = new ArrayList<>(migratingWriters);
         all.addAll(otherWriters);
         List<Integer> before =
@@ -229,11 +229,11 @@ final class MigrationFaultsIT {
         });
     }
 
-    private static int countAppends(List<SequenceAppender> appenders) {
+    private static int countAcknowledgedAppends(List<SequenceAppender> appenders) {
         return appenders.stream().mapToInt(SequenceAppender::acknowledgedCount).sum();
     }
 
-    private static long longestGapMs(List<SequenceAppender> appenders) {
+    private static long longestAckGapMs(List<SequenceAppender> appenders) {
         return appenders.stream()
                 .mapToLong(SequenceAppender::longestGapMs)
                 .max()
@@ -254,7 +254,7 @@ final class MigrationFaultsIT {
      * @param stopped receives the paused nodes, which must be resumed after the victim is killed
      * @return the id of the node to kill, or {@link #STEP_MISSED}
      */
-    private int advanceToStep(MigrationStep step, VictimGroup victim, Migration move, List<Integer> stopped)
+    private int advanceMigrationToStep(MigrationStep step, VictimGroup victim, Migration move, List<Integer> stopped)
             throws Exception {
         int before = awaitLeaderOfVictimGroup(victim, move);
         boolean observed = switch (step) {
@@ -329,7 +329,7 @@ final class MigrationFaultsIT {
     private boolean hasShardState(
             Configuration.Group group, Migration move, String state, Predicate<ShardStatus> condition) {
         return group.nodeIds().stream().anyMatch(node -> {
-            ShardStatus shard = cluster.queryShard(node, move.shardId(), group.groupId());
+            ShardStatus shard = cluster.queryShardStatus(node, move.shardId(), group.groupId());
             return shard != null
                     && shard.state().equals(state)
                     && shard.number() == move.number()
@@ -340,12 +340,12 @@ final class MigrationFaultsIT {
     /** Waits until no node of the source group has any data of the migrated shard. */
     private void awaitShardDropped(Migration move) {
         awaitCondition(() -> move.source().nodeIds().stream().allMatch(node -> {
-            List<ShardStatus> shards = cluster.queryShards(node);
-            return shards != null && shards.stream().noneMatch(shard -> isMigratingShardInSourceGroup(move, shard));
+            List<ShardStatus> shards = cluster.queryShardStatuses(node);
+            return shards != null && shards.stream().noneMatch(shard -> isSourceCopyOfMigratingShard(move, shard));
         }));
     }
 
-    private static boolean isMigratingShardInSourceGroup(Migration move, ShardStatus shard) {
+    private static boolean isSourceCopyOfMigratingShard(Migration move, ShardStatus shard) {
         return shard.shardId() == move.shardId()
                 && shard.groupId() == move.source().groupId();
     }

@@ -34,26 +34,26 @@ final class MultiHostIT {
     Path temp;
 
     private VirtualHosts hosts;
-    private Kvctl baseRunner;
+    private KvctlRunner baseRunner;
 
     /**
      * Runs kvctl commands in the network namespace of the virtual switch, from which all virtual hosts are reachable.
      */
-    private Kvctl kvctl;
+    private KvctlRunner kvctl;
 
     private Path topology;
     private List<String> securityArgs = List.of("--insecure");
-    private final Map<String, Kvctl.RunningCommand> running = new HashMap<>();
+    private final Map<String, KvctlRunner.RunningCommand> running = new HashMap<>();
 
     @BeforeEach
-    void createHosts() throws Exception {
+    void createVirtualHosts() throws Exception {
         String missing = VirtualHosts.unavailableReason();
         if (missing != null) {
             System.out.println("MultiHostIT is skipped because network namespaces are not available: " + missing);
         }
         assumeTrue(missing == null, "no network namespaces: " + missing);
         hosts = new VirtualHosts(temp.resolve("etc"), NODES.size());
-        baseRunner = new Kvctl(temp.resolve("home"));
+        baseRunner = new KvctlRunner(temp.resolve("home"));
         topology = Files.writeString(temp.resolve("topology.yaml"), """
                 cluster: hosts
                 nodes:
@@ -68,7 +68,7 @@ final class MultiHostIT {
 
     @AfterEach
     void tearDown() throws Exception {
-        for (Kvctl.RunningCommand node : running.values()) {
+        for (KvctlRunner.RunningCommand node : running.values()) {
             node.process().destroyForcibly().waitFor();
         }
         if (hosts != null) {
@@ -84,18 +84,18 @@ final class MultiHostIT {
                 node,
                 baseRunner
                         .withHomeAndEnvironment("host-" + node, hosts.commandPrefix(hostNumber(node)), Map.of())
-                        .start(args.toArray(String[]::new)));
+                        .startCommand(args.toArray(String[]::new)));
     }
 
     private static int hostNumber(String node) {
         return NODES.indexOf(node) + 1;
     }
 
-    private void startAll() throws Exception {
+    private void startAllNodes() throws Exception {
         for (String node : NODES) {
             startNode(node);
         }
-        kvctl.run("wait", "healthy", "--timeout", "90s").succeeds();
+        kvctl.run("wait", "healthy", "--timeout", "90s").assertSuccess();
     }
 
     /** Kills, restarts, starts, pauses or resumes a node. Implements {@link TourScriptRunner.NodeController}. */
@@ -125,23 +125,24 @@ final class MultiHostIT {
     @Tag("long")
     @Test
     void disconnectedLeaderIsReplacedAndStopsServing() throws Exception {
-        startAll();
-        kvctl.run("put", "k", "before").succeeds();
+        startAllNodes();
+        kvctl.run("put", "k", "before").assertSuccess();
         String leader = TourScriptRunner.awaitLeaderOfKey(kvctl, "k");
         hosts.disconnect(hostNumber(leader));
-        kvctl.run("put", "k", "after").succeeds();
-        Kvctl isolated = baseRunner.withHomeAndEnvironment(
+        kvctl.run("put", "k", "after").assertSuccess();
+        KvctlRunner isolated = baseRunner.withHomeAndEnvironment(
                 "alone", hosts.commandPrefix(hostNumber(leader)), Map.of("KVCTL_CLUSTER", "localhost:7101"));
         assertThat(isolated.run("get", "k", "--from", leader, "--timeout", "1s").code())
                 .isNotZero();
         hosts.reconnect(hostNumber(leader));
-        kvctl.run("wait", "healthy").succeeds();
-        assertThat(kvctl.run("get", "k", "--from", leader).succeeds().out()).isEqualTo("after");
+        kvctl.run("wait", "healthy").assertSuccess();
+        assertThat(kvctl.run("get", "k", "--from", leader).assertSuccess().out())
+                .isEqualTo("after");
     }
 
     /** Enables TLS and token authentication, as a deployment on several machines would. */
     private void enableTlsAndTokens() throws Exception {
-        kvctl.run("cluster", "certs", "-f", topology.toString()).succeeds();
+        kvctl.run("cluster", "certs", "-f", topology.toString()).assertSuccess();
         String certs = temp.resolve("certs").toString();
         securityArgs = List.of("--tls", certs, "--tokens", certs);
         kvctl = baseRunner.withHomeAndEnvironment(
@@ -156,25 +157,26 @@ final class MultiHostIT {
 
     @Test
     @Tag("full")
-    void clusterPassesTourAndSurvivesLinkFailuresAndAddressChange() throws Exception {
+    void clusterRunsTourScriptAndSurvivesLinkFailuresAndAddressChange() throws Exception {
         enableTlsAndTokens();
-        startAll();
+        startAllNodes();
         TourScriptRunner.run(kvctl, temp, NODES, this::runNodeLifecycleAction);
 
-        Kvctl.RunningCommand check = kvctl.start("check", "run", "--for", "60s", "--seed", "1", "--timeout", "10s");
+        KvctlRunner.RunningCommand check =
+                kvctl.startCommand("check", "run", "--for", "60s", "--seed", "1", "--timeout", "10s");
         for (String node : List.of("n3", TourScriptRunner.awaitLeaderOfKey(kvctl, "k"))) {
-            kvctl.run("sleep", "5s").succeeds();
+            kvctl.run("sleep", "5s").assertSuccess();
             hosts.disconnect(hostNumber(node));
-            kvctl.run("sleep", "12s").succeeds();
+            kvctl.run("sleep", "12s").assertSuccess();
             hosts.reconnect(hostNumber(node));
-            kvctl.run("wait", "healthy", "--timeout", "60s").succeeds();
+            kvctl.run("wait", "healthy", "--timeout", "60s").assertSuccess();
         }
-        assertThat(check.awaitExit().succeeds().out()).contains("\nok\t");
+        assertThat(check.awaitExit().assertSuccess().out()).contains("\nok\t");
 
         runNodeLifecycleAction("kill", "n2");
         hosts.changeAddress(2);
         startNode("n2");
-        kvctl.run("wait", "healthy", "--timeout", "30s").succeeds();
+        kvctl.run("wait", "healthy", "--timeout", "30s").assertSuccess();
     }
 
     /**
@@ -184,10 +186,10 @@ final class MultiHostIT {
     @Test
     @Tag("full")
     void nodeRejoinsQuicklyAfterLongPartition() throws Exception {
-        startAll();
+        startAllNodes();
         hosts.disconnect(1);
-        kvctl.run("sleep", "30s").succeeds();
+        kvctl.run("sleep", "30s").assertSuccess();
         hosts.reconnect(1);
-        kvctl.run("wait", "healthy", "--timeout", "8s").succeeds();
+        kvctl.run("wait", "healthy", "--timeout", "8s").assertSuccess();
     }
 }

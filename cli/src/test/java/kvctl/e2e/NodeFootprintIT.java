@@ -16,7 +16,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
-import kvctl.cluster.process.ProcessManager;
+import kvctl.cluster.process.NodeProcessManager;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
@@ -39,15 +39,15 @@ final class NodeFootprintIT {
 
     @Test
     void idleNodeUsesLittleMemoryAndRarelyWakesUp() throws Exception {
-        Kvctl kvctl = new Kvctl(temp);
+        KvctlRunner kvctl = new KvctlRunner(temp);
         try {
-            Kvctl.CommandResult up = kvctl.run(
+            KvctlRunner.CommandResult up = kvctl.run(
                     "cluster", "up", "-d", "--base-port", Integer.toString(kvctl.basePort()), "--wait", "90s");
-            Matcher ready =
-                    Pattern.compile("ready in (.*)\\.").matcher(up.succeeds().err());
+            Matcher ready = Pattern.compile("ready in (.*)\\.")
+                    .matcher(up.assertSuccess().err());
             assertThat(ready.find()).isTrue();
             Map<String, Long> pids = new LinkedHashMap<>();
-            ProcessManager processes = new ProcessManager(kvctl.clusterDir("demo"));
+            NodeProcessManager processes = new NodeProcessManager(kvctl.clusterDir("demo"));
             kvctl.clusterDir("demo")
                     .endpoints()
                     .nodes()
@@ -91,13 +91,13 @@ final class NodeFootprintIT {
     @Tag("full")
     @Test
     void putUsesLittleCpuTimeOnNodes() throws Exception {
-        Kvctl kvctl = new Kvctl(temp);
+        KvctlRunner kvctl = new KvctlRunner(temp);
         try {
             kvctl.startCluster();
             String[] bench = ("bench --clients 64 --mix 0/100 --keys 100000 --warmup 0 --ops " + PUT_COUNT).split(" ");
-            kvctl.run(bench).succeeds();
+            kvctl.run(bench).assertSuccess();
             double before = cpuSeconds(kvctl.clusterDir("demo"));
-            kvctl.run(bench).succeeds();
+            kvctl.run(bench).assertSuccess();
             double perPutUs = (cpuSeconds(kvctl.clusterDir("demo")) - before) * 1e6 / PUT_COUNT;
             System.out.printf("a put costs three nodes %.0f µs of CPU time%n", perPutUs);
             assertThat(perPutUs).isBetween(1.0, 200.0);
@@ -109,7 +109,7 @@ final class NodeFootprintIT {
     private static double cpuSeconds(ClusterDir cluster) throws IOException {
         double sum = 0;
         for (Endpoints.Node node : cluster.endpoints().nodes()) {
-            sum += cpuSeconds(new ProcessManager(cluster).pid(node.name()));
+            sum += cpuSeconds(new NodeProcessManager(cluster).pid(node.name()));
         }
         return sum;
     }

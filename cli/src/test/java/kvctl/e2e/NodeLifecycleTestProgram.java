@@ -23,14 +23,14 @@ final class NodeLifecycleTestProgram {
         try (LocalCluster cluster = Cluster.start(1);
                 KvClient client = cluster.client()) {
             client.put("city", "Delhi");
-            ProcessRef first = singleNodeProcess();
+            ProcessRef first = requireSingleNodeProcess();
             cluster.restart("n1", "n1");
             assertThat(first.life()).isEqualTo(Life.GONE);
 
             cluster.resume("n1");
             cluster.pause("n1");
             cluster.pause("n1");
-            assertThat(singleNodeProcess().life()).isEqualTo(Life.PAUSED);
+            assertThat(requireSingleNodeProcess().life()).isEqualTo(Life.PAUSED);
             cluster.resume("n1");
             assertThat(client.get("city")).isEqualTo("Delhi");
 
@@ -54,7 +54,7 @@ final class NodeLifecycleTestProgram {
         }
     }
 
-    private static ProcessRef singleNodeProcess() {
+    private static ProcessRef requireSingleNodeProcess() {
         List<ProcessRef> nodes = findNodeProcesses();
         assertThat(nodes).hasSize(1);
         return nodes.get(0);

@@ -28,11 +28,11 @@ final class NodeRunIT {
     @TempDir
     Path temp;
 
-    private Kvctl kvctl;
+    private KvctlRunner kvctl;
 
     @BeforeEach
     void setUp() throws IOException {
-        kvctl = new Kvctl(temp);
+        kvctl = new KvctlRunner(temp);
     }
 
     @AfterEach
@@ -55,14 +55,15 @@ final class NodeRunIT {
                         kvctl.basePort(), names.toString().replaceAll("(n\\d)", "$1: {}"), names, ELECTION_TIMEOUT_MS);
     }
 
-    private Kvctl.RunningCommand startNode(String node, Map<String, String> environment) throws IOException {
+    private KvctlRunner.RunningCommand startNode(String node, Map<String, String> environment) throws IOException {
         return kvctl.withHomeAndEnvironment(node, List.of(), environment)
-                .start("node", "run", "--data", temp.resolve(node + "/data").toString());
+                .startCommand(
+                        "node", "run", "--data", temp.resolve(node + "/data").toString());
     }
 
     @Test
     void stoppedNodeTransfersLeadershipAndExitsWithZero() throws Exception {
-        List<Kvctl.RunningCommand> nodes = new ArrayList<>();
+        List<KvctlRunner.RunningCommand> nodes = new ArrayList<>();
         for (String node : List.of("n1", "n2", "n3")) {
             nodes.add(startNode(node, Map.of("KVCTL_TOPOLOGY", topologyYaml(3), "KVCTL_NODE", node)));
         }
@@ -74,9 +75,9 @@ final class NodeRunIT {
             client.put("k", "1");
             NodeSight.Replica agreed = awaitAgreedLeader(client);
             int leader = agreed.leaderId();
-            Kvctl.RunningCommand stopped = nodes.get(leader - 1);
+            KvctlRunner.RunningCommand stopped = nodes.get(leader - 1);
             stopped.process().destroy();
-            Kvctl.CommandResult result = stopped.awaitExit().succeeds();
+            KvctlRunner.CommandResult result = stopped.awaitExit().assertSuccess();
             assertThat(result.out())
                     .contains("ready: n" + leader + " is listening on 127.0.0.1:")
                     .contains("stopped");
@@ -96,7 +97,7 @@ final class NodeRunIT {
     void nodeUsesConfiguredListenAndAdvertiseAddresses() throws Exception {
         String address = "127.0.0.1:" + (kvctl.basePort() + 1);
         kvctl.withHomeAndEnvironment("n1", List.of(), Map.of("KVCTL_TOPOLOGY", topologyYaml(1), "KVCTL_NODE", "n1"))
-                .start(
+                .startCommand(
                         "node",
                         "run",
                         "--data",
@@ -106,7 +107,7 @@ final class NodeRunIT {
                         "--advertise",
                         address);
 
-        try (KvClient client = Kvctl.newClient(kvctl.basePort() + 1)) {
+        try (KvClient client = KvctlRunner.newClient(kvctl.basePort() + 1)) {
             client.put("k", "1");
 
             assertThat(client.await(client.mapAsync()).nodes().get(0).port()).isEqualTo(kvctl.basePort() + 1);
@@ -154,7 +155,7 @@ final class NodeRunIT {
                     Files.writeString(temp.resolve("one.yaml"), topologyYaml(1)).toString());
             environment.put("KVCTL_NODE", "n1");
             environment.put("NOTIFY_SOCKET", socket.toString());
-            Kvctl.RunningCommand node = startNode("n1", environment);
+            KvctlRunner.RunningCommand node = startNode("n1", environment);
             await().atMost(60, TimeUnit.SECONDS)
                     .untilAsserted(() -> assertThat(notifications)
                             .content()

@@ -24,7 +24,7 @@ import kvctl.client.Credentials;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.cluster.local.ClusterDir;
-import kvctl.protocol.Build;
+import kvctl.protocol.BuildInfo;
 import kvctl.protocol.Tls;
 import kvctl.text.AccessTokenParser;
 import org.junit.jupiter.api.AfterEach;
@@ -52,7 +52,7 @@ final class OperationsGuideIT {
     @TempDir
     Path home;
 
-    private Kvctl kvctl;
+    private KvctlRunner kvctl;
     private InteractiveShell shell;
     private Path certs;
     private Deque<MarkdownPage.CommandBlock> blocks;
@@ -63,7 +63,7 @@ final class OperationsGuideIT {
 
     @BeforeEach
     void installOldRelease() throws Exception {
-        kvctl = new Kvctl(home.resolve(".local/state/kvctl"));
+        kvctl = new KvctlRunner(home.resolve(".local/state/kvctl"));
         certs = home.resolve("certs");
         Path bin = Files.createDirectories(home.resolve(".local/bin"));
         Files.copy(findOrBuildOldRelease(), bin.resolve("kvctl"), StandardCopyOption.COPY_ATTRIBUTES);
@@ -72,8 +72,8 @@ final class OperationsGuideIT {
                 .filter(each -> each.file().equals(GUIDE_PATH))
                 .findFirst()
                 .orElseThrow();
-        blocks = new ArrayDeque<>(page.blocks());
-        for (MarkdownPage.SampleFile sample : page.samples()) {
+        blocks = new ArrayDeque<>(page.commandBlocks());
+        for (MarkdownPage.SampleFile sample : page.sampleFiles()) {
             Files.writeString(home.resolve(sample.name()), sample.text().replace("7101", "" + kvctl.basePort()));
         }
         shell = new InteractiveShell(
@@ -132,10 +132,10 @@ final class OperationsGuideIT {
 
     @Test
     void everyGuideCommandSucceedsAndNoRequestIsRejected() throws Exception {
-        runNextBlock("cluster up");
+        runNextCommandBlock("cluster up");
         upgradeAndRollBack();
         backUp();
-        MarkdownPage.CommandBlock renewal = checkCertificateExpiry();
+        MarkdownPage.CommandBlock renewal = checkExpiryAndDeferRenewal();
         rotateSecrets("--new-tokens");
         rotateSecrets("--new-authority");
         renewCertificates(renewal);
@@ -156,13 +156,13 @@ final class OperationsGuideIT {
         assertThat(clusterDir().dataDir("n1").resolve("build")).hasContent(currentBuildVersion());
         runNextBlockWithoutAuthFailures("install kvctl.old");
         assertThat(nodeBuildVersions())
-                .containsOnly(Build.parse(currentBuildVersion()).version());
+                .containsOnly(BuildInfo.parse(currentBuildVersion()).version());
         blocks.addFirst(upgrade);
         runNextBlockWithoutAuthFailures("install kvctl.new");
     }
 
     private String currentBuildVersion() throws Exception {
-        String output = kvctl.run("version").succeeds().out().strip();
+        String output = kvctl.run("version").assertSuccess().out().strip();
         return output.replaceFirst("kvctl (\\S+) \\(.*\\)", "$1").replace(", commit ", "+");
     }
 
@@ -197,9 +197,9 @@ final class OperationsGuideIT {
      * Checks the certificate expiry that {@code status} reports, and returns the operations guide's command block that
      * renews the certificates. That block can only run after the certificate authority has been replaced.
      */
-    private MarkdownPage.CommandBlock checkCertificateExpiry() throws Exception {
+    private MarkdownPage.CommandBlock checkExpiryAndDeferRenewal() throws Exception {
         Tls.Ends before = Tls.ends(certs, "n1");
-        assertThat(runNextBlock("kvctl status")).contains("valid until " + Tls.Ends.day(before.certificateMs()));
+        assertThat(runNextCommandBlock("kvctl status")).contains("valid until " + Tls.Ends.day(before.certificateMs()));
         // Renewal fails because the old release also made the certificate authority valid for only one year.
         assertThat(shell.paste(blocks.element().lines().get(0))).contains("=failed= 7", "--new-authority add");
         return blocks.remove();
@@ -235,15 +235,15 @@ final class OperationsGuideIT {
         kvctl.awaitCommittedEntriesApplied("team", "n1");
         killAndDeleteData("n2");
         killAndDeleteData("n3");
-        runNextBlock("--from n1");
-        runNextBlock("kvctl restore");
+        runNextCommandBlock("--from n1");
+        runNextCommandBlock("kvctl restore");
         try (KvClient client = newClient(copyClientCredentials())) {
             written.forEach((key, value) -> assertThat(client.get(key)).as(key).isEqualTo(value));
         }
     }
 
     private void killAndDeleteData(String node) throws Exception {
-        kvctl.run("kill", node).succeeds();
+        kvctl.run("kill", node).assertSuccess();
         ClusterDir.deleteTree(clusterDir().dataDir(node));
     }
 
@@ -256,7 +256,7 @@ final class OperationsGuideIT {
      *
      * @param expectedText text that the block must contain, which keeps the guide and this test in sync
      */
-    private String runNextBlock(String expectedText) {
+    private String runNextCommandBlock(String expectedText) {
         MarkdownPage.CommandBlock block = blocks.remove();
         String lines = String.join("\n", block.lines());
         assertThat(lines).as(block.location()).contains(expectedText);
@@ -296,7 +296,7 @@ final class OperationsGuideIT {
                     .mapToObj(i -> SequenceAppender.start(client, "load" + clientCount + "-" + i, PAUSE_MS))
                     .toList();
             awaitWrites(writers);
-            runNextBlock(expectedText);
+            runNextCommandBlock(expectedText);
             awaitWrites(writers);
             for (SequenceAppender writer : writers) {
                 writer.stopAndVerify();
@@ -319,7 +319,7 @@ final class OperationsGuideIT {
         for (String name : List.of("ca.pem", "client.pem", "client-key.pem")) {
             Files.copy(certs.resolve(name), copy.resolve(name));
         }
-        return new Credentials(AccessTokenParser.parseFirst(Files.readString(certs.resolve("data.token"))), copy);
+        return new Credentials(AccessTokenParser.parseFirstToken(Files.readString(certs.resolve("data.token"))), copy);
     }
 
     private KvClient newClient(Credentials credentials) {

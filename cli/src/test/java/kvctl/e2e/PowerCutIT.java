@@ -52,10 +52,10 @@ final class PowerCutIT {
 
     private Path diskImage;
     private Path mountPoint;
-    private Kvctl kvctl;
+    private KvctlRunner kvctl;
 
     @BeforeEach
-    void createDisk() throws Exception {
+    void createLoopbackDisk() throws Exception {
         assumeTrue(
                 "root".equals(System.getProperty("user.name"))
                         && tryRunCommand("mkfs.ext4", "-V")
@@ -66,11 +66,11 @@ final class PowerCutIT {
         assertThat(tryRunCommand("truncate", "-s", "4G", diskImage.toString())).isTrue();
         assertThat(tryRunCommand("mkfs.ext4", "-q", "-F", diskImage.toString())).isTrue();
         assumeTrue(mount(), "skipped: no loop device can be mounted here");
-        kvctl = new Kvctl(temp.resolve("home"));
+        kvctl = new KvctlRunner(temp.resolve("home"));
     }
 
     @AfterEach
-    void removeDisk() throws Exception {
+    void killNodesAndUnmountDisk() throws Exception {
         if (kvctl != null) {
             kvctl.killNodes();
             unmount();
@@ -97,7 +97,7 @@ final class PowerCutIT {
             unmount();
             assertThat(mount()).isTrue();
             kvctl.startCluster();
-            kvctl.run("wait", "healthy", "--timeout", "60s").succeeds();
+            kvctl.run("wait", "healthy", "--timeout", "60s").assertSuccess();
             assertThat(findLostWrites(acknowledged)).as("round " + round).isEmpty();
             System.out.println("power cut " + round + ": " + acknowledged.size() + " keys as acknowledged");
         }

@@ -24,12 +24,12 @@ final class ProgramExamplesIT {
     @TempDir
     Path temp;
 
-    private Kvctl kvctl;
+    private KvctlRunner kvctl;
 
     @BeforeEach
     void setUp() throws Exception {
         // The space in the directory name tests that the {data} placeholder in a program's command line is quoted.
-        kvctl = new Kvctl(temp.resolve("a home"));
+        kvctl = new KvctlRunner(temp.resolve("a home"));
     }
 
     @AfterEach
@@ -40,14 +40,14 @@ final class ProgramExamplesIT {
     private void startCluster(String program, String arguments, int nodes) throws Exception {
         kvctl.startCluster(
                 "--program", "'" + EXAMPLES.resolve(program) + "' " + arguments + " {data}", "--nodes", "" + nodes);
-        kvctl.run("wait", "healthy").succeeds();
+        kvctl.run("wait", "healthy").assertSuccess();
     }
 
     /**
      * Runs a linearizability check with a short request timeout, because a write that the external program never
      * responds to only counts as having an unknown outcome once it has timed out.
      */
-    private Kvctl.CommandResult runCheck(String nemesis, String every, int seed) throws Exception {
+    private KvctlRunner.CommandResult runLinearizabilityCheck(String nemesis, String every, int seed) throws Exception {
         String report = temp.resolve("check.html").toString();
         return kvctl.run(
                 "check",
@@ -70,26 +70,28 @@ final class ProgramExamplesIT {
     @Test
     void correctRaftExampleIsLinearizableAndKeepsItsData() throws Exception {
         startCluster("raft.py", "", 5);
-        kvctl.run("put", "city", "Delhi").succeeds();
+        kvctl.run("put", "city", "Delhi").assertSuccess();
         assertThat(kvctl.run("send", "leader:g1", "{\"type\": \"read\"}")
-                        .succeeds()
+                        .assertSuccess()
                         .out())
                 .contains("a field is missing");
         assertThat(kvctl.run("-c", "127.0.0.1:" + kvctl.basePort(), "check", "run")
-                        .fails(2)
+                        .assertExitCode(2)
                         .err())
                 .contains("not an address");
-        assertThat(runCheck("kill,pause,partition,drop", "5s", 1).succeeds().out())
+        assertThat(runLinearizabilityCheck("kill,pause,partition,drop", "5s", 1)
+                        .assertSuccess()
+                        .out())
                 .contains("\nok\t");
 
-        kvctl.run("checkpoint", "save", "before").succeeds();
+        kvctl.run("checkpoint", "save", "before").assertSuccess();
         assertThat(kvctl.run("-e", "wait healthy", "-e", "cas city Pune Agra")
-                        .fails(7)
+                        .assertExitCode(7)
                         .err())
                 .contains("does not hold 'Pune'");
-        kvctl.run("checkpoint", "restore", "before", "--yes").succeeds();
-        assertThat(kvctl.run("get", "city").succeeds().out()).isEqualTo("Delhi");
-        assertThat(kvctl.run("status").succeeds().err())
+        kvctl.run("checkpoint", "restore", "before", "--yes").assertSuccess();
+        assertThat(kvctl.run("get", "city").assertSuccess().out()).isEqualTo("Delhi");
+        assertThat(kvctl.run("status").assertSuccess().err())
                 .as("no Raft rule is violated")
                 .isEmpty();
     }
@@ -106,13 +108,14 @@ final class ProgramExamplesIT {
     void eachDeliberateBugIsDetectedWithinOneMinute(
             String mistake, String nemesis, String expectedReason, String expectedDetail) throws Exception {
         startCluster("mistakes.py", mistake, 3);
-        Kvctl.CommandResult result = runCheck(nemesis, "4s", mistake.equals("2") ? seedThatKillsAFollowerFirst() : 1)
-                .fails(11);
+        KvctlRunner.CommandResult result = runLinearizabilityCheck(
+                        nemesis, "4s", mistake.equals("2") ? seedThatKillsAFollowerFirst() : 1)
+                .assertExitCode(11);
         assertThat(result.out()).contains("\nviolated\t", expectedReason);
         assertThat(result.err()).contains(expectedDetail, "timeline --messages --until");
         if (mistake.equals("2")) {
             assertThat(kvctl.run("status").err()).contains(expectedReason);
-            kvctl.run("restart", "all").succeeds();
+            kvctl.run("restart", "all").assertSuccess();
             assertThat(kvctl.run("status").err())
                     .as("violations from before the restart are cleared")
                     .doesNotContain(expectedReason);
@@ -132,9 +135,9 @@ final class ProgramExamplesIT {
     @Test
     void lessonRevealsBugInExternalProgram() throws Exception {
         startCluster("mistakes.py", "3", 3);
-        assertThat(kvctl.run("lesson", "crash").fails(7).err()).contains("needs kvctl's own nodes");
-        assertThat(kvctl.run("lesson", "mistake", "--auto").succeeds().out())
+        assertThat(kvctl.run("lesson", "crash").assertExitCode(7).err()).contains("needs kvctl's own nodes");
+        assertThat(kvctl.run("lesson", "mistake", "--auto").assertSuccess().out())
                 .contains("The answer is 3: the read without asking", "read_ok");
-        assertThat(kvctl.run("faults", "--no-header").succeeds().out()).isEmpty();
+        assertThat(kvctl.run("faults", "--no-header").assertSuccess().out()).isEmpty();
     }
 }

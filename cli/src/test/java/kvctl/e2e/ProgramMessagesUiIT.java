@@ -51,8 +51,8 @@ final class ProgramMessagesUiIT {
     @TempDir
     Path temp;
 
-    private Kvctl kvctl;
-    private Kvctl.RunningCommand ui;
+    private KvctlRunner kvctl;
+    private KvctlRunner.RunningCommand ui;
     private FutureTask<BrowserPage> browser;
 
     @AfterEach
@@ -69,13 +69,13 @@ final class ProgramMessagesUiIT {
     }
 
     @Test
-    void violationLinksToEscapedMessagesThatSharedViewHides() throws Exception {
+    void violationLinksToMessagesThatAreEscapedAndHiddenWhenShared() throws Exception {
         assumeTrue(Chromium.isInstalled(), Chromium.NOT_INSTALLED_MESSAGE);
         Path profile = Files.createDirectories(temp.resolve("profile"));
         // Start the browser in parallel, because it takes as long to start as the cluster.
         browser = new FutureTask<>(() -> BrowserPage.open(profile, "about:blank"));
         new Thread(browser).start();
-        kvctl = new Kvctl(temp.resolve("home"));
+        kvctl = new KvctlRunner(temp.resolve("home"));
         Path program = Files.writeString(temp.resolve("gossip.py"), PROGRAM);
         String port = Integer.toString(kvctl.basePort());
         kvctl.run(
@@ -90,41 +90,43 @@ final class ProgramMessagesUiIT {
                         port,
                         "--wait",
                         "60s")
-                .succeeds();
-        assertThat(kvctl.run("log", "-o", "table").succeeds().out()).contains("reports no roles and no logs");
-        ui = kvctl.start("ui", "--share", "127.0.0.1");
+                .assertSuccess();
+        assertThat(kvctl.run("log", "-o", "table").assertSuccess().out()).contains("reports no roles and no logs");
+        ui = kvctl.startCommand("ui", "--share", "127.0.0.1");
         await().atMost(TIMEOUT).until(() -> Files.readAllLines(ui.out()).size() == 2);
         List<String> addresses = Files.readAllLines(ui.out());
 
         BrowserPage page = browser.get();
         page.navigate(addresses.get(0));
-        page.awaitValue("document.getElementById('state')?.textContent", "2 of 2 nodes up");
-        page.awaitValue("['slow', 'append', 'put'].map(id => document.getElementById(id).hidden)", "true,true,false");
-        page.evaluate("new MutationObserver(() => window.flown ||= " + textContentsExpression(".flight text")
+        page.awaitExpressionValue("document.getElementById('state')?.textContent", "2 of 2 nodes up");
+        page.awaitExpressionValue(
+                "['slow', 'append', 'put'].map(id => document.getElementById(id).hidden)", "true,true,false");
+        page.evaluate("new MutationObserver(() => window.flown ||= " + jsTextContentsOf(".flight text")
                 + ".includes('<i>gossip')).observe(document.body, {childList: true, subtree: true})");
-        kvctl.run("put", "key", "<i>secret").succeeds();
-        page.awaitValue("window.flown", "true");
-        page.awaitValue(STATUS_TEXT, "a Raft rule was violated");
-        page.awaitValue(textContentsExpression("#remark span") + ".join().includes('<i>secret')", "true");
-        String time = page.evaluate(textContentsExpression("#remark b"));
+        kvctl.run("put", "key", "<i>secret").assertSuccess();
+        page.awaitExpressionValue("window.flown", "true");
+        page.awaitExpressionValue(STATUS_TEXT, "a Raft rule was violated");
+        page.awaitExpressionValue(jsTextContentsOf("#remark span") + ".join().includes('<i>secret')", "true");
+        String time = page.evaluate(jsTextContentsOf("#remark b"));
 
-        page.click(BrowserPage.buttonExpression("#remark", "Show messages"));
-        page.awaitValue("document.querySelectorAll('.row.wrong').length > 0", "true");
-        page.click(BrowserPage.buttonExpression("#types", "<i>gossip"));
-        page.awaitValue(textContentsExpression(".row .type"), "<i>gossip");
+        page.click(BrowserPage.buttonLookupScript("#remark", "Show messages"));
+        page.awaitExpressionValue("document.querySelectorAll('.row.wrong').length > 0", "true");
+        page.click(BrowserPage.buttonLookupScript("#types", "<i>gossip"));
+        page.awaitExpressionValue(jsTextContentsOf(".row .type"), "<i>gossip");
         page.click("document.querySelector('.row .type')");
-        page.awaitValue(textContentsExpression("#detail code"), "{\"type\": \"<i>gossip\", \"value\": \"<i>secret\"}");
+        page.awaitExpressionValue(
+                jsTextContentsOf("#detail code"), "{\"type\": \"<i>gossip\", \"value\": \"<i>secret\"}");
         assertThat(page.evaluate("document.querySelectorAll('main i').length")).isEqualTo("0");
         assertThat(readEventsUntilViolation(addresses.get(1))).doesNotContain("secret");
 
-        kvctl.run("kill", "all").succeeds();
+        kvctl.run("kill", "all").assertSuccess();
         String timeline = kvctl.run("timeline", "--messages", "--until", time, "-o", "table")
-                .succeeds()
+                .assertSuccess()
                 .out();
         assertThat(timeline).containsSubsequence("write", "<i>gossip", "!! ").doesNotContain("is killed");
     }
 
-    private static String textContentsExpression(String selector) {
+    private static String jsTextContentsOf(String selector) {
         return "[...document.querySelectorAll('" + selector + "')].map(each => each.textContent)";
     }
 

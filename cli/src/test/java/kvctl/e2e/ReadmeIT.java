@@ -60,7 +60,7 @@ final class ReadmeIT {
      */
     private static final Map<String, String> SLOW_COMMANDS = Map.of(
             "kvctl -f examples/faults/isolate-leader.kv", "SimulatedScriptsTest, and FaultScriptsIT in long rounds",
-            "kvctl check run", "CheckIT",
+            "kvctl check run", "LinearizabilityCheckIT",
             "kvctl verify ReElection", "VerifyIT",
             "kvctl lesson minority", "ReplayableSimulationTest, and LessonIT in long rounds",
             "kvctl demo", "ConsistencyIT",
@@ -75,23 +75,24 @@ final class ReadmeIT {
      * A regular expression replacement that adapts a documented command to this test. {@code PORT} stands for the
      * test's base port.
      */
-    private record CommandSubstitution(String pattern, String replacement) {}
+    private record CommandRewriteRule(String pattern, String replacement) {}
 
-    private static final List<CommandSubstitution> SUBSTITUTIONS = List.of(
+    private static final List<CommandRewriteRule> SUBSTITUTIONS = List.of(
             // Run "cluster up" detached, or its REPL would consume the following lines.
-            new CommandSubstitution("cluster up(?! -f| --program)", "cluster up --base-port PORT"),
-            new CommandSubstitution(
-                    "cluster up(.*?)( --detach)?$", "cluster up$1 --detach --wait 120s " + Kvctl.FAST_STARTUP_ARG),
+            new CommandRewriteRule("cluster up(?! -f| --program)", "cluster up --base-port PORT"),
+            new CommandRewriteRule(
+                    "cluster up(.*?)( --detach)?$",
+                    "cluster up$1 --detach --wait 120s " + KvctlRunner.FAST_STARTUP_ARG),
             // Shrink the workloads of the documented commands.
-            new CommandSubstitution("check run --for \\S+", "check run --for 2s --min-ops 4"),
-            new CommandSubstitution("--duration \\S+", "--duration 300ms"),
-            new CommandSubstitution("--keys \\d+", "--keys 500"),
+            new CommandRewriteRule("check run --for \\S+", "check run --for 2s --min-ops 4"),
+            new CommandRewriteRule("--duration \\S+", "--duration 300ms"),
+            new CommandRewriteRule("--keys \\d+", "--keys 500"),
             // Allow for slow elections on a busy machine.
-            new CommandSubstitution("(kvctl verify \\w+.*)", "$1 --patience 4"),
-            new CommandSubstitution("--seeds 1\\.\\.\\d+", "--seeds 1"),
+            new CommandRewriteRule("(kvctl verify \\w+.*)", "$1 --patience 4"),
+            new CommandRewriteRule("--seeds 1\\.\\.\\d+", "--seeds 1"),
             // Adapt the ports and paths in the documented commands to the test environment.
-            new CommandSubstitution("(kvctl cluster up --program .*)", "$1 --base-port 7105"),
-            new CommandSubstitution("~/\\.local/bin", COMMAND.getParent().toString()));
+            new CommandRewriteRule("(kvctl cluster up --program .*)", "$1 --base-port 7105"),
+            new CommandRewriteRule("~/\\.local/bin", COMMAND.getParent().toString()));
 
     /** Matches commands that modify the cluster, after which the next documentation page needs a new cluster. */
     private static final Pattern MODIFIES_CLUSTER =
@@ -102,13 +103,13 @@ final class ReadmeIT {
     @TempDir
     Path temp;
 
-    private Kvctl kvctl;
+    private KvctlRunner kvctl;
     private List<MarkdownPage> pages = List.of();
     private boolean hasDefaultCluster;
 
     @BeforeEach
     void setUp() throws Exception {
-        kvctl = new Kvctl(temp.resolve("home"));
+        kvctl = new KvctlRunner(temp.resolve("home"));
         pages = MarkdownPage.loadAll(ROOT);
     }
 
@@ -130,11 +131,11 @@ final class ReadmeIT {
                 if (FULL) {
                     for (InteractiveShell shell : shells) {
                         prepareCluster(page);
-                        page.blocks().forEach(block -> pasteBlockAndCheckOutput(block, shell));
+                        page.commandBlocks().forEach(block -> pasteBlockAndCheckOutput(block, shell));
                     }
                 } else {
                     prepareCluster(page);
-                    for (MarkdownPage.CommandBlock block : page.blocks()) {
+                    for (MarkdownPage.CommandBlock block : page.commandBlocks()) {
                         pasteBlockAndCheckOutput(block, shells.get(next++ % shells.size()));
                     }
                 }
@@ -147,7 +148,7 @@ final class ReadmeIT {
     }
 
     private void pasteBlockAndCheckOutput(MarkdownPage.CommandBlock block, InteractiveShell shell) {
-        List<String> lines = adaptForTest(block.lines()).stream()
+        List<String> lines = adaptCommandsForTest(block.lines()).stream()
                 .filter(line ->
                         FULL || SLOW_COMMANDS.keySet().stream().noneMatch(start -> startsWithTokens(line, start)))
                 .toList();
@@ -165,7 +166,7 @@ final class ReadmeIT {
     @Test
     void bashAndZshTokenizeDocumentedCommandsIdentically() throws Exception {
         assertShellsTokenizeIdentically(
-                pages.stream().flatMap(page -> page.blocks().stream()).toList());
+                pages.stream().flatMap(page -> page.commandBlocks().stream()).toList());
     }
 
     /** Covers only shell parsing. {@code HelpExamplesTest} checks the content of each help example. */
@@ -177,7 +178,7 @@ final class ReadmeIT {
                 .collect(Collectors.joining());
         String help = kvctl.run(
                         "-f", Files.writeString(temp.resolve("help.kv"), names).toString())
-                .succeeds()
+                .assertSuccess()
                 .out();
         List<String> examples = Pattern.compile("(?ms)^Examples:$(.*?)^Usage:")
                 .matcher(help)
@@ -223,14 +224,14 @@ final class ReadmeIT {
 
     private void assertShellLineSucceeds(Path directory, String line) throws Exception {
         kvctl.runScript("sh", Files.writeString(directory.resolve("page.sh"), line + "\n"))
-                .succeeds();
+                .assertSuccess();
     }
 
     private String toReplScript(MarkdownPage page) {
         StringBuilder script = new StringBuilder();
-        for (MarkdownPage.CommandBlock block : page.blocks()) {
+        for (MarkdownPage.CommandBlock block : page.commandBlocks()) {
             script.append("# ").append(block.location()).append('\n');
-            for (String line : adaptForTest(block.lines())) {
+            for (String line : adaptCommandsForTest(block.lines())) {
                 boolean isLast = line.equals(block.lines().get(block.lines().size() - 1));
                 if (isLast
                         && line.matches("kvctl get \\S+")
@@ -248,14 +249,14 @@ final class ReadmeIT {
     @Test
     void everySkipAndSubstitutionRuleMatchesDocumentedCommand() {
         List<String> lines = pages.stream()
-                .flatMap(page -> page.blocks().stream())
+                .flatMap(page -> page.commandBlocks().stream())
                 .flatMap(block -> block.lines().stream())
                 .distinct()
                 .toList();
         assertThat(lines).hasSizeGreaterThan(50);
         Stream.concat(SKIPPED_COMMANDS.keySet().stream(), SLOW_COMMANDS.keySet().stream())
                 .forEach(start -> assertThat(lines).as(start).anyMatch(line -> startsWithTokens(line, start)));
-        for (CommandSubstitution rule : SUBSTITUTIONS) {
+        for (CommandRewriteRule rule : SUBSTITUTIONS) {
             Pattern pattern = Pattern.compile(rule.pattern());
             assertThat(lines)
                     .as(rule.pattern())
@@ -274,14 +275,14 @@ final class ReadmeIT {
                 .filter(page -> !page.file()
                         // Skip the operations guide, which needs an older release and running clients.
                         .equals(OperationsGuideIT.GUIDE_PATH))
-                .filter(page -> page.blocks().stream()
-                        .anyMatch(block -> !adaptForTest(block.lines()).isEmpty()))
+                .filter(page -> page.commandBlocks().stream()
+                        .anyMatch(block -> !adaptCommandsForTest(block.lines()).isEmpty()))
                 .sorted(Comparator.comparing(page -> !page.equals(pages.get(0)) && modifiesCluster(page)))
                 .toList();
     }
 
     private static boolean modifiesCluster(MarkdownPage page) {
-        return page.blocks().stream()
+        return page.commandBlocks().stream()
                 .flatMap(block -> block.lines().stream())
                 .anyMatch(line -> MODIFIES_CLUSTER.matcher(line).find());
     }
@@ -314,7 +315,7 @@ final class ReadmeIT {
                 .waitFor();
         assertThat(copied).isZero();
         for (MarkdownPage page : pages) {
-            for (MarkdownPage.SampleFile sample : page.samples()) {
+            for (MarkdownPage.SampleFile sample : page.sampleFiles()) {
                 String adapted = replacePorts(sample.text())
                         .replaceAll(
                                 "KvClient\\.connect\\((\"[^\"]+\")\\)",
@@ -385,17 +386,17 @@ final class ReadmeIT {
      * Returns the documented command lines as this test runs them, without the skipped commands and with the
      * substitutions applied.
      */
-    private List<String> adaptForTest(List<String> lines) {
+    private List<String> adaptCommandsForTest(List<String> lines) {
         return lines.stream()
                 .filter(line -> SKIPPED_COMMANDS.keySet().stream().noneMatch(start -> startsWithTokens(line, start)))
                 .filter(line -> isInstalled(line.split(" ")[0]))
-                .map(this::adaptForTest)
+                .map(this::adaptCommandsForTest)
                 .toList();
     }
 
-    private String adaptForTest(String line) {
+    private String adaptCommandsForTest(String line) {
         String adapted = line;
-        for (CommandSubstitution rule : SUBSTITUTIONS) {
+        for (CommandRewriteRule rule : SUBSTITUTIONS) {
             adapted = adapted.replaceAll(rule.pattern(), rule.replacement());
         }
         return replacePorts(adapted);

@@ -27,12 +27,12 @@ final class ReadmeScreenshotsIT {
     @TempDir
     private Path temp;
 
-    private Kvctl kvctl;
+    private KvctlRunner kvctl;
 
     @BeforeEach
     void setUp() throws Exception {
         assumeTrue(Chromium.isInstalled(), Chromium.NOT_INSTALLED_MESSAGE);
-        kvctl = new Kvctl(temp.resolve("home"));
+        kvctl = new KvctlRunner(temp.resolve("home"));
     }
 
     @AfterEach
@@ -43,21 +43,21 @@ final class ReadmeScreenshotsIT {
     /** Records the failover animation by stepping through the web UI's history, a tenth of a second per frame. */
     @Test
     void recordsLeaderFailoverAnimation() throws Exception {
-        Kvctl.RunningCommand ui = startClusterAndWebUi("g1: [delhi, mumbai, chennai]");
-        kvctl.run("transfer", "controller", "mumbai").succeeds();
-        Kvctl.RunningCommand load =
-                kvctl.start("bench", "--rate", "30", "--clients", "4", "--mix", "0/100", "--duration", "25s");
+        KvctlRunner.RunningCommand ui = startClusterAndWebUi("g1: [delhi, mumbai, chennai]");
+        kvctl.run("transfer", "controller", "mumbai").assertSuccess();
+        KvctlRunner.RunningCommand load =
+                kvctl.startCommand("bench", "--rate", "30", "--clients", "4", "--mix", "0/100", "--duration", "25s");
         AnimatedWebp animation = new AnimatedWebp();
         try (BrowserPage page = openBrowser(ui)) {
-            page.awaitValue("document.querySelectorAll('.figure.leads').length", "1");
-            page.awaitValue("document.querySelectorAll('.entry').length > 20", "true");
-            kvctl.run("kill", "delhi").succeeds();
-            page.awaitValue("document.querySelectorAll('.figure.leads').length", "1");
-            page.awaitValue(
+            page.awaitExpressionValue("document.querySelectorAll('.figure.leads').length", "1");
+            page.awaitExpressionValue("document.querySelectorAll('.entry').length > 20", "true");
+            kvctl.run("kill", "delhi").assertSuccess();
+            page.awaitExpressionValue("document.querySelectorAll('.figure.leads').length", "1");
+            page.awaitExpressionValue(
                     "document.querySelector('main').textContent.includes('mumbai leads:')"
                             + " || document.querySelector('main').textContent.includes('chennai leads:')",
                     "true");
-            kvctl.run("put", "after", "1").succeeds();
+            kvctl.run("put", "after", "1").assertSuccess();
             pressKey(page, " ");
             while (page.evaluate("document.querySelector('main').textContent.includes('delhi is killed')")
                     .equals("true")) {
@@ -67,10 +67,10 @@ final class ReadmeScreenshotsIT {
                 pressKey(page, "ArrowLeft");
             }
             for (int i = 0; i < 28; i++) {
-                animation.addFrame(page.captureElement("main"), 200);
+                animation.addFrame(page.captureElementScreenshot("main"), 200);
                 pressKey(page, "ArrowRight");
             }
-            animation.addFrame(page.captureElement("main"), 2_500);
+            animation.addFrame(page.captureElementScreenshot("main"), 2_500);
             load.process().waitFor();
         } finally {
             ui.process().destroy();
@@ -83,17 +83,17 @@ final class ReadmeScreenshotsIT {
      * Starts a cluster of three nodes named after cities, makes delhi the leader of g1, and returns the running web UI
      * server.
      */
-    private Kvctl.RunningCommand startClusterAndWebUi(String groups) throws Exception {
+    private KvctlRunner.RunningCommand startClusterAndWebUi(String groups) throws Exception {
         int port = kvctl.basePort();
         String nodes = "delhi: {port: %d}, mumbai: {port: %d}, chennai: {port: %d}".formatted(port, port + 1, port + 2);
         Path file = Files.writeString(
                 temp.resolve("cities.yaml"), "cluster: cities\nnodes: {" + nodes + "}\ngroups: {" + groups + "}\n");
         kvctl.startCluster("-f", file.toString());
-        kvctl.run("transfer", "g1", "delhi").succeeds();
-        return kvctl.start("ui");
+        kvctl.run("transfer", "g1", "delhi").assertSuccess();
+        return kvctl.startCommand("ui");
     }
 
-    private BrowserPage openBrowser(Kvctl.RunningCommand ui) throws Exception {
+    private BrowserPage openBrowser(KvctlRunner.RunningCommand ui) throws Exception {
         await().atMost(Duration.ofSeconds(30)).until(() -> Files.size(ui.out()) > 0);
         String address = Files.readString(ui.out()).strip();
         return BrowserPage.open(Files.createDirectories(temp.resolve("profile")), address);
@@ -105,19 +105,20 @@ final class ReadmeScreenshotsIT {
 
     @Test
     void capturesScreenshotOfIsolatedLeader() throws Exception {
-        Kvctl.RunningCommand ui = startClusterAndWebUi("g1: [delhi, mumbai, chennai], g2: [mumbai, chennai, delhi]");
+        KvctlRunner.RunningCommand ui =
+                startClusterAndWebUi("g1: [delhi, mumbai, chennai], g2: [mumbai, chennai, delhi]");
         try (BrowserPage page = openBrowser(ui)) {
-            page.awaitValue("document.querySelectorAll('.figure.leads').length", "1");
+            page.awaitExpressionValue("document.querySelectorAll('.figure.leads').length", "1");
             kvctl.run("bench", "--rate", "40", "--clients", "4", "--mix", "0/100", "--duration", "12s")
-                    .succeeds();
+                    .assertSuccess();
             // Slow down the leader's clock, or it would soon notice that it has lost its followers.
-            kvctl.run("clock", "delhi", "rate", "0.1").succeeds();
-            Kvctl.RunningCommand load =
-                    kvctl.start("bench", "--rate", "40", "--clients", "4", "--mix", "0/100", "--duration", "8s");
-            page.awaitValue("/now [1-9]/.test(document.querySelector('main').textContent)", "true");
-            kvctl.run("isolate", "delhi").succeeds();
-            page.awaitValue("document.querySelectorAll('.figure.apart').length", "1");
-            page.awaitValue("document.querySelectorAll('.entry.lost').length > 0", "true");
+            kvctl.run("clock", "delhi", "rate", "0.1").assertSuccess();
+            KvctlRunner.RunningCommand load =
+                    kvctl.startCommand("bench", "--rate", "40", "--clients", "4", "--mix", "0/100", "--duration", "8s");
+            page.awaitExpressionValue("/now [1-9]/.test(document.querySelector('main').textContent)", "true");
+            kvctl.run("isolate", "delhi").assertSuccess();
+            page.awaitExpressionValue("document.querySelectorAll('.figure.apart').length", "1");
+            page.awaitExpressionValue("document.querySelectorAll('.entry.lost').length > 0", "true");
             Files.write(SCREENSHOT_FILE, page.captureWebp());
             load.process().waitFor();
         } finally {

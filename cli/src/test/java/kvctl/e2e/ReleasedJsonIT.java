@@ -29,11 +29,11 @@ final class ReleasedJsonIT {
     @TempDir
     Path directory;
 
-    private Kvctl kvctl;
+    private KvctlRunner kvctl;
 
     @BeforeEach
     void createHome() throws IOException {
-        kvctl = new Kvctl(directory.resolve("home"));
+        kvctl = new KvctlRunner(directory.resolve("home"));
     }
 
     @AfterEach
@@ -41,9 +41,10 @@ final class ReleasedJsonIT {
         kvctl.cleanUp();
     }
 
-    private JsonOutputRecorder newRecorder(String fileName) throws IOException {
+    private JsonOutputRecorder newJsonOutputRecorder(String fileName) throws IOException {
         return new JsonOutputRecorder(fileName, directory, line -> {
-            Kvctl.CommandResult result = kvctl.run(Tokenizer.tokenize(line).args());
+            KvctlRunner.CommandResult result =
+                    kvctl.run(Tokenizer.tokenize(line).args());
             return new SimulatedShell.CommandResult(line, result.code(), result.out(), result.err());
         });
     }
@@ -55,7 +56,7 @@ final class ReleasedJsonIT {
 
     @Test
     void commandsOnRealNodesKeepTheirJsonFields() throws Exception {
-        JsonOutputRecorder output = newRecorder("released-json-processes.txt");
+        JsonOutputRecorder output = newJsonOutputRecorder("released-json-processes.txt");
         recordSingleNodeClusterOutput(output);
         recordThreeNodeClusterOutput(output);
         // Reuse the output of 'setup', which the test fixture has already run and which takes too long to repeat.
@@ -65,7 +66,7 @@ final class ReleasedJsonIT {
                         .filter(line -> line.startsWith("{"))
                         .findFirst()
                         .orElseThrow());
-        output.verifyReleasedFields();
+        output.assertNoReleasedFieldRemoved();
     }
 
     /**
@@ -91,7 +92,7 @@ final class ReleasedJsonIT {
 
     private void recordThreeNodeClusterOutput(JsonOutputRecorder output) throws Exception {
         writeTopology("nodes: { n1: {}, n2: {}, n3: {} }\ngroups: { g1: [n1, n2, n3] }\n");
-        output.runSetup(CLUSTER_UP_COMMAND, "wait healthy");
+        output.runWithoutRecording(CLUSTER_UP_COMMAND, "wait healthy");
         output.recordJson(
                 "explain put note a", "explain append note b", "explain get note", "log g1 --contents", "timeline");
         output.recordJson("backup DIR/backup", "restore --missing DIR/backup", "cluster verify");
@@ -101,15 +102,15 @@ final class ReleasedJsonIT {
         recordUiCommandOutput(output);
         writeTopology("nodes: { n1: {}, n2: {}, n3: {}, n4: {} }\ngroups: { g1: [n1, n2, n3] }\n");
         output.recordJson("cluster up -f DIR/topology.yaml --apply --dry-run");
-        output.runSetup("wait healthy");
+        output.runWithoutRecording("wait healthy");
         output.recordJson("cluster repair n3");
-        output.runSetup("wait healthy");
+        output.runWithoutRecording("wait healthy");
         output.recordJson("node replace n3 --wait 120s", "node add n4 --empty --wait 120s", "node remove n4 --yes");
     }
 
     private void recordCheckCommandOutput(JsonOutputRecorder output) throws Exception {
         output.recordJsonIgnoringExitCode("check run --for 200ms --min-ops 1 --seed 1");
-        Kvctl.CommandResult stopped =
+        KvctlRunner.CommandResult stopped =
                 kvctl.run("-o", "json", "-e", "check start --min-ops 1 --seed 1", "-e", "check stop");
         output.addJsonFields("check stop", stopped.out());
         output.recordJsonIgnoringExitCode("verify BasicAgree --seed 1 --patience 20");
@@ -117,7 +118,7 @@ final class ReleasedJsonIT {
     }
 
     private void recordUiCommandOutput(JsonOutputRecorder output) throws Exception {
-        Kvctl.RunningCommand ui = kvctl.start("ui", "--share", "127.0.0.1", "-o", "json");
+        KvctlRunner.RunningCommand ui = kvctl.startCommand("ui", "--share", "127.0.0.1", "-o", "json");
         try {
             output.addJsonFields(
                     "ui --share 127.0.0.1",
@@ -130,12 +131,12 @@ final class ReleasedJsonIT {
 
     @Test
     void commandsOnExternalProgramKeepTheirJsonFields() throws Exception {
-        JsonOutputRecorder output = newRecorder("released-json-programs.txt");
+        JsonOutputRecorder output = newJsonOutputRecorder("released-json-programs.txt");
         kvctl.startCluster("--program", pythonCommand("clumsy.py"), "--nodes", "1");
         output.recordJsonIgnoringExitCode("check echo");
         output.recordJson("status", "timeline --messages");
         output.recordCsvColumns("status");
-        output.runSetup("cluster down --purge --yes");
+        output.runWithoutRecording("cluster down --purge --yes");
 
         kvctl.startCluster(
                 "--program",
@@ -145,7 +146,7 @@ final class ReleasedJsonIT {
                 "--nodes",
                 "2");
         output.recordJson("throttle n1-n2 1MiB/s");
-        output.verifyReleasedFields();
+        output.assertNoReleasedFieldRemoved();
     }
 
     private static String pythonCommand(String script) {

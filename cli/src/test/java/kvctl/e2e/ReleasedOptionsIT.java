@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
  * need real processes or real time.
  */
 final class ReleasedOptionsIT {
-    private static Kvctl kvctl;
+    private static KvctlRunner kvctl;
 
     @BeforeAll
     static void acquireCluster() throws Exception {
@@ -23,32 +23,32 @@ final class ReleasedOptionsIT {
         SharedCluster.release();
     }
 
-    private static String runOk(String line) throws Exception {
-        return kvctl.run(line.split(" ")).succeeds().out();
+    private static String runKvctlExpectingSuccess(String line) throws Exception {
+        return kvctl.run(line.split(" ")).assertSuccess().out();
     }
 
     @Test
     void planAndListOptionsPrintTheirOutput() throws Exception {
-        assertThat(runOk("nemesis run --faults kill --every 5s --for 20s --seed 42 --plan")
+        assertThat(runKvctlExpectingSuccess("nemesis run --faults kill --every 5s --for 20s --seed 42 --plan")
                         .lines())
                 .filteredOn(line -> line.startsWith("kill "))
                 .hasSize(4);
-        assertThat(runOk("verify --list")).contains("ReElection");
+        assertThat(runKvctlExpectingSuccess("verify --list")).contains("ReElection");
     }
 
     @Test
     void backgroundCheckReadsFromEveryNode() throws Exception {
         String start = "check start --from each --ops-per-s 200 --min-ops 1";
         assertThat(kvctl.run("-e", start, "-e", "sleep 3s", "-e", "check stop")
-                        .succeeds()
+                        .assertSuccess()
                         .out())
                 .contains("\nok\t");
     }
 
     @Test
     void nodeAddAndRestartAcceptWaitOption() throws Exception {
-        runOk("node add n4 --empty --wait 120s");
-        assertThat(runOk("restart n4 --wait 120s")).contains("n4\t");
-        assertThat(runOk("node remove n4 --yes")).isEqualTo("node\nn4\n");
+        runKvctlExpectingSuccess("node add n4 --empty --wait 120s");
+        assertThat(runKvctlExpectingSuccess("restart n4 --wait 120s")).contains("n4\t");
+        assertThat(runKvctlExpectingSuccess("node remove n4 --yes")).isEqualTo("node\nn4\n");
     }
 }

@@ -31,7 +31,7 @@ final class RollingRestartIT {
     @TempDir
     Path temp;
 
-    private Kvctl kvctl;
+    private KvctlRunner kvctl;
 
     /**
      * Starts a cluster whose election timeout exceeds the client timeout, so that any unplanned election causes a
@@ -39,7 +39,7 @@ final class RollingRestartIT {
      */
     @BeforeEach
     void startCluster() throws Exception {
-        kvctl = new Kvctl(temp.resolve("home"));
+        kvctl = new KvctlRunner(temp.resolve("home"));
         Path file = Files.writeString(temp.resolve("patient.yaml"), """
                 cluster: patient
                 base_port: %d
@@ -65,13 +65,13 @@ final class RollingRestartIT {
             List<SequenceAppender> writers = IntStream.range(0, WRITER_COUNT)
                     .mapToObj(i -> SequenceAppender.start(client, "log" + i, PAUSE_MS))
                     .toList();
-            kvctl.run("cluster", "restart", "--rolling").succeeds();
+            kvctl.run("cluster", "restart", "--rolling").assertSuccess();
             writers.forEach(SequenceAppender::stopAndVerify);
         }
         assertThat(nodePids()).hasSize(3).doesNotContainAnyElementsOf(before);
         await().atMost(Duration.ofMinutes(1))
                 .untilAsserted(() -> assertThat(kvctl.run("status", "-o", "json")
-                                .succeeds()
+                                .assertSuccess()
                                 .out()
                                 .split("\"version\":\"0."))
                         .hasSize(4));
@@ -79,7 +79,7 @@ final class RollingRestartIT {
 
     private List<String> nodePids() throws Exception {
         return kvctl.run("cluster", "status", "--no-header")
-                .succeeds()
+                .assertSuccess()
                 .out()
                 .lines()
                 .map(line -> line.split("\t")[3])

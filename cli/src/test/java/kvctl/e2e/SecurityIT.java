@@ -10,7 +10,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.stream.Stream;
 import kvctl.cluster.local.ClusterDir;
-import kvctl.cluster.process.ProcessManager;
+import kvctl.cluster.process.NodeProcessManager;
 import kvctl.protocol.Tls;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -25,14 +25,14 @@ final class SecurityIT {
     @TempDir
     Path temp;
 
-    private Kvctl kvctl;
-    private Kvctl otherUser;
+    private KvctlRunner kvctl;
+    private KvctlRunner otherUser;
     private String address;
 
     @BeforeEach
     void setUp() throws IOException {
-        kvctl = new Kvctl(temp.resolve("home"));
-        otherUser = new Kvctl(temp.resolve("home of another"));
+        kvctl = new KvctlRunner(temp.resolve("home"));
+        otherUser = new KvctlRunner(temp.resolve("home of another"));
         address = "127.0.0.1:" + kvctl.basePort();
     }
 
@@ -43,7 +43,7 @@ final class SecurityIT {
 
     @Test
     void clientWithoutTokenCanReadAndWriteButNotAdminister() throws Exception {
-        Kvctl shared = SharedCluster.acquire();
+        KvctlRunner shared = SharedCluster.acquire();
         String address = "127.0.0.1:" + shared.basePort();
         Path file = shared.clusterDir("demo").tokensDir().resolve("admin.token");
         String token = Files.readString(file).strip();
@@ -59,29 +59,32 @@ final class SecurityIT {
                         "faults",
                         "-e",
                         "expect-error 9 heal")
-                .succeeds();
+                .assertSuccess();
         for (String line : List.of("isolate n1", "migrate pause", "leave g1")) {
-            assertThat(otherUser.run("-c", address, "-e", line).fails(9).err())
+            assertThat(otherUser
+                            .run("-c", address, "-e", line)
+                            .assertExitCode(9)
+                            .err())
                     .contains("Only the administrator's token allows this on n", "hint: ", "--token-file FILE");
         }
         Path guess = Files.writeString(temp.resolve("guess"), "a guess");
         assertThat(otherUser
                         .run("-c", address, "--token-file", guess.toString(), "get", "k")
-                        .fails(9)
+                        .assertExitCode(9)
                         .err())
                 .contains("n1 does not know this token");
         otherUser
                 .run("-c", address, "--token-file", file.toString(), "migrate", "pause")
-                .succeeds();
+                .assertSuccess();
         shared.run("-c", address, "-e", "migrate resume", "-e", "isolate n1 --for 1s")
-                .succeeds();
+                .assertSuccess();
         assertTokenNotLeaked(token, shared.clusterDir("demo"));
         SharedCluster.release();
     }
 
     private static void assertTokenNotLeaked(String token, ClusterDir demo) throws IOException {
         for (String node : List.of("n1", "n2", "n3")) {
-            Path process = Path.of("/proc", Long.toString(new ProcessManager(demo).pid(node)));
+            Path process = Path.of("/proc", Long.toString(new NodeProcessManager(demo).pid(node)));
             assertThat(Files.readString(process.resolve("cmdline")))
                     .contains("--tokens")
                     .doesNotContain(token);
@@ -98,28 +101,28 @@ final class SecurityIT {
         String nodes = "cluster: demo\nbase_port: " + kvctl.basePort()
                 + "\nnodes: {n1: {}, n2: {}, n3: {}}\ngroups: {g1: [n1, n2, n3]}\nnode: {faults: true}\n";
         Files.writeString(topology, nodes);
-        Kvctl.CommandResult generated =
-                kvctl.run("cluster", "certs", "-f", topology.toString()).succeeds();
+        KvctlRunner.CommandResult generated =
+                kvctl.run("cluster", "certs", "-f", topology.toString()).assertSuccess();
         assertThat(generated.out()).contains("ca\t", "n3\t", "client\t", "admin.token\t", "data.token\t");
         assertThat(generated.err()).contains("tls: certs", "tokens: certs");
         Files.writeString(topology, nodes + "tls: certs\ntokens: certs\n");
         // Restrict the JIT to C1. Nodes with TLS would otherwise use both compilers, which slows their startup.
         kvctl.startCluster("-f", topology.toString(), "--jvm-arg=-XX:TieredStopAtLevel=1");
-        kvctl.run("put", "k", "v").succeeds();
+        kvctl.run("put", "k", "v").assertSuccess();
         String expiryDate = Tls.Ends.day(Tls.ends(temp.resolve("certs"), "n1").certificateMs());
         await().atMost(Duration.ofMinutes(1))
                 .untilAsserted(() -> assertThat(kvctl.run("status").err()).contains("valid until " + expiryDate));
         kvctl.run("-e", "expect get k v", "-e", "isolate n1 --for 1s", "-e", "restart n2", "-e", "wait healthy")
-                .succeeds();
+                .assertSuccess();
 
-        assertThat(otherUser.run("-c", address, "get", "k").fails(9).err())
+        assertThat(otherUser.run("-c", address, "get", "k").assertExitCode(9).err())
                 .contains("n1 accepts only connections with TLS");
         String certs = temp.resolve("certs").toString();
         String data = certs + "/data.token";
         String isolate = "expect-error 9 isolate n1";
         otherUser
                 .run("-c", address, "--tls", certs, "--token-file", data, "-e", "expect get k v", "-e", isolate)
-                .succeeds();
+                .assertSuccess();
     }
 
     @Test
@@ -131,15 +134,15 @@ final class SecurityIT {
         String expectedError =
                 "n1 would be open to other machines on 0.0.0.0:" + kvctl.basePort() + ", without TLS and two tokens";
         assertThat(kvctl.run("cluster", "up", "-d", "-f", topology.toString())
-                        .fails(8)
+                        .assertExitCode(8)
                         .err())
                 .startsWith(expectedError);
         String data = temp.resolve("data").toString();
-        Kvctl.CommandResult standalone =
+        KvctlRunner.CommandResult standalone =
                 kvctl.runInSubprocess("node", "run", "--topology", topology.toString(), "--node", "n1", "--data", data);
-        assertThat(standalone.fails(8).err()).startsWith(expectedError).hasLineCount(1);
+        assertThat(standalone.assertExitCode(8).err()).startsWith(expectedError).hasLineCount(1);
         kvctl.startCluster("-f", topology.toString(), "--insecure");
-        kvctl.run("restart", "n1").succeeds();
-        kvctl.run("put", "k", "v").succeeds();
+        kvctl.run("restart", "n1").assertSuccess();
+        kvctl.run("put", "k", "v").assertSuccess();
     }
 }

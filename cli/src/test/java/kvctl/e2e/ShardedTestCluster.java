@@ -16,7 +16,7 @@ import java.util.stream.IntStream;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.cluster.local.ClusterDir;
-import kvctl.cluster.process.ProcessManager;
+import kvctl.cluster.process.NodeProcessManager;
 import kvctl.protocol.Change;
 import kvctl.protocol.Configuration;
 import kvctl.protocol.NodeStatus;
@@ -44,8 +44,8 @@ final class ShardedTestCluster {
     private static final String CLUSTER_NAME = "demo";
 
     private final int nodeCount;
-    private final Kvctl kvctl;
-    private final ProcessManager processes;
+    private final KvctlRunner kvctl;
+    private final NodeProcessManager processes;
     private final List<String> endpoints;
     private final KvClient client;
 
@@ -59,12 +59,12 @@ final class ShardedTestCluster {
     ShardedTestCluster(Path home, int nodeCount, String settings) throws IOException, InterruptedException {
         this.nodeCount = nodeCount;
         List<Integer> ports = new ArrayList<>();
-        Kvctl last = new Kvctl(home);
+        KvctlRunner last = new KvctlRunner(home);
         while (ports.size() < nodeCount) {
             IntStream.range(last.basePort(), last.basePort() + 5)
                     .filter(port -> !ports.contains(port))
                     .forEach(ports::add);
-            last = new Kvctl(home);
+            last = new KvctlRunner(home);
         }
         kvctl = last;
         StringBuilder topology = new StringBuilder("cluster: " + CLUSTER_NAME + "\nnodes:\n");
@@ -75,7 +75,7 @@ final class ShardedTestCluster {
         Files.createDirectories(home);
         Files.writeString(file, topology + settings);
         kvctl.startCluster("-f", file.toString());
-        processes = new ProcessManager(kvctl.clusterDir(CLUSTER_NAME));
+        processes = new NodeProcessManager(kvctl.clusterDir(CLUSTER_NAME));
         endpoints = ports.subList(0, nodeCount).stream()
                 .map(port -> "127.0.0.1:" + port)
                 .toList();
@@ -120,7 +120,7 @@ final class ShardedTestCluster {
     synchronized void start(int... nodeIds) throws IOException, InterruptedException {
         List<String> args = new ArrayList<>(List.of("start", "--wait", "0"));
         args.addAll(nodeNames(nodeIds));
-        kvctl.run(args.toArray(String[]::new)).succeeds();
+        kvctl.run(args.toArray(String[]::new)).assertSuccess();
     }
 
     /** Sends SIGSTOP to those of the given nodes that are running. */
@@ -138,7 +138,7 @@ final class ShardedTestCluster {
     }
 
     /** Waits until every node responds and each of its replicas knows a leader. */
-    void awaitAllJoined() {
+    void awaitAllReplicasKnowLeader() {
         awaitCondition(() -> IntStream.rangeClosed(1, nodeCount).allMatch(id -> {
             NodeStatus status = queryStatus(id);
             return status != null && status.replicas().stream().allMatch(replica -> replica.leaderId() != 0);
@@ -149,7 +149,7 @@ final class ShardedTestCluster {
 
     /** Returns the node's status, or null if the node does not respond in time. */
     NodeStatus queryStatus(int nodeId) {
-        return awaitOrNull(client.statusAsync(nodeId, STATUS_TIMEOUT_MS));
+        return awaitResultOrNullOnError(client.statusAsync(nodeId, STATUS_TIMEOUT_MS));
     }
 
     /** Returns the status of every node that responds in time. */
@@ -158,7 +158,7 @@ final class ShardedTestCluster {
                 .mapToObj(id -> client.statusAsync(id, STATUS_TIMEOUT_MS))
                 .toList();
         return requests.stream()
-                .map(this::awaitOrNull)
+                .map(this::awaitResultOrNullOnError)
                 .filter(status -> status != null)
                 .toList();
     }
@@ -191,8 +191,8 @@ final class ShardedTestCluster {
      * Returns the node's status for the shard in the given group, or null if the node does not respond or does not have
      * the shard.
      */
-    ShardStatus queryShard(int nodeId, int shardId, int groupId) {
-        List<ShardStatus> shards = awaitOrNull(client.shardsAsync(nodeId, STATUS_TIMEOUT_MS));
+    ShardStatus queryShardStatus(int nodeId, int shardId, int groupId) {
+        List<ShardStatus> shards = awaitResultOrNullOnError(client.shardsAsync(nodeId, STATUS_TIMEOUT_MS));
         return shards == null
                 ? null
                 : shards.stream()
@@ -202,11 +202,11 @@ final class ShardedTestCluster {
     }
 
     /** Returns the status of all shards on the node, or null if the node does not respond. */
-    List<ShardStatus> queryShards(int nodeId) {
-        return awaitOrNull(client.shardsAsync(nodeId, STATUS_TIMEOUT_MS));
+    List<ShardStatus> queryShardStatuses(int nodeId) {
+        return awaitResultOrNullOnError(client.shardsAsync(nodeId, STATUS_TIMEOUT_MS));
     }
 
-    private <T> T awaitOrNull(CompletableFuture<T> future) {
+    private <T> T awaitResultOrNullOnError(CompletableFuture<T> future) {
         try {
             return client.await(future);
         } catch (KvException e) {
@@ -265,7 +265,7 @@ final class ShardedTestCluster {
         awaitCondition(() -> countPendingMigrations() == 0);
     }
 
-    void configureMigrations(Boolean paused, long bytesPerS) {
+    void setMigrationPauseAndRate(Boolean paused, long bytesPerS) {
         client.await(client.steerMovesAsync(paused, bytesPerS));
     }
 

@@ -22,30 +22,30 @@ final class SharedCluster {
      * The kvctl command runner of the shared cluster, or null if no cluster has been started yet or the last one could
      * not be reset.
      */
-    private static Kvctl kvctl;
+    private static KvctlRunner kvctl;
 
     private static String initialState;
     private static boolean isAcquired;
 
     private SharedCluster() {}
 
-    static Kvctl acquire() throws IOException, InterruptedException {
+    static KvctlRunner acquire() throws IOException, InterruptedException {
         if (isAcquired) {
             kvctl.cleanUp(); // The previous test failed without releasing the cluster.
             kvctl = null;
         }
         isAcquired = false;
         if (kvctl == null) {
-            Path home = BuildArtifacts.COMMAND.resolveSibling("shared-cluster-" + Kvctl.FORK_NUMBER);
+            Path home = BuildArtifacts.COMMAND.resolveSibling("shared-cluster-" + KvctlRunner.FORK_NUMBER);
             ClusterDir.deleteTree(home);
-            Kvctl next = new Kvctl(home);
+            KvctlRunner next = new KvctlRunner(home);
             next.startCluster("--nodes", "3", "--groups", "1");
             initialState = captureClusterState(next);
             kvctl = next;
         } else {
             // Set before resuming the nodes, so that the next test gets a new cluster if resuming fails.
             isAcquired = true;
-            kvctl.run("-e", "resume all", "-e", "wait healthy --timeout 90s").succeeds();
+            kvctl.run("-e", "resume all", "-e", "wait healthy --timeout 90s").assertSuccess();
         }
         isAcquired = true;
         return kvctl;
@@ -60,14 +60,14 @@ final class SharedCluster {
         if (!isAcquired) {
             return; // The cluster was never acquired.
         }
-        Kvctl used = kvctl;
+        KvctlRunner used = kvctl;
         kvctl = null;
         isAcquired = false;
         try {
-            used.run("-e", "resume all", "-e", "heal", "-e", "start all").succeeds();
+            used.run("-e", "resume all", "-e", "heal", "-e", "start all").assertSuccess();
             deleteAllKeys(used);
             assertThat(captureClusterState(used)).isEqualTo(initialState);
-            used.run("pause", "all").succeeds();
+            used.run("pause", "all").assertSuccess();
             kvctl = used;
         } finally {
             if (kvctl == null) {
@@ -76,14 +76,14 @@ final class SharedCluster {
         }
     }
 
-    private static String captureClusterState(Kvctl runner) throws IOException, InterruptedException {
+    private static String captureClusterState(KvctlRunner runner) throws IOException, InterruptedException {
         return runner.run("-e", "wait healthy --timeout 90s", "-e", "scan", "-e", "faults", "-e", "query")
-                .succeeds()
+                .assertSuccess()
                 .out();
     }
 
-    private static void deleteAllKeys(Kvctl runner) {
-        try (KvClient client = Kvctl.newClient(runner.basePort())) {
+    private static void deleteAllKeys(KvctlRunner runner) {
+        try (KvClient client = KvctlRunner.newClient(runner.basePort())) {
             List<CompletableFuture<Result>> deletes =
                     client.scan(new byte[0], new byte[0], Long.MAX_VALUE).rest().join().stream()
                             .map(row -> client.deleteAsync(row.key()))

@@ -22,11 +22,11 @@ final class StartupIT {
     @TempDir
     private Path home;
 
-    private Kvctl kvctl;
+    private KvctlRunner kvctl;
 
     @BeforeEach
     void setUp() throws IOException {
-        kvctl = new Kvctl(home);
+        kvctl = new KvctlRunner(home);
     }
 
     @AfterEach
@@ -46,23 +46,24 @@ final class StartupIT {
         // This initial heap size exceeds a node's maximum heap. Some organizations set such an option for all JVMs.
         kvctl.withHomeAndEnvironment("", List.of(), Map.of("_JAVA_OPTIONS", "-Xms200m"))
                 .startCluster("-f", file.toString());
-        kvctl.run("isolate", "a").succeeds();
-        kvctl.run("kill", "a").succeeds();
-        assertThat(kvctl.run("start", "a", "--wait", "2m").succeeds().err())
+        kvctl.run("isolate", "a").assertSuccess();
+        kvctl.run("kill", "a").assertSuccess();
+        assertThat(kvctl.run("start", "a", "--wait", "2m").assertSuccess().err())
                 .contains(
                         "The nodes have started, but no leader can be reached by a in g1; active fault: f1 (isolate "
                                 + "a",
                         "kvctl heal");
 
-        kvctl.run("cluster", "down").succeeds();
+        kvctl.run("cluster", "down").assertSuccess();
         ClusterDir.deleteTree(kvctl.clusterDir("demo").dataDir("a").getParent());
-        assertThat(kvctl.run("cluster", "up", "-d", "--wait", "2m", Kvctl.FAST_STARTUP_ARG)
-                        .fails(5)
+        assertThat(kvctl.run("cluster", "up", "-d", "--wait", "2m", KvctlRunner.FAST_STARTUP_ARG)
+                        .assertExitCode(5)
                         .err())
                 .contains("is not ready after ", ": no leader in g1: a without its data. Its nodes keep running.");
-        kvctl.run("wait", "leader:g2").succeeds();
-        kvctl.run("kill", "d").succeeds();
-        assertThat(kvctl.run("start", "d", "--wait", "2m").succeeds().err()).doesNotContain("have started, but");
+        kvctl.run("wait", "leader:g2").assertSuccess();
+        kvctl.run("kill", "d").assertSuccess();
+        assertThat(kvctl.run("start", "d", "--wait", "2m").assertSuccess().err())
+                .doesNotContain("have started, but");
     }
 
     /**
@@ -74,8 +75,8 @@ final class StartupIT {
         Path file = writeTopology("nodes: { a: , b: }\ncontroller: [b]\ngroups: { g1: [a] }");
         Path nodeDir = kvctl.clusterDir("demo").dataDir("a").getParent();
         Files.writeString(Files.createDirectories(nodeDir).resolve("origin"), "of another cluster");
-        assertThat(kvctl.run("cluster", "up", "-d", "-f", file.toString(), Kvctl.FAST_STARTUP_ARG)
-                        .fails(8)
+        assertThat(kvctl.run("cluster", "up", "-d", "-f", file.toString(), KvctlRunner.FAST_STARTUP_ARG)
+                        .assertExitCode(8)
                         .err())
                 .contains("a did not start: ")
                 .doesNotContain("starts the others without it");
@@ -86,20 +87,24 @@ final class StartupIT {
         Path file = writeTopology("nodes: { n1: , n2: , n3: }\ngroups: { g1: [n1, n2, n3] }\nstorage: memory");
         kvctl.startCluster("-f", file.toString());
         for (int i = 1; i <= 2; i++) {
-            kvctl.run("node", "add", "n" + (i + 3)).succeeds();
-            kvctl.run("node", "remove", "n" + i).succeeds();
+            kvctl.run("node", "add", "n" + (i + 3)).assertSuccess();
+            kvctl.run("node", "remove", "n" + i).assertSuccess();
         }
-        kvctl.run("cluster", "down").succeeds();
-        assertThat(kvctl.run("cluster", "up", "-d", "--wait", "2m", Kvctl.FAST_STARTUP_ARG)
-                        .succeeds()
+        kvctl.run("cluster", "down").assertSuccess();
+        assertThat(kvctl.run("cluster", "up", "-d", "--wait", "2m", KvctlRunner.FAST_STARTUP_ARG)
+                        .assertSuccess()
                         .err())
                 .contains("starts again empty");
-        kvctl.run("put", "a", "1").succeeds();
-        kvctl.run("node", "add", "n6").succeeds();
-        assertThat(kvctl.run("status", "--no-header").succeeds().out().lines().map(line -> line.split("\t")[0]))
+        kvctl.run("put", "a", "1").assertSuccess();
+        kvctl.run("node", "add", "n6").assertSuccess();
+        assertThat(kvctl.run("status", "--no-header")
+                        .assertSuccess()
+                        .out()
+                        .lines()
+                        .map(line -> line.split("\t")[0]))
                 .containsExactly("n3", "n4", "n5", "n6");
         // The original topology file is still accepted.
-        kvctl.run("cluster", "up", "-f", file.toString(), "--dry-run").succeeds();
+        kvctl.run("cluster", "up", "-f", file.toString(), "--dry-run").assertSuccess();
     }
 
     @Test
@@ -111,8 +116,8 @@ final class StartupIT {
         }
         try (ClusterLock lock = ClusterLock.tryAcquire(kvctl.clusterDir("a")).orElseThrow()) {
             assertThat(lock).isNotNull();
-            Kvctl.CommandResult down =
-                    kvctl.runInSubprocess("cluster", "down", "--all").fails(7);
+            KvctlRunner.CommandResult down =
+                    kvctl.runInSubprocess("cluster", "down", "--all").assertExitCode(7);
             assertThat(down.err()).contains("Another command is changing cluster 'a'.");
             assertThat(down.out()).contains("b\t0\t0\tfalse");
         }

@@ -31,12 +31,12 @@ final class TourScriptRunner {
      *
      * @param kvctl a command runner that is configured to find the cluster without any options
      */
-    static void run(Kvctl kvctl, Path temp, List<String> nodes, NodeController controller) throws Exception {
+    static void run(KvctlRunner kvctl, Path temp, List<String> nodes, NodeController controller) throws Exception {
         StringBuilder pending = new StringBuilder();
         for (String line : Files.readAllLines(SCRIPT)) {
             Matcher lifecycle = LIFECYCLE_COMMAND.matcher(line);
             if (lifecycle.matches()) {
-                flushCommands(kvctl, temp, pending);
+                runPendingCommands(kvctl, temp, pending);
                 String key = lifecycle.group(3);
                 for (String node : key == null ? nodes : List.of(awaitLeaderOfKey(kvctl, key))) {
                     controller.performLifecycleAction(lifecycle.group(1), node);
@@ -45,21 +45,21 @@ final class TourScriptRunner {
                 pending.append(line).append('\n');
             }
         }
-        flushCommands(kvctl, temp, pending);
+        runPendingCommands(kvctl, temp, pending);
     }
 
-    private static void flushCommands(Kvctl kvctl, Path temp, StringBuilder pending) throws Exception {
+    private static void runPendingCommands(KvctlRunner kvctl, Path temp, StringBuilder pending) throws Exception {
         Path file = Files.writeString(temp.resolve("part.kv"), pending);
-        kvctl.run("-f", file.toString(), "--echo").succeeds();
+        kvctl.run("-f", file.toString(), "--echo").assertSuccess();
         pending.setLength(0);
     }
 
-    static String awaitLeaderOfKey(Kvctl kvctl, String key) throws Exception {
+    static String awaitLeaderOfKey(KvctlRunner kvctl, String key) throws Exception {
         String leader = "";
         while (leader.isEmpty()) { // Retry, because the leader may be lost between the two commands.
-            kvctl.run("wait", "leader-of:" + key).succeeds();
+            kvctl.run("wait", "leader-of:" + key).assertSuccess();
             leader = kvctl.run("locate", key, "--no-header", "--timeout", "30s")
-                    .succeeds()
+                    .assertSuccess()
                     .out()
                     .split("\t")[3];
         }

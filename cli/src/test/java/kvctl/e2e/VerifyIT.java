@@ -23,12 +23,12 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 final class VerifyIT {
-    private Kvctl kvctl;
+    private KvctlRunner kvctl;
     private String initialState;
 
     @BeforeAll
     void startCluster(@TempDir Path temp) throws Exception {
-        kvctl = new Kvctl(temp.resolve("home"));
+        kvctl = new KvctlRunner(temp.resolve("home"));
         Path topology = temp.resolve("topology.yaml");
         StringBuilder nodes = new StringBuilder();
         for (int i = 1; i <= 3; i++) {
@@ -42,7 +42,7 @@ final class VerifyIT {
                 node: { heap: 64m, snapshot: { entries: 1000 }, election: 1s, faults: true }
                 """.formatted(nodes));
         kvctl.startCluster("-f", topology.toString());
-        kvctl.run("put", "mine", "kept").succeeds();
+        kvctl.run("put", "mine", "kept").assertSuccess();
         initialState = captureClusterState();
     }
 
@@ -54,7 +54,7 @@ final class VerifyIT {
     /** Returns the user-visible state of the cluster, excluding terms, log indexes and the configuration number. */
     private String captureClusterState() throws IOException, InterruptedException {
         return kvctl.run("-e", "wait healthy --timeout 90s", "-e", "scan", "-e", "faults", "-e", "query")
-                .succeeds()
+                .assertSuccess()
                 .out();
     }
 
@@ -63,8 +63,8 @@ final class VerifyIT {
      * shards, and two workloads. {@code SimulatedCasesTest} runs all of them.
      */
     @Test
-    void casesPassAndLeaveClusterUnchanged() throws Exception {
-        Kvctl.CommandResult result = kvctl.run(
+    void verifyCasesPassAndLeaveClusterUnchanged() throws Exception {
+        KvctlRunner.CommandResult result = kvctl.run(
                         "verify",
                         "ReElection",
                         "rsm/Concurrent",
@@ -77,7 +77,7 @@ final class VerifyIT {
                         "4",
                         "-o",
                         "ndjson")
-                .succeeds();
+                .assertSuccess();
         assertThat(result.out().lines()).hasSize(5);
         assertThat(result.out().lines().filter(line -> line.contains("\"verdict\":\"pass\"")))
                 .hasSize(4);
@@ -93,9 +93,9 @@ final class VerifyIT {
     }
 
     @Test
-    void missedTimeBoundFailsCaseAndFaultsAreStillHealed() throws Exception {
-        Kvctl.CommandResult result = kvctl.run("verify", "ReElection", "--seed", "5", "--patience", "0.16")
-                .fails(10);
+    void verifyCaseFailsOnTimeoutAndStillHealsItsFaults() throws Exception {
+        KvctlRunner.CommandResult result = kvctl.run("verify", "ReElection", "--seed", "5", "--patience", "0.16")
+                .assertExitCode(10);
         assertThat(result.out().lines()).hasSize(2);
         assertThat(result.out())
                 .as("piped output is tab-separated")
@@ -109,11 +109,12 @@ final class VerifyIT {
     }
 
     @Test
-    void sigtermAbortsCaseAndHealsItsFaults() throws Exception {
-        Kvctl.RunningCommand running = kvctl.start("verify", "FailAgree", "Persist3", "Persist1", "--patience", "4");
+    void sigtermAbortsVerifyCaseAndHealsItsFaults() throws Exception {
+        KvctlRunner.RunningCommand running =
+                kvctl.startCommand("verify", "FailAgree", "Persist3", "Persist1", "--patience", "4");
         await().atMost(Duration.ofSeconds(150)).until(() -> running.readStderr().contains("kill -9 "));
         running.process().destroy();
-        Kvctl.CommandResult result = running.awaitExit().fails(143);
+        KvctlRunner.CommandResult result = running.awaitExit().assertExitCode(143);
         assertThat(result.out())
                 .contains("FailAgree\traft\tpass")
                 .contains("Persist3\traft\tskip")
@@ -128,7 +129,7 @@ final class VerifyIT {
         Path script = temp.resolve("head.sh");
         Files.writeString(
                 script, "$KVCTL verify raft/LeaderFailure FollowerFailure ReElection --patience 4 | head -1\n");
-        Kvctl.CommandResult result = kvctl.runScript(script).succeeds();
+        KvctlRunner.CommandResult result = kvctl.runScript(script).assertSuccess();
         assertThat(result.out().lines()).hasSize(1);
         assertThat(result.err())
                 // The output pipe is found closed when the FollowerFailure test case finishes, with all followers still
@@ -140,8 +141,8 @@ final class VerifyIT {
 
     @Test
     void concurrentVerifyRunIsRejected() throws Exception {
-        kvctl.run("put", "verify:running", "another").succeeds();
-        assertThat(kvctl.run("verify", "Count").fails(7).err()).contains("kvctl delete verify:running");
-        kvctl.run("delete", "verify:running").succeeds();
+        kvctl.run("put", "verify:running", "another").assertSuccess();
+        assertThat(kvctl.run("verify", "Count").assertExitCode(7).err()).contains("kvctl delete verify:running");
+        kvctl.run("delete", "verify:running").assertSuccess();
     }
 }

@@ -48,7 +48,7 @@ final class VirtualHosts {
     /** Returns the reason why this machine cannot create network namespaces, or null if it can. */
     static String unavailableReason() throws InterruptedException {
         try {
-            Process probe = startShell("unshare --net --mount ip link set lo up");
+            Process probe = startShellScript("unshare --net --mount ip link set lo up");
             String output = new String(probe.getInputStream().readAllBytes(), StandardCharsets.UTF_8).strip();
             return probe.waitFor() == 0 ? null : output;
         } catch (IOException e) {
@@ -56,14 +56,14 @@ final class VirtualHosts {
         }
     }
 
-    private static Process startShell(String script) throws IOException {
+    private static Process startShellScript(String script) throws IOException {
         ProcessBuilder builder = new ProcessBuilder("sh", "-c", script).redirectErrorStream(true);
         builder.environment().merge("PATH", "/usr/sbin:/sbin", (path, extra) -> path + ":" + extra);
         return builder.start();
     }
 
     private Process startNamespaceHolder() throws IOException {
-        Process holder = startShell("""
+        Process holder = startShellScript("""
                 exec unshare --net --mount sh -c '
                   mount --bind "%s" /etc/hosts && ip link set lo up && echo ready && exec sleep %d'
                 """.formatted(hostsFile, NAMESPACE_LIFETIME_S));
@@ -73,7 +73,7 @@ final class VirtualHosts {
     }
 
     private void runOnHost(int host, String script) throws IOException, InterruptedException {
-        Process process = startShell(
+        Process process = startShellScript(
                 "exec nsenter --target " + namespaceHolders.get(host).pid() + " --net sh -c '" + script + "'");
         String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
         assertThat(process.waitFor()).as("%s: %s", script, output).isZero();

@@ -1,6 +1,6 @@
 package kvctl.e2e;
 
-import static kvctl.e2e.BrowserPage.buttonExpression;
+import static kvctl.e2e.BrowserPage.buttonLookupScript;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
@@ -39,11 +39,11 @@ final class VisualizationIT {
     @TempDir
     Path temp;
 
-    private Kvctl kvctl;
+    private KvctlRunner kvctl;
 
     @BeforeEach
     void setUp() throws Exception {
-        kvctl = new Kvctl(temp.resolve("home"));
+        kvctl = new KvctlRunner(temp.resolve("home"));
     }
 
     @AfterEach
@@ -55,42 +55,43 @@ final class VisualizationIT {
     @Test
     void webUiSupportsFaultsLessonsSharingAndSaving() throws Exception {
         assumeTrue(Chromium.isInstalled(), Chromium.NOT_INSTALLED_MESSAGE);
-        Kvctl shared = SharedCluster.acquire();
-        Kvctl.RunningCommand ui = shared.start("ui", "--share", "127.0.0.1");
+        KvctlRunner shared = SharedCluster.acquire();
+        KvctlRunner.RunningCommand ui = shared.startCommand("ui", "--share", "127.0.0.1");
         await().atMost(TIMEOUT).until(() -> Files.readAllLines(ui.out()).size() == 2);
         String address = Files.readAllLines(ui.out()).get(0);
         Path profile = Files.createDirectories(temp.resolve("profile"));
         try (BrowserPage page = BrowserPage.open(profile, address)) {
             String old = awaitDisplayedLeader(page);
-            clickMenuItem(page, nodeCircle(old), "Kill");
+            clickMenuItem(page, jsNodeCircle(old), "Kill");
             awaitCommandDone(page, "kill");
-            page.awaitValue("!['undefined', '" + old + "'].includes(String(" + LEADER_NAME + "))", "true");
-            page.awaitValue(nodeElement(old) + ".ariaLabel", old + ": killed, not running");
+            page.awaitExpressionValue("!['undefined', '" + old + "'].includes(String(" + LEADER_NAME + "))", "true");
+            page.awaitExpressionValue(jsNodeElement(old) + ".ariaLabel", old + ": killed, not running");
             page.click("document.getElementById('mend')");
             awaitCommandDone(page, "mend");
-            page.awaitValue(STATUS_TEXT, HEALTHY_STATUS);
-            page.awaitValue("document.getElementById('mend').hidden", "true");
+            page.awaitExpressionValue(STATUS_TEXT, HEALTHY_STATUS);
+            page.awaitExpressionValue("document.getElementById('mend').hidden", "true");
 
             clickMenuItem(page, "document.querySelector('.link line')", "Cut");
-            page.awaitValue("document.querySelectorAll('.link.cut').length", "1");
+            page.awaitExpressionValue("document.querySelectorAll('.link.cut').length", "1");
             awaitCommandDone(page, "cut");
             clickMenuItem(page, "document.querySelector('.link.cut line')", "Heal");
-            page.awaitValue("document.querySelectorAll('.link.cut').length", "0");
+            page.awaitExpressionValue("document.querySelectorAll('.link.cut').length", "0");
             awaitCommandDone(page, "heal");
 
             String entries = "[...document.querySelectorAll('.entry:not(.open,.lost,.past)')]";
             String newest = "Math.max(..." + entries + ".map(each => Number(each.dataset.index)))";
-            page.awaitValue(STATUS_TEXT, HEALTHY_STATUS);
+            page.awaitExpressionValue(STATUS_TEXT, HEALTHY_STATUS);
             long before = Long.parseLong(page.evaluate(newest));
             page.click("document.getElementById('put')");
-            page.awaitValue(entries + ".filter(each => each.dataset.index > " + before + ").length >= 3", "true");
+            page.awaitExpressionValue(
+                    entries + ".filter(each => each.dataset.index > " + before + ").length >= 3", "true");
             awaitCommandDone(page, "put");
             assertThat(shared.run("get", page.evaluate(LAST_COMMAND + ".split(' ')[2]"))
                             .out())
                     .isEqualTo("1");
-            page.awaitValue(logEntriesWithTextExpression("key1=1") + ".length", "3");
+            page.awaitExpressionValue(jsLogEntriesWithText("key1=1") + ".length", "3");
 
-            assertLessonSurvivesClickAndReportsFailure(page);
+            assertLessonGradesAnswersAndReportsFailure(page);
             assertNarrowLayoutPutsLogsBelowNodes(page);
             String saved = page.evaluate("import('./save.js').then(script => script.savedPage())");
             assertSharedViewHidesKeysAndControls(
@@ -99,8 +100,8 @@ final class VisualizationIT {
             page.navigate(Files.writeString(temp.resolve("minute.html"), saved)
                     .toUri()
                     .toString());
-            page.awaitValue("document.title", "demo, a saved minute – kvctl");
-            page.awaitValue("document.querySelectorAll('.figure').length", "3");
+            page.awaitExpressionValue("document.title", "demo, a saved minute – kvctl");
+            page.awaitExpressionValue("document.querySelectorAll('.figure').length", "3");
         } finally {
             ui.process().destroy();
             // Wait for the process to exit, or its CPU time would be attributed to whichever test class runs at that
@@ -110,31 +111,31 @@ final class VisualizationIT {
         }
     }
 
-    private static String logEntriesWithTextExpression(String text) {
+    private static String jsLogEntriesWithText(String text) {
         return "[...document.querySelectorAll('.entry .holds')].filter(each => each.textContent === '" + text + "')";
     }
 
-    private static void assertLessonSurvivesClickAndReportsFailure(BrowserPage page) {
+    private static void assertLessonGradesAnswersAndReportsFailure(BrowserPage page) {
         String message = "document.querySelector('#lesson p').textContent.trim()";
         page.click("document.getElementById('lessons')");
-        page.click(buttonExpression("#menu", "A lost response"));
-        page.click(buttonExpression("#choices", "Next"));
+        page.click(buttonLookupScript("#menu", "A lost response"));
+        page.click(buttonLookupScript("#choices", "Next"));
         page.click("document.getElementById('slow')");
         awaitCommandDone(page, "slow");
-        page.click(buttonExpression("#choices", "2  xx"));
-        page.awaitValue(message + ".split('.')[0]", "Not quite");
-        page.awaitValue("document.querySelector('#choices .right').textContent", "1  x");
-        page.awaitValue(logEntriesWithTextExpression("lesson+=x") + ".length", "6");
-        page.click(buttonExpression("#choices", "Next"));
+        page.click(buttonLookupScript("#choices", "2  xx"));
+        page.awaitExpressionValue(message + ".split('.')[0]", "Not quite");
+        page.awaitExpressionValue("document.querySelector('#choices .right').textContent", "1  x");
+        page.awaitExpressionValue(jsLogEntriesWithText("lesson+=x") + ".length", "6");
+        page.click(buttonLookupScript("#choices", "Next"));
         assertThat(page.evaluate("fetch('run', {method: 'POST', body: 'put lesson other'}).then(answer => answer.ok)"))
                 .isEqualTo("true");
-        page.click(buttonExpression("#choices", "2  xx"));
-        page.awaitValue(
+        page.click(buttonLookupScript("#choices", "2  xx"));
+        page.awaitExpressionValue(
                 message, "The cluster did not behave as this lesson expects: 'get lesson' printed 'otherx', not 'xx'.");
-        page.awaitValue("!!" + buttonExpression("#choices", "Next lesson"), "true");
+        page.awaitExpressionValue("!!" + buttonLookupScript("#choices", "Next lesson"), "true");
         page.click("document.getElementById('leave')");
-        page.awaitValue("document.getElementById('lesson').hidden", "true");
-        page.awaitValue("document.getElementById('slow').ariaPressed", "true");
+        page.awaitExpressionValue("document.getElementById('lesson').hidden", "true");
+        page.awaitExpressionValue("document.getElementById('slow').ariaPressed", "true");
     }
 
     private static void assertNarrowLayoutPutsLogsBelowNodes(BrowserPage page) {
@@ -142,18 +143,18 @@ final class VisualizationIT {
         String size = "Math.round(" + box.formatted(".entry .holds") + ".height)";
         String isBelow = box.formatted(".entry") + ".top > " + box.formatted(".figure") + ".bottom";
         page.resize(1280, 720);
-        page.awaitValue("document.documentElement.style.fontSize", "16px");
-        page.awaitValue("document.getElementById('drawing').getAttribute('viewBox')", "0 58 1280 618");
+        page.awaitExpressionValue("document.documentElement.style.fontSize", "16px");
+        page.awaitExpressionValue("document.getElementById('drawing').getAttribute('viewBox')", "0 58 1280 618");
         String fullWidthSize = page.evaluate(size);
         page.resize(640, 720);
-        page.awaitValue(isBelow, "true");
-        page.awaitValue(size, fullWidthSize);
+        page.awaitExpressionValue(isBelow, "true");
+        page.awaitExpressionValue(size, fullWidthSize);
         page.resize(1280, 720);
     }
 
     private static void assertSharedViewHidesKeysAndControls(BrowserPage page, String address) {
         page.navigate(address);
-        page.awaitValue("location.href + ' ' + !!document.querySelector('.entry .holds')", address + " true");
+        page.awaitExpressionValue("location.href + ' ' + !!document.querySelector('.entry .holds')", address + " true");
         assertThat(page.evaluate("document.getElementById('slow').offsetWidth")).isEqualTo("0");
         String texts = page.evaluate("import('./picture.js').then(it => Object.values(it.current().moment.entries))");
         assertThat(texts).contains("lesson+=x").doesNotContain("key1");
@@ -162,30 +163,30 @@ final class VisualizationIT {
     /** Returns the name of the node that the web UI shows as the leader, waiting if there is briefly none. */
     private static String awaitDisplayedLeader(BrowserPage page) {
         try {
-            page.awaitValue("!!" + LEADER_NAME, "true");
+            page.awaitExpressionValue("!!" + LEADER_NAME, "true");
             return await().atMost(TIMEOUT).until(() -> page.evaluate(LEADER_NAME), name -> name.matches("n\\d"));
         } catch (ConditionTimeoutException e) {
             throw new AssertionError("no leader is shown: " + page.describeState(), e);
         }
     }
 
-    private static String nodeElement(String node) {
+    private static String jsNodeElement(String node) {
         return "[...document.querySelectorAll('.figure')].find(each => each.ariaLabel.startsWith('" + node + ":'))";
     }
 
-    private static String nodeCircle(String node) {
-        return nodeElement(node) + ".querySelector('circle.body')";
+    private static String jsNodeCircle(String node) {
+        return jsNodeElement(node) + ".querySelector('circle.body')";
     }
 
     private static void clickMenuItem(BrowserPage page, String element, String label) {
         page.click(element);
-        page.click(buttonExpression("#menu", label));
+        page.click(buttonLookupScript("#menu", label));
     }
 
     /** Waits until the web UI reports that it has successfully run the given command. */
     private static void awaitCommandDone(BrowserPage page, String command) {
         String message = "document.getElementById('said').textContent";
-        page.awaitValue(LAST_COMMAND + ".split(' ')[1] + ': ' + " + message, command + ": done");
+        page.awaitExpressionValue(LAST_COMMAND + ".split(' ')[1] + ': ' + " + message, command + ": done");
     }
 
     /**
@@ -194,7 +195,7 @@ final class VisualizationIT {
      */
     @Tag("alone")
     @Test
-    void nodeWebUiShowsThatNodesViewOfCluster() throws Exception {
+    void webUiServedByNodeShowsItsOwnViewOfCluster() throws Exception {
         assumeTrue(Chromium.isInstalled(), Chromium.NOT_INSTALLED_MESSAGE);
         // The long election timeout keeps the leader stable for the whole test.
         Path topology = Files.writeString(temp.resolve("steady.yaml"), """
@@ -216,20 +217,20 @@ final class VisualizationIT {
                 .address();
         Path profile = Files.createDirectories(temp.resolve("profile"));
         try (BrowserPage page = BrowserPage.open(profile, "http://" + address + "/")) {
-            page.awaitValue(STATUS_TEXT, HEALTHY_STATUS);
+            page.awaitExpressionValue(STATUS_TEXT, HEALTHY_STATUS);
             assertThat(page.evaluate(LEADER_NAME)).isEqualTo(leader);
             assertThat(page.evaluate("document.title")).isEqualTo(leader + " of demo");
-            kvctl.run("put", "a", "1").succeeds();
+            kvctl.run("put", "a", "1").assertSuccess();
             String rows =
                     "new Set([...document.querySelectorAll('.entry')].map(each => each.getBoundingClientRect().y))";
-            page.awaitValue(rows + ".size", "3");
+            page.awaitExpressionValue(rows + ".size", "3");
             String other = page.evaluate("document.querySelector('.figure:not(.leads) text.in').textContent");
-            kvctl.run("cut", leader + "-" + other).succeeds();
-            page.awaitValue("document.querySelectorAll('.link.cut').length", "1");
-            kvctl.run("heal").succeeds();
-            page.awaitValue("document.querySelectorAll('.link.cut').length", "0");
+            kvctl.run("cut", leader + "-" + other).assertSuccess();
+            page.awaitExpressionValue("document.querySelectorAll('.link.cut').length", "1");
+            kvctl.run("heal").assertSuccess();
+            page.awaitExpressionValue("document.querySelectorAll('.link.cut').length", "0");
             page.click("document.querySelector('.figure:not(.leads) circle.body')");
-            page.awaitValue(STATUS_TEXT, leader + " leads g1");
+            page.awaitExpressionValue(STATUS_TEXT, leader + " leads g1");
             assertThat(page.evaluate("document.title"))
                     .isNotEqualTo(leader + " of demo")
                     .endsWith(" of demo");
@@ -246,7 +247,7 @@ final class VisualizationIT {
     void webUiMatchesStatusUnderKillsPausesAndPartitions() throws Exception {
         assumeTrue(Chromium.isInstalled(), Chromium.NOT_INSTALLED_MESSAGE);
         kvctl.startCluster("--nodes", "3", "--groups", "1");
-        Kvctl.RunningCommand ui = kvctl.start("ui");
+        KvctlRunner.RunningCommand ui = kvctl.startCommand("ui");
         await().atMost(TIMEOUT).until(() -> Files.size(ui.out()) > 0);
         Path profile = Files.createDirectories(temp.resolve("profile"));
         int compared = 0;
@@ -255,16 +256,16 @@ final class VisualizationIT {
                 BrowserPage.open(profile, Files.readString(ui.out()).strip())) {
             String nodeLabels =
                     "[...document.querySelectorAll('.figure')].map(each => each.ariaLabel.split(',')[0]).join()";
-            page.awaitValue("document.querySelectorAll('.figure.leads').length", "1");
-            Kvctl.RunningCommand check =
-                    kvctl.start("check", "run", "--for", "60s", "--nemesis", "kill,pause,partition", "--every", "5s");
+            page.awaitExpressionValue("document.querySelectorAll('.figure.leads').length", "1");
+            KvctlRunner.RunningCommand check = kvctl.startCommand(
+                    "check", "run", "--for", "60s", "--nemesis", "kill,pause,partition", "--every", "5s");
             while (check.process().isAlive()) {
                 String before = page.evaluate(nodeLabels);
                 String status = kvctl.run("status", "-o", "json").out();
                 if (!status.isEmpty()
                         && !before.isEmpty()
                         && page.evaluate(nodeLabels).equals(before)) {
-                    assertThat(before).as(status).matches(expectedLabelPattern(status));
+                    assertThat(before).as(status).matches(expectedNodeStatesRegex(status));
                     seen.addAll(List.of(before.replaceAll("n\\d: ", "").split(",")));
                     compared++;
                 }
@@ -281,7 +282,7 @@ final class VisualizationIT {
      * Returns a regular expression for the node states that the web UI may show, given the JSON output of
      * {@code status}.
      */
-    private static String expectedLabelPattern(String status) {
+    private static String expectedNodeStatesRegex(String status) {
         Map<String, String> names = Map.of("down", "(killed|stopped|died|down)", "silent", "(paused|silent)");
         Pattern node = Pattern.compile("\"node\":\"(n\\d)\",\"node_id\":\\d,\"state\":\"(\\w+)\""
                 + "(?:(?!\"node\":).)*?(?:\"group\":\"g1\",\"role\":\"([\\w-]+)\"|\"problem\")");
@@ -294,63 +295,65 @@ final class VisualizationIT {
 
     @Test
     void logAndTimelineShowOverwrittenEntriesAndTheirCause() throws Exception {
-        Kvctl shared = SharedCluster.acquire();
-        assertThat(shared.run("explain", "put", "a", "1").succeeds().out())
+        KvctlRunner shared = SharedCluster.acquire();
+        assertThat(shared.run("explain", "put", "a", "1").assertSuccess().out())
                 .containsSubsequence("\ttaken\t", "\tsaved\t", "\tcommitted\t", "\tanswered\t");
         // Slow down the clocks, or the isolated leader would step down after a second.
-        shared.run("clock", "all", "rate", "0.01").succeeds();
-        shared.run("isolate", "leader:g1").succeeds();
+        shared.run("clock", "all", "rate", "0.01").assertSuccess();
+        shared.run("isolate", "leader:g1").assertSuccess();
         assertThat(shared.run("explain", "put", "a", "2", "--timeout", "8s")
-                        .fails(6)
+                        .assertExitCode(6)
                         .err())
                 .containsPattern("Entry \\d+ is on n\\d, but not committed: ");
         // Retry, because the log view omits a node that does not respond immediately.
         await().atMost(TIMEOUT)
                 .untilAsserted(() ->
                         assertThat(readRaftLog(shared)).contains("\topen\n").doesNotContain("overwritten"));
-        assertThat(shared.run("log", "g1", "--contents").succeeds().out()).contains("\topen\ta=2\n");
-        shared.run("heal", "f1").succeeds();
+        assertThat(shared.run("log", "g1", "--contents").assertSuccess().out()).contains("\topen\ta=2\n");
+        shared.run("heal", "f1").assertSuccess();
         await().atMost(TIMEOUT).until(() -> readRaftLog(shared).contains("\toverwritten\n"));
-        shared.run("heal").succeeds();
+        shared.run("heal").assertSuccess();
         await().atMost(TIMEOUT)
                 .untilAsserted(() -> assertThat(readRaftLog(shared))
                         .contains("g1\tn1\t", "g1\tn2\t", "g1\tn3\t")
                         .doesNotContain("overwritten", "open"));
 
-        shared.run("kill", "n2").succeeds();
+        shared.run("kill", "n2").assertSuccess();
         await().atMost(TIMEOUT)
                 .untilAsserted(() -> assertThat(readRaftLog(shared)).contains("g1\tn2\tdown\t\t\t\n"));
         await().atMost(TIMEOUT).untilAsserted(() -> {
-            Kvctl.CommandResult timeline = shared.run("timeline", "g1").succeeds();
+            KvctlRunner.CommandResult timeline = shared.run("timeline", "g1").assertSuccess();
             assertThat(timeline.out()).contains("\tg1\tleads\t").contains("\thealed f2: isolate n");
             assertThat(timeline.err()).contains("n2 is down");
         });
         assertThat(shared.run("log", "g1", "n1", "-n", "1", "-o", "table")
-                        .succeeds()
+                        .assertSuccess()
                         .out())
                 .contains("n1 ")
                 .doesNotContain("n3  ");
-        assertThat(shared.run("log", "g7").fails(2).err()).contains("There is no group 'g7'.");
+        assertThat(shared.run("log", "g7").assertExitCode(2).err()).contains("There is no group 'g7'.");
 
-        assertThat(shared.run("explain", "join", "g2", "n1", "n3").succeeds().out())
+        assertThat(shared.run("explain", "join", "g2", "n1", "n3")
+                        .assertSuccess()
+                        .out())
                 .contains("\tg1\tg2\t");
-        shared.run("leave", "g2", "--wait").succeeds();
+        shared.run("leave", "g2", "--wait").assertSuccess();
         assertFaultsAppearPromptlyInSlowMotion(shared);
         SharedCluster.release();
     }
 
-    private static void assertFaultsAppearPromptlyInSlowMotion(Kvctl shared) throws Exception {
+    private static void assertFaultsAppearPromptlyInSlowMotion(KvctlRunner shared) throws Exception {
         for (String line : List.of("slow 20", "slow 1000", "delay n1-n3 7ms")) {
-            shared.run(line.split(" ")).succeeds();
+            shared.run(line.split(" ")).assertSuccess();
         }
         await().atMost(Duration.ofSeconds(10))
                 .untilAsserted(() -> assertThat(shared.run("timeline", "g1").out())
                         .contains("slow 1000", "delay n1-n3 7ms")
                         .doesNotContain("healed slow: slow 20"));
-        shared.run("mend").succeeds();
+        shared.run("mend").assertSuccess();
     }
 
-    private String readRaftLog(Kvctl runner) throws Exception {
-        return runner.run("log", "g1").succeeds().out();
+    private String readRaftLog(KvctlRunner runner) throws Exception {
+        return runner.run("log", "g1").assertSuccess().out();
     }
 }

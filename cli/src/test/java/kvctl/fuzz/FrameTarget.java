@@ -7,9 +7,9 @@ import kvctl.node.loop.InboundMessage;
 import kvctl.node.net.PeerCodec;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Frame;
+import kvctl.protocol.FrameCodec;
 import kvctl.protocol.FrameDecoder;
 import kvctl.protocol.FrameEncoder;
-import kvctl.protocol.Frames;
 import kvctl.protocol.Hello;
 import kvctl.protocol.ProtocolException;
 
@@ -46,7 +46,7 @@ public final class FrameTarget {
         }
         int offset = 0;
         for (Frame frame = channel.readInbound(); frame != null; frame = channel.readInbound()) {
-            int length = Frames.HEADER_BYTES + new FrameHeader(input, offset).bodyBytes();
+            int length = FrameCodec.HEADER_BYTES + new FrameHeader(input, offset).bodyBytes();
             checkFrameRoundTrip(Arrays.copyOfRange(input, offset, offset + length));
             offset += length;
         }
@@ -56,7 +56,7 @@ public final class FrameTarget {
     private record FrameHeader(byte[] bytes, int offset) {
         int bodyBytes() {
             try {
-                return Frames.readBodyLength(bytes, offset, Integer.MAX_VALUE);
+                return FrameCodec.readBodyLength(bytes, offset, Integer.MAX_VALUE);
             } catch (ProtocolException e) {
                 throw new AssertionError("the decoder accepted a frame with an invalid length", e);
             }
@@ -79,7 +79,7 @@ public final class FrameTarget {
             FuzzAssertions.assertRoundTrip(bytes, reencoded);
         }
         if (frame instanceof Frame.Peer peer) {
-            checkPeerMessagesRoundTrip(peer, Arrays.copyOfRange(bytes, Frames.HEADER_BYTES + 1, bytes.length));
+            checkPeerMessagesRoundTrip(peer, Arrays.copyOfRange(bytes, FrameCodec.HEADER_BYTES + 1, bytes.length));
         }
     }
 
@@ -100,7 +100,7 @@ public final class FrameTarget {
     }
 
     private static Frame decodeFrame(byte[] bytes) throws ProtocolException {
-        return Frames.read(bytes, Frames.HEADER_BYTES, bytes.length - Frames.HEADER_BYTES);
+        return FrameCodec.read(bytes, FrameCodec.HEADER_BYTES, bytes.length - FrameCodec.HEADER_BYTES);
     }
 
     private static Frame decodeReencodedFrame(byte[] bytes) {
@@ -113,15 +113,15 @@ public final class FrameTarget {
 
     private static byte[] encodeFrame(Frame frame) {
         BytesWriter out = new BytesWriter();
-        Frames.write(out, frame);
+        FrameCodec.write(out, frame);
         return out.toBytes();
     }
 
     private static byte[] wrapInValidFrame(byte[] body) {
         BytesWriter out = new BytesWriter();
-        int start = Frames.startFrame(out, body[0]);
+        int start = FrameCodec.startFrame(out, body[0]);
         out.raw(body, 1, body.length - 1);
-        Frames.finishFrame(out, start);
+        FrameCodec.finishFrame(out, start);
         return out.toBytes();
     }
 }

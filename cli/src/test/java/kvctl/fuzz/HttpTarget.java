@@ -1,6 +1,6 @@
 package kvctl.fuzz;
 
-import kvctl.node.http.HttpParserHarness;
+import kvctl.node.http.HttpFuzzHarness;
 
 /**
  * Fuzz target for the HTTP request parser. Every input must either be rejected or be parsed to the same result
@@ -15,6 +15,7 @@ public final class HttpTarget {
      * @param input the bytes received on a connection
      */
     public static void fuzzerTestOneInput(byte[] input) {
-        FuzzAssertions.assertAllocationBounded(1 << 20, input.length, () -> HttpParserHarness.parseAll(input));
+        FuzzAssertions.assertAllocationBounded(
+                1 << 20, input.length, () -> HttpFuzzHarness.parseAndCheckRoundTrip(input));
     }
 }

@@ -21,9 +21,9 @@ public final class TokenizerTarget {
     public static void fuzzerTestOneInput(byte[] input) {
         String text = new String(input, StandardCharsets.UTF_8);
         FuzzAssertions.assertAllocationBounded(256 << 10, input.length, () -> {
-            Tokenizer.Line line = Tokenizer.tokenize(text);
-            checkOffsets(line, text.length());
-            if (line.state() == Tokenizer.State.COMPLETE) {
+            Tokenizer.TokenizedLine line = Tokenizer.tokenize(text);
+            checkTokenOffsets(line, text.length());
+            if (line.state() == Tokenizer.LineState.COMPLETE) {
                 List<String> tokens = List.of(line.args());
                 FuzzAssertions.assertRoundTrip(
                         tokens,
@@ -33,7 +33,7 @@ public final class TokenizerTarget {
         });
     }
 
-    private static void checkOffsets(Tokenizer.Line line, int length) {
+    private static void checkTokenOffsets(Tokenizer.TokenizedLine line, int length) {
         int end = 0;
         for (Tokenizer.Token token : line.tokens()) {
             if (token.start() < end || token.end() < token.start() || token.end() > length) {
@@ -42,7 +42,7 @@ public final class TokenizerTarget {
             }
             end = token.end();
         }
-        boolean isInvalid = line.state() == Tokenizer.State.INVALID;
+        boolean isInvalid = line.state() == Tokenizer.LineState.INVALID;
         if (isInvalid != (line.error() != null)
                 || isInvalid && (line.errorOffset() < 0 || line.errorOffset() > length)) {
             throw new AssertionError(line + " has an inconsistent error or error offset");
@@ -50,8 +50,8 @@ public final class TokenizerTarget {
     }
 
     private static List<String> tokenizeCompleteLine(String text) {
-        Tokenizer.Line line = Tokenizer.tokenize(text);
-        if (line.state() != Tokenizer.State.COMPLETE || line.pipe() != null) {
+        Tokenizer.TokenizedLine line = Tokenizer.tokenize(text);
+        if (line.state() != Tokenizer.LineState.COMPLETE || line.pipe() != null) {
             throw new AssertionError(text + " is " + line);
         }
         return List.of(line.args());

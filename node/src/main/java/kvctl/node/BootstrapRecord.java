@@ -30,7 +30,7 @@ final class BootstrapRecord {
         this.file = resolveMetadataFile(dataDirectory, "origin");
         this.copyFile = resolveMetadataFile(dataDirectory, "origin.copy");
         this.isInMemory = topology.isInMemory();
-        this.membershipText = formatMembership(topology);
+        this.membershipText = formatClusterLayout(topology);
         this.expectedText = membershipText + "controller " + topology.controller() + "\nstorage "
                 + (isInMemory ? "memory" : "disk") + "\n";
     }
@@ -46,7 +46,7 @@ final class BootstrapRecord {
         return absolute.endsWith("data") && !isInRoot ? absolute.resolveSibling(name) : absolute.resolve(name);
     }
 
-    private static String formatMembership(Topology topology) {
+    private static String formatClusterLayout(Topology topology) {
         StringBuilder text = new StringBuilder("shards " + topology.shards() + "\n");
         topology.nodes().stream()
                 .filter(node -> !node.added())

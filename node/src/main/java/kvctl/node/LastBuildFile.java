@@ -5,7 +5,7 @@ import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import kvctl.protocol.Build;
+import kvctl.protocol.BuildInfo;
 import kvctl.storage.StorageException;
 import kvctl.text.AtomicFile;
 import kvctl.text.FileErrorMessages;
@@ -40,33 +40,34 @@ final class LastBuildFile {
         }
     }
 
-    private boolean isDifferentBuild() {
-        return !previousBuild.isEmpty() && !previousBuild.equals(Build.CURRENT.name());
+    private boolean wasOpenedByDifferentBuild() {
+        return !previousBuild.isEmpty() && !previousBuild.equals(BuildInfo.CURRENT.versionWithCommit());
     }
 
     /**
      * Adds the names of the previous and the current build to a failure to open the storage. Returns the failure
      * unchanged if the previous build is the same or unknown.
      */
-    StorageException addBuildInfo(StorageException failure) {
-        String builds = " (kvctl " + previousBuild + " opened the data last; this is " + Build.CURRENT.name() + ")";
-        return isDifferentBuild() ? new StorageException(failure.getMessage() + builds, failure) : failure;
+    StorageException addBuildNamesToError(StorageException failure) {
+        String builds = " (kvctl " + previousBuild + " opened the data last; this is "
+                + BuildInfo.CURRENT.versionWithCommit() + ")";
+        return wasOpenedByDifferentBuild() ? new StorageException(failure.getMessage() + builds, failure) : failure;
     }
 
     /**
      * Returns the startup log line, which names the current build and, if different, the build that last opened the
      * data.
      */
-    String formatLogLine() {
-        return "kvctl " + Build.CURRENT.name()
-                + (isDifferentBuild() ? "; the data was last opened by " + previousBuild : "");
+    String formatStartupLogLine() {
+        return "kvctl " + BuildInfo.CURRENT.versionWithCommit()
+                + (wasOpenedByDifferentBuild() ? "; the data was last opened by " + previousBuild : "");
     }
 
     /** Writes the name of the current build to the {@code build} file. The storage must be open. */
     void recordCurrentBuild() {
         try {
-            if (!previousBuild.equals(Build.CURRENT.name())) {
-                AtomicFile.replace(file, Build.CURRENT.name() + "\n");
+            if (!previousBuild.equals(BuildInfo.CURRENT.versionWithCommit())) {
+                AtomicFile.replace(file, BuildInfo.CURRENT.versionWithCommit() + "\n");
             }
         } catch (IOException e) {
             LOG.warn("can't write {}: {}", file, FileErrorMessages.reason(e));

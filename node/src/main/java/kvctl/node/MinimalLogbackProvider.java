@@ -11,7 +11,7 @@ import org.slf4j.spi.SLF4JServiceProvider;
 
 /**
  * An SLF4J provider that starts Logback without automatic configuration. Logback's search for a configuration takes a
- * tenth of a node's startup time, and {@link NodeLog} would discard the result anyway. The class is public because
+ * tenth of a node's startup time, and {@link NodeLogging} would discard the result anyway. The class is public because
  * SLF4J instantiates it.
  */
 public final class MinimalLogbackProvider implements SLF4JServiceProvider {
@@ -23,7 +23,7 @@ public final class MinimalLogbackProvider implements SLF4JServiceProvider {
      * Selects this provider and returns the logger context of the process. If a logger was requested earlier, SLF4J is
      * already initialized and Logback's default context is returned.
      */
-    static LoggerContext loggerContext() {
+    static LoggerContext initLoggerContext() {
         System.setProperty(LoggerFactory.PROVIDER_PROPERTY_KEY, MinimalLogbackProvider.class.getName());
         // Lower SLF4J's verbosity, or it would report the selected provider on stderr.
         System.setProperty("slf4j.internal.verbosity", "WARN");

@@ -21,10 +21,10 @@ import kvctl.node.core.NodeCore;
 import kvctl.node.fault.FaultRegistry;
 import kvctl.node.http.HttpInitializer;
 import kvctl.node.loop.Inbox;
+import kvctl.node.loop.MonotonicClock;
 import kvctl.node.loop.NodeLoop;
-import kvctl.node.loop.RealClock;
 import kvctl.node.net.Gateway;
-import kvctl.node.net.HostMetrics;
+import kvctl.node.net.HostMonitor;
 import kvctl.node.net.PeerConnections;
 import kvctl.node.net.Server;
 import kvctl.node.resp.RespDispatcher;
@@ -118,7 +118,7 @@ public final class Node {
             Topology topology, String name, Path dataDirectory, Consumer<Throwable> onFatalError, long stallTimeoutMs) {
         Topology.Node node = topology.node(name);
         return start(
-                new StartupConfig(topology, node, node, loadAccess(topology, node)),
+                new StartupConfig(topology, node, node, loadAccessPolicy(topology, node)),
                 dataDirectory,
                 onFatalError,
                 stallTimeoutMs);
@@ -134,32 +134,30 @@ public final class Node {
         Topology topology = config.topology();
         Topology.Node node = config.node();
         String name = node.name();
-        String clusterId = topology.cluster();
         FaultRegistry faults = new FaultRegistry(
                 node.id(), topology.nodes().size(), node.settings().faults());
         Tls tls = loadTls(topology, node);
         LastBuildFile lastBuild = new LastBuildFile(dataDirectory);
-        long versionFloor = loadVersionFloor(dataDirectory);
+        long versionFloor = loadKeyVersionFloor(dataDirectory);
         Storage storage;
         KnownPeers knownPeers;
         try {
             storage = openStorage(topology, node, dataDirectory, faults, lastBuild);
             knownPeers = loadKnownPeers(dataDirectory.resolve("peers"));
         } catch (NodeException | StorageException e) {
-            String ownerProblem = describeOwnershipProblem(name, dataDirectory, FileFlaw.ofData(dataDirectory));
+            String ownerProblem = describeFileOwnershipProblem(name, dataDirectory, FileFlaw.ofData(dataDirectory));
             throw ownerProblem == null ? e : new NodeException(ownerProblem);
         }
-        NodeIdentity self =
-                new NodeIdentity(clusterId, topology, node, storage.incarnation(), knownPeers, config.access(), tls);
-        EventLoopGroup networkThreads = new MultiThreadIoEventLoopGroup(
-                1, new DefaultThreadFactory(name + "-net", true), NioIoHandler.newFactory());
+        NodeIdentity self = new NodeIdentity(
+                topology.cluster(), topology, node, storage.incarnation(), knownPeers, config.access(), tls);
+        EventLoopGroup networkThreads = createNetworkThreads(name);
         ExecutorService backgroundExecutor =
                 Executors.newSingleThreadExecutor(new DefaultThreadFactory(name + "-helper", true));
         Inbox inbox = new Inbox(1 << 16, 16 << 20, 8192, 16 << 20).withWakeUpExecutor(networkThreads.next());
         PeerConnections peers = new PeerConnections(self, networkThreads, backgroundExecutor, faults, inbox::wake);
         faults.start(networkThreads.next(), new LinkFaultApplier(faults, peers, inbox));
         SplittableRandom random = new SplittableRandom(new SecureRandom().nextLong());
-        long nowMs = RealClock.nowMs();
+        long nowMs = MonotonicClock.nowMs();
         ProcessMetrics processMetrics =
                 new ProcessMetrics(dataDirectory, backgroundExecutor, nowMs, faults::activeFaultIds);
         NodeCore core = new NodeCore(
@@ -167,15 +165,17 @@ public final class Node {
                 node.id(),
                 new NodeCore.Dependencies(storage, peers, random, processMetrics::snapshot),
                 nowMs);
-        core.setVersionFloor(versionFloor);
+        core.setMinKeyVersionAfterRestore(versionFloor);
         Server server = new Server(self, inbox, core::shardMap, peers::connectNow, stallTimeoutMs, onFatalError)
                 .withFaultRegistry(faults)
-                .withHostMetrics(new HostMetrics(dataDirectory, tls, backgroundExecutor, peers::linkStates))
+                .withHostMonitor(new HostMonitor(dataDirectory, tls, backgroundExecutor, peers::linkStates))
                 .withPeerActivityListener(peers::recordPeerActivity);
         Gateway gateway =
                 Gateway.create(self, server, core, peers::isConnected, networkThreads.next(), backgroundExecutor);
         server.setGateway(
-                gateway, http -> HttpInitializer.addHandlers(http, gateway), new RespDispatcher(gateway)::initPipeline);
+                gateway,
+                http -> HttpInitializer.addHandlers(http, gateway),
+                new RespDispatcher(gateway)::addHandlerToPipeline);
         NodeLoop.OutputSinks links = new NodeLoop.OutputSinks(peers::flush, server::flush, server.metrics());
         NodeLoop loop = new NodeLoop(inbox, core, storage, links, faults, onFatalError);
         Node running = new Node(node, networkThreads, backgroundExecutor, server, peers, loop);
@@ -190,10 +190,15 @@ public final class Node {
         return running;
     }
 
+    private static EventLoopGroup createNetworkThreads(String nodeName) {
+        return new MultiThreadIoEventLoopGroup(
+                1, new DefaultThreadFactory(nodeName + "-net", true), NioIoHandler.newFactory());
+    }
+
     /** Starts the event loop and the peer connections, and logs that the node is ready. */
     private void startServing(StartupConfig config, LastBuildFile lastBuild, @Nullable Tls tls) {
         String name = config.node().name();
-        LOG.info("{}", lastBuild.formatLogLine());
+        LOG.info("{}", lastBuild.formatStartupLogLine());
         if (tls != null) {
             logCertificateExpiry(tls.ends());
         }
@@ -210,7 +215,7 @@ public final class Node {
      * Returns an error message for a failed start if data files belong to another user, or null if none do. The message
      * replaces the original failure, which may look like corruption and lead the user to discard good data.
      */
-    static @Nullable String describeOwnershipProblem(String node, Path dataDirectory, List<FileFlaw> problems) {
+    static @Nullable String describeFileOwnershipProblem(String node, Path dataDirectory, List<FileFlaw> problems) {
         return problems.stream()
                 .filter(problem -> !problem.isOpen()
                         && !problem.owner().isEmpty()
@@ -250,13 +255,13 @@ public final class Node {
 
         @Override
         public void sendProbe(int to, long number) {
-            peers.sendProbe(to, number);
+            peers.sendLinkProbe(to, number);
         }
     }
 
-    private static long loadVersionFloor(Path dataDirectory) {
+    private static long loadKeyVersionFloor(Path dataDirectory) {
         try {
-            return VersionFloor.read(dataDirectory);
+            return KeyVersionFloor.read(dataDirectory);
         } catch (IOException e) {
             throw new NodeException(FileErrorMessages.describe(e));
         }
@@ -276,10 +281,10 @@ public final class Node {
      *
      * @throws NodeException if the tokens cannot be read
      */
-    static AccessPolicy loadAccess(Topology topology, Topology.Node node) {
+    static AccessPolicy loadAccessPolicy(Topology topology, Topology.Node node) {
         String directory = topology.service().tokens();
         try {
-            return directory.isEmpty() ? AccessPolicy.OPEN : AccessPolicy.read(Path.of(directory));
+            return directory.isEmpty() ? AccessPolicy.OPEN : AccessPolicy.readTokenFiles(Path.of(directory));
         } catch (NoSuchFileException e) {
             throw new NodeException(node.name() + " has no admin token: " + e.getFile() + " is missing.");
         } catch (IOException e) {
@@ -308,17 +313,21 @@ public final class Node {
         try {
             bootstrapRecord.verifyDataMatchesTopology(node.name());
             StorageIdentity identity = new StorageIdentity(topology.cluster(), node.name(), node.id());
-            StorageConfig config = createStorageConfig(topology, node.settings());
-            DiskFaultHook diskFaults = node.settings().faults() ? faults.diskFaults() : DiskFaultHook.NONE;
+            StorageConfig storageConfig = createStorageConfig(topology, node.settings());
+            DiskFaultHook diskFaults = node.settings().faults() ? faults.diskFaultHook() : DiskFaultHook.NONE;
             Storage storage = topology.isInMemory()
                     ? Storage.openVolatile(
-                            dataDirectory, identity, config, node.settings().memoryBytes(), diskFaults)
-                    : Storage.open(dataDirectory, identity, config, diskFaults);
+                            dataDirectory,
+                            identity,
+                            storageConfig,
+                            node.settings().memoryBytes(),
+                            diskFaults)
+                    : Storage.open(dataDirectory, identity, storageConfig, diskFaults);
             bootstrapRecord.persist();
             lastBuild.recordCurrentBuild();
             return storage;
         } catch (StorageException e) {
-            throw lastBuild.addBuildInfo(e);
+            throw lastBuild.addBuildNamesToError(e);
         } catch (IOException e) {
             throw new NodeException(
                     "can't read or write next to " + dataDirectory + ": " + FileErrorMessages.describe(e));
@@ -350,12 +359,12 @@ public final class Node {
             return true;
         }
         stopped = true;
-        long deadlineMs = RealClock.nowMs() + timeoutMs - timeoutMs / NETWORK_CLOSE_DIVISOR;
+        long deadlineMs = MonotonicClock.nowMs() + timeoutMs - timeoutMs / NETWORK_CLOSE_DIVISOR;
         // The node remains leader while HTTP and RESP connections drain, so it must stay reachable until then.
         server.drainGatewayConnections(timeoutMs / GATEWAY_DRAIN_DIVISOR);
         server.stopAccepting();
         loop.stop();
-        boolean stoppedInTime = loop.awaitTermination(deadlineMs - RealClock.nowMs());
+        boolean stoppedInTime = loop.awaitTermination(deadlineMs - MonotonicClock.nowMs());
         if (!stoppedInTime) {
             LOG.warn("{} did not stop in time: the next start recovers from its log", self.name());
         }
@@ -374,12 +383,12 @@ public final class Node {
     }
 
     private void closeNetwork(long timeoutMs) {
-        long deadlineMs = RealClock.nowMs() + timeoutMs;
+        long deadlineMs = MonotonicClock.nowMs() + timeoutMs;
         server.close();
         peers.close();
         networkThreads
                 .shutdownGracefully(0, 500, TimeUnit.MILLISECONDS)
-                .awaitUninterruptibly(Math.max(0, deadlineMs - RealClock.nowMs()));
+                .awaitUninterruptibly(Math.max(0, deadlineMs - MonotonicClock.nowMs()));
         // Shut down the background executor last, because the network threads submit DNS lookups to it until they exit.
         backgroundExecutor.shutdown();
     }

@@ -74,16 +74,16 @@ public record NodeArguments(
                 nodes,
                 loaded.controller(),
                 loaded.groups(),
-                applySecrets(loaded.service()));
+                applySecretDirectories(loaded.service()));
     }
 
-    private Topology.Service applySecrets(Topology.Service service) {
+    private Topology.Service applySecretDirectories(Topology.Service service) {
         return service.guardedBy(
-                directoryOrDefault(service.tls(), secrets.certificates()),
-                directoryOrDefault(service.tokens(), secrets.tokens()));
+                configuredOrFallbackDirectory(service.tls(), secrets.certificates()),
+                configuredOrFallbackDirectory(service.tokens(), secrets.tokens()));
     }
 
-    private static String directoryOrDefault(String configured, @Nullable Path fallback) {
+    private static String configuredOrFallbackDirectory(String configured, @Nullable Path fallback) {
         return !configured.isEmpty() || fallback == null
                 ? configured
                 : fallback.toAbsolutePath().toString();
@@ -96,8 +96,8 @@ public record NodeArguments(
      */
     Node.StartupConfig toStartupConfig(Topology loaded) {
         Topology.Node self = loaded.node(node);
-        AccessPolicy access = AccessTokenParser.parseAll(secrets.admin()).isEmpty()
-                ? Node.loadAccess(loaded, self)
+        AccessPolicy access = AccessTokenParser.parseAllTokens(secrets.admin()).isEmpty()
+                ? Node.loadAccessPolicy(loaded, self)
                 : AccessPolicy.fromTokens(secrets.admin(), secrets.data());
         return new Node.StartupConfig(loaded, self, listen == null ? self : withAddress(self, listen), access);
     }

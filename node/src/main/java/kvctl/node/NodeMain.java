@@ -53,8 +53,8 @@ public final class NodeMain {
         try {
             // Configure logging before anything can fail. Otherwise the error would also be printed on stdout, as a
             // second line.
-            NodeLog.configure(args.log() == null ? null : Files.createDirectories(args.log()));
-            notifier = SystemdNotifier.forCurrentThread();
+            NodeLogging.configure(args.log() == null ? null : Files.createDirectories(args.log()));
+            notifier = SystemdNotifier.monitoringCurrentThread();
             notifier.notifyStarting(args.node() + " is loading its data");
             node = Node.start(loadStartupConfig(args), args.data(), NodeMain::haltOnFatalError);
         } catch (TopologyException | NodeException | StorageException e) {
@@ -73,13 +73,13 @@ public final class NodeMain {
      * Initializes a process that runs a {@link kvctl.node.external.ExternalProgramHost} instead of a node. Its log goes to
      * standard output.
      */
-    public static void initProgramHostProcess() {
+    public static void initExternalProgramHost() {
         speedUpNettyStartup();
-        NodeLog.configure(null);
+        NodeLogging.configure(null);
     }
 
     /**
-     * Returns the logger. It is not a static field because {@link NodeLog} must be configured first, and CLI commands
+     * Returns the logger. It is not a static field because {@link NodeLogging} must be configured first, and CLI commands
      * that only call this class's helpers need no logger.
      */
     private static Logger logger() {
@@ -120,7 +120,7 @@ public final class NodeMain {
      */
     private static void shutDownGracefully(Node node) {
         boolean inTime = node.stop(SIGTERM_TIMEOUT_MS);
-        NodeLog.close();
+        NodeLogging.close();
         if (inTime) {
             Runtime.getRuntime().halt(EXIT_OK);
         }
@@ -184,7 +184,7 @@ public final class NodeMain {
             } else {
                 logger().error("stopped: {}", line, cause);
             }
-            NodeLog.close();
+            NodeLogging.close();
         } finally {
             // Halt even if logging fails, because a node must not keep running without its main loop.
             Runtime.getRuntime().halt(EXIT_FAILED);
@@ -198,7 +198,7 @@ public final class NodeMain {
             // together.
             logger().error("{}", message, exitCode == EXIT_FAILED ? cause : null);
         }
-        NodeLog.close();
+        NodeLogging.close();
         return exitCode;
     }
 }

@@ -9,8 +9,8 @@ import java.util.concurrent.Executor;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import kvctl.node.core.NodeCore;
-import kvctl.node.loop.RealClock;
-import kvctl.protocol.Build;
+import kvctl.node.loop.MonotonicClock;
+import kvctl.protocol.BuildInfo;
 
 /**
  * Collects the resource usage of a node process, except for the size of its logs and tables, which the storage reports.
@@ -21,7 +21,7 @@ final class ProcessMetrics {
     private static final long REFRESH_INTERVAL_MS = 1000;
     private static final String XODUS_LOG_SUFFIX = ".xd";
     private static final Path PROC_STATUS = Path.of("/proc/self/status");
-    private static final String VERSION = Build.CURRENT.name();
+    private static final String VERSION = BuildInfo.CURRENT.versionWithCommit();
 
     private final Path dataDirectory;
     private final Executor backgroundExecutor;
@@ -34,7 +34,7 @@ final class ProcessMetrics {
     /**
      * Creates the collector and takes the first measurement of the data directory.
      *
-     * @param startedMs the start time of the process according to {@link RealClock}
+     * @param startedMs the start time of the process according to {@link MonotonicClock}
      * @param activeFaultIds supplies the ids of the active faults
      */
     ProcessMetrics(
@@ -43,32 +43,32 @@ final class ProcessMetrics {
         this.dataDirectory = dataDirectory;
         this.backgroundExecutor = backgroundExecutor;
         this.startedMs = startedMs;
-        measureNonXodusFiles();
+        measureNonXodusFileSizes();
     }
 
     NodeCore.ProcessDetails snapshot() {
-        long nowMs = RealClock.nowMs();
+        long nowMs = MonotonicClock.nowMs();
         if (nowMs - lastRefreshMs >= REFRESH_INTERVAL_MS) {
             lastRefreshMs = nowMs;
             rssBytes = readRssBytes();
-            backgroundExecutor.execute(this::measureNonXodusFiles);
+            backgroundExecutor.execute(this::measureNonXodusFileSizes);
         }
         long pid = ProcessHandle.current().pid();
         return new NodeCore.ProcessDetails(
                 pid, nowMs - startedMs, otherFileBytes, rssBytes, activeFaultIds.get(), VERSION);
     }
 
-    private void measureNonXodusFiles() {
+    private void measureNonXodusFileSizes() {
         try (Stream<Path> files = Files.walk(dataDirectory)) {
             otherFileBytes = files.filter(file -> !file.toString().endsWith(XODUS_LOG_SUFFIX))
-                    .mapToLong(ProcessMetrics::sizeOf)
+                    .mapToLong(ProcessMetrics::fileSizeOrZero)
                     .sum();
         } catch (IOException | UncheckedIOException e) {
             // A file was deleted during the directory walk. The next refresh will try again.
         }
     }
 
-    private static long sizeOf(Path file) {
+    private static long fileSizeOrZero(Path file) {
         try {
             return Files.isRegularFile(file) ? Files.size(file) : 0;
         } catch (IOException e) {

@@ -50,7 +50,7 @@ final class SystemdNotifier {
      * Creates a notifier for a node that the calling thread is about to start. Progress is measured by that thread's
      * CPU time, which does not advance while the thread hangs on a disk.
      */
-    static SystemdNotifier forCurrentThread() {
+    static SystemdNotifier monitoringCurrentThread() {
         long thread = Thread.currentThread().getId();
         return new SystemdNotifier(
                 System.getenv("NOTIFY_SOCKET") == null ? null : SystemdNotifier::send,

@@ -1,7 +1,7 @@
 package kvctl.node;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
-import static kvctl.node.TestCluster.bytes;
+import static kvctl.node.TestCluster.utf8Bytes;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
@@ -114,11 +114,11 @@ class AuthenticationTest {
      * Creates a certificate directory that combines the CA certificate from one directory with the client certificate
      * and key from another.
      */
-    private static Path createMixedCertificateDir(String name, Path authority, Path client) throws IOException {
+    private static Path createMixedCertificateDir(String name, Path authority, Path clientCertDir) throws IOException {
         Path certDir = Files.createDirectories(directory.resolve(name));
         Files.copy(authority.resolve("ca.pem"), certDir.resolve("ca.pem"));
-        Files.copy(client.resolve("client.pem"), certDir.resolve("client.pem"));
-        Files.copy(client.resolve("client-key.pem"), certDir.resolve("client-key.pem"));
+        Files.copy(clientCertDir.resolve("client.pem"), certDir.resolve("client.pem"));
+        Files.copy(clientCertDir.resolve("client-key.pem"), certDir.resolve("client-key.pem"));
         return certDir;
     }
 
@@ -132,10 +132,10 @@ class AuthenticationTest {
                 .credentials(data)
                 .requestTimeoutMs(60_000)
                 .build()) {
-            client.put(bytes("large"), large);
-            assertThat(client.get(bytes("large")).value()).isEqualTo(large);
+            client.put(utf8Bytes("large"), large);
+            assertThat(client.get(utf8Bytes("large")).value()).isEqualTo(large);
             for (int i = 0; i < 200; i++) {
-                client.putAsync(bytes("k" + i), bytes("v" + i));
+                client.putAsync(utf8Bytes("k" + i), utf8Bytes("v" + i));
             }
             assertThat(client.get("k199")).isIn("v199", null);
         }
@@ -284,7 +284,7 @@ class AuthenticationTest {
     }
 
     @Test
-    void serverOnlyCertificateIsReported() throws Exception {
+    void certificateWithoutClientAuthUsageIsReported() throws Exception {
         Path certDir = Files.createDirectories(directory.resolve("servers"));
         String keytool =
                 Path.of(System.getProperty("java.home"), "bin", "keytool").toString();
@@ -376,8 +376,8 @@ class AuthenticationTest {
 
     private static String helloRejectionMessage(Tls tls, Hello hello) throws Exception {
         try (RawClient client = new RawClient(cluster.node(1), tls)) {
-            client.send(hello);
-            return ((HelloReply.Refused) client.receive()).message();
+            client.sendFrame(hello);
+            return ((HelloReply.Refused) client.receiveFrame()).message();
         }
     }
 

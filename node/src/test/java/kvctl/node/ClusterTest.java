@@ -1,6 +1,6 @@
 package kvctl.node;
 
-import static kvctl.node.TestCluster.bytes;
+import static kvctl.node.TestCluster.utf8Bytes;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
@@ -61,14 +61,14 @@ class ClusterTest {
     }
 
     @BeforeEach
-    void awaitHealthyCluster() {
+    void restoreHealthyCluster() {
         for (Topology.Node node : cluster.topology.nodes()) {
             if (!cluster.runningNodeIds().contains(node.id())) {
                 cluster.start(node.id());
             }
-            awaitRoles(cluster, node.id(), "leader|follower");
+            awaitReplicaRoles(cluster, node.id(), "leader|follower");
         }
-        awaitEqualLogs(cluster);
+        awaitReplicasCaughtUp(cluster);
     }
 
     @AfterEach
@@ -80,14 +80,14 @@ class ClusterTest {
     void putGetAppendCasAndDeleteWork() {
         long first = client.put("a", "1").version();
         assertThat(client.get("a")).isEqualTo("1");
-        client.append(bytes("a"), bytes("2"));
+        client.append(utf8Bytes("a"), utf8Bytes("2"));
         assertThat(client.get("a")).isEqualTo("12");
-        assertThat(client.cas(bytes("a"), first, bytes("no")).done()).isFalse();
-        long second = client.get(bytes("a")).version();
-        assertThat(client.cas(bytes("a"), second, bytes("yes")).done()).isTrue();
+        assertThat(client.cas(utf8Bytes("a"), first, utf8Bytes("no")).done()).isFalse();
+        long second = client.get(utf8Bytes("a")).version();
+        assertThat(client.cas(utf8Bytes("a"), second, utf8Bytes("yes")).done()).isTrue();
         assertThat(client.get("a")).isEqualTo("yes");
-        assertThat(client.delete(bytes("a")).done()).isTrue();
-        assertThat(client.delete(bytes("a")).done()).isFalse();
+        assertThat(client.delete(utf8Bytes("a")).done()).isTrue();
+        assertThat(client.delete(utf8Bytes("a")).done()).isFalse();
         assertThat(client.get("a")).isNull();
     }
 
@@ -102,7 +102,7 @@ class ClusterTest {
         byte[] value = new byte[1 << 20];
         new SplittableRandom(1).nextBytes(value);
         for (int i = 0; i < 8; i++) {
-            client.put(bytes("k" + i), value);
+            client.put(utf8Bytes("k" + i), value);
         }
         await().atMost(Duration.ofSeconds(30))
                 .until(() -> cluster.status(leader).dataBytes() > before + (8 << 20));
@@ -114,8 +114,8 @@ class ClusterTest {
             client.put("scanned" + i, "v" + i);
         }
         client.put("other", "x");
-        List<Response.Row> rows =
-                client.await(client.scan(bytes("scanned"), new byte[0], 1000).rest());
+        List<Response.Row> rows = client.await(
+                client.scan(utf8Bytes("scanned"), new byte[0], 1000).rest());
         assertThat(rows).hasSize(50);
     }
 
@@ -125,7 +125,7 @@ class ClusterTest {
         CompletableFuture<Integer> writer = CompletableFuture.supplyAsync(() -> {
             int i = 0;
             while (!stopWriting.get()) {
-                client.append(bytes("log"), bytes(i + ","));
+                client.append(utf8Bytes("log"), utf8Bytes(i + ","));
                 i++;
             }
             return i;
@@ -190,7 +190,7 @@ class ClusterTest {
         int leader = cluster.awaitLeader(1);
         List<CompletableFuture<Result>> pending = new ArrayList<>();
         for (int i = 0; i < 500; i++) {
-            pending.add(client.putAsync(bytes("k" + i), bytes("v")));
+            pending.add(client.putAsync(utf8Bytes("k" + i), utf8Bytes("v")));
         }
         assertThat(cluster.stop(leader)).as("stopped in time").isTrue();
         int done = 0;
@@ -226,8 +226,8 @@ class ClusterTest {
         Node foreignNode = Node.start(other, "n3", directory.resolve("stranger"), cluster.fatalErrors::add);
         try {
             await().atMost(Duration.ofSeconds(30))
-                    .untilAsserted(() -> assertThat(
-                                    cluster.replica(cluster.awaitLeader(1), 1).peers())
+                    .untilAsserted(() -> assertThat(cluster.replicaStatus(cluster.awaitLeader(1), 1)
+                                    .peers())
                             .anySatisfy(peer -> {
                                 assertThat(peer.nodeId()).isEqualTo(3);
                                 assertThat(peer.alive()).isFalse();
@@ -240,8 +240,8 @@ class ClusterTest {
         }
         cluster.start(3);
         await().atMost(Duration.ofSeconds(30))
-                .untilAsserted(() -> assertThat(cluster.replica(3, 1).lastApplied())
-                        .isEqualTo(cluster.replica(1, 1).commitIndex()));
+                .untilAsserted(() -> assertThat(cluster.replicaStatus(3, 1).lastApplied())
+                        .isEqualTo(cluster.replicaStatus(1, 1).commitIndex()));
     }
 
     @Test
@@ -261,7 +261,7 @@ class ClusterTest {
                             .allMatch(replica -> replica.role().matches("leader|follower") && replica.leaderId() != 0));
             // Wait before stopping node 1: nodes 1 and 2 are both needed for a quorum until the wiped node 3 has been
             // fully readmitted.
-            awaitEqualLogs(ownCluster);
+            awaitReplicasCaughtUp(ownCluster);
             ownCluster.stop(1);
             assertThat(ownClient.get("a")).isEqualTo("1");
             assertThat(ownClient.get("while")).isEqualTo("copying");
@@ -270,7 +270,7 @@ class ClusterTest {
     }
 
     /** Waits until every replica has applied all entries that are in the log of any replica in its group. */
-    private static void awaitEqualLogs(TestCluster cluster) {
+    private static void awaitReplicasCaughtUp(TestCluster cluster) {
         await().atMost(Duration.ofSeconds(30)).until(() -> {
             Set<List<Long>> logs = new HashSet<>();
             for (int nodeId : cluster.runningNodeIds()) {
@@ -294,20 +294,20 @@ class ClusterTest {
                 shortTimeoutClient.put("a", "1");
                 return true;
             });
-            awaitEqualLogs(ownCluster); // A follower learns only after a delay that its last entry is committed.
+            awaitReplicasCaughtUp(ownCluster); // A follower learns only after a delay that its last entry is committed.
             ownCluster.runningNodeIds().forEach(ownCluster::stop);
             deleteRecursively(ownCluster.dataDirectory(2));
             deleteRecursively(ownCluster.dataDirectory(3));
             ownCluster.start(2);
             ownCluster.start(3);
-            awaitRoles(ownCluster, 2, "new");
-            awaitRoles(ownCluster, 3, "new");
+            awaitReplicaRoles(ownCluster, 2, "new");
+            awaitReplicaRoles(ownCluster, 3, "new");
             await().atMost(Duration.ofSeconds(30))
                     .untilAsserted(() -> assertThatThrownBy(() -> shortTimeoutClient.put("a", "2"))
                             .hasMessageContaining("is waiting for n1"));
             ownCluster.start(1);
-            awaitRoles(ownCluster, 2, "wiped");
-            awaitRoles(ownCluster, 3, "wiped");
+            awaitReplicaRoles(ownCluster, 2, "wiped");
+            awaitReplicaRoles(ownCluster, 3, "wiped");
             assertThat(ownCluster.status(1).replicas().stream()
                             .mapToLong(NodeStatus.Replica::keys)
                             .sum())
@@ -336,7 +336,7 @@ class ClusterTest {
         }
     }
 
-    private static void awaitRoles(TestCluster cluster, int nodeId, String roles) {
+    private static void awaitReplicaRoles(TestCluster cluster, int nodeId, String roles) {
         await().atMost(Duration.ofSeconds(30))
                 .untilAsserted(() -> assertThat(cluster.status(nodeId).replicas())
                         .hasSize(3)

@@ -1,6 +1,6 @@
 package kvctl.node;
 
-import static kvctl.node.TestCluster.bytes;
+import static kvctl.node.TestCluster.utf8Bytes;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -53,7 +53,7 @@ class ColocatedClientTest {
     }
 
     private static Request.Put newPut(long seq, String value) {
-        return new Request.Put(new Request.Tag(1, 1, seq, 0), bytes("a"), bytes(value));
+        return new Request.Put(new Request.Tag(1, 1, seq, 0), utf8Bytes("a"), utf8Bytes(value));
     }
 
     private RawClient connectColocated() throws IOException {
@@ -64,15 +64,15 @@ class ColocatedClientTest {
     void A10_requestAcrossCutLinkIsNotExecuted() throws Exception {
         try (RawClient colocated = connectColocated();
                 RawClient direct = RawClient.connect(cluster.node(1))) {
-            assertThat(colocated.receive()).isInstanceOf(HelloReply.Accepted.class);
+            assertThat(colocated.receiveFrame()).isInstanceOf(HelloReply.Accepted.class);
             assertThat(colocated.call(newPut(1, "1"))).isInstanceOf(Response.Written.class);
             injector.inject("f1", "cut n2>n1");
             colocated.sendRequest(newPut(2, "2"), 30_000);
             assertThat(direct.call(new Request.Get(
-                            bytes("a")))) // The node reads this request after the write from the co-located client.
+                            utf8Bytes("a")))) // The node reads this request after the write from the co-located client.
                     .isInstanceOfSatisfying(
                             Response.Value.class,
-                            value -> assertThat(value.value()).isEqualTo(bytes("1")));
+                            value -> assertThat(value.value()).isEqualTo(utf8Bytes("1")));
             assertThat(injector.faultHitCount(1, "f1")).isPositive();
             injector.heal("f1");
             assertThat(colocated.readToEnd())
@@ -87,7 +87,7 @@ class ColocatedClientTest {
     @Test
     void A10_responseAcrossCutLinkIsLostButWriteIsApplied() throws Exception {
         try (RawClient colocated = connectColocated()) {
-            assertThat(colocated.receive()).isInstanceOf(HelloReply.Accepted.class);
+            assertThat(colocated.receiveFrame()).isInstanceOf(HelloReply.Accepted.class);
             injector.inject("f1", "cut n1>n2");
             colocated.sendRequest(newPut(1, "1"), 30_000);
             awaitValue("1");
@@ -100,14 +100,14 @@ class ColocatedClientTest {
             injector.heal("f1");
         }
         try (RawClient again = connectColocated()) {
-            assertThat(again.receive()).isInstanceOf(HelloReply.Accepted.class);
+            assertThat(again.receiveFrame()).isInstanceOf(HelloReply.Accepted.class);
         }
     }
 
     @Test
     void delayedRequestsAndResponsesKeepTheirOrder() throws Exception {
         try (RawClient colocated = connectColocated()) {
-            assertThat(colocated.receive()).isInstanceOf(HelloReply.Accepted.class);
+            assertThat(colocated.receiveFrame()).isInstanceOf(HelloReply.Accepted.class);
             injector.injectOnNode(1, 0, "f1", "delay n2>n1 200ms", "clog n1>n2");
             long startNanos = System.nanoTime();
             long first = colocated.sendRequest(newPut(1, "1"), 30_000);

@@ -127,8 +127,8 @@ class ConnectionFloodTest {
                         Socket client = proxy.accept();
                         Socket node = new Socket("127.0.0.1", port);
                         boolean isFirst = connections.incrementAndGet() == 1;
-                        CompletableFuture.runAsync(() -> forward(client, node, false));
-                        CompletableFuture.runAsync(() -> forward(node, client, isFirst));
+                        CompletableFuture.runAsync(() -> forwardBytes(client, node, false));
+                        CompletableFuture.runAsync(() -> forwardBytes(node, client, isFirst));
                     } catch (IOException e) {
                         return; // The test has finished and closed the server socket.
                     }
@@ -151,7 +151,7 @@ class ConnectionFloodTest {
      *
      * @param corrupt whether to flip a bit in the last byte of each chunk, which TLS has already integrity-protected
      */
-    private static void forward(Socket from, Socket to, boolean corrupt) {
+    private static void forwardBytes(Socket from, Socket to, boolean corrupt) {
         byte[] bytes = new byte[16 << 10];
         try (from;
                 to) {

@@ -15,11 +15,11 @@ import org.junit.jupiter.api.Test;
  * 2 reads the flag and then the data.
  */
 final class ConnectionOrderCheckerTest {
-    private static Operation put(String key, long startNs, long endNs) {
+    private static Operation newPutOperation(String key, long startNs, long endNs) {
         return Call.put(1, key, "new", startNs).written(endNs, Operation.NOT_TOLD);
     }
 
-    private static Operation get(String key, String value, long startNs, long endNs) {
+    private static Operation newGetOperation(String key, String value, long startNs, long endNs) {
         return Call.get(2, key, startNs).read(endNs, value, Operation.NOT_TOLD);
     }
 
@@ -31,30 +31,40 @@ final class ConnectionOrderCheckerTest {
 
     @Test
     void findsReorderedWrites() {
-        Operation flag = get("flag", "new", 1, 2);
-        assertThat(violatesOrder(put("data", 0, 9), put("flag", 0, 9), flag, get("data", null, 3, 4)))
+        Operation flag = newGetOperation("flag", "new", 1, 2);
+        assertThat(violatesOrder(
+                        newPutOperation("data", 0, 9),
+                        newPutOperation("flag", 0, 9),
+                        flag,
+                        newGetOperation("data", null, 3, 4)))
                 .isTrue();
-        assertThat(violatesOrder(put("data", 0, 9), put("flag", 0, 9), flag, get("data", "new", 3, 4)))
+        assertThat(violatesOrder(
+                        newPutOperation("data", 0, 9),
+                        newPutOperation("flag", 0, 9),
+                        flag,
+                        newGetOperation("data", "new", 3, 4)))
                 .isFalse();
     }
 
     @Test
     void findsReorderedReads() {
-        Operation data = put("data", 1, 2);
-        Operation flag = put("flag", 3, 4);
-        assertThat(violatesOrder(data, flag, get("flag", "new", 0, 9), get("data", null, 0, 9)))
+        Operation data = newPutOperation("data", 1, 2);
+        Operation flag = newPutOperation("flag", 3, 4);
+        assertThat(violatesOrder(data, flag, newGetOperation("flag", "new", 0, 9), newGetOperation("data", null, 0, 9)))
                 .isTrue();
-        assertThat(violatesOrder(data, flag, get("flag", null, 0, 9), get("data", "new", 0, 9)))
+        assertThat(violatesOrder(data, flag, newGetOperation("flag", null, 0, 9), newGetOperation("data", "new", 0, 9)))
                 .isFalse();
     }
 
     @Test
     void findsWriteWithUnknownOutcomeAppliedAfterLaterWrite() {
         Operation unknown = Call.put(1, "data", "new", 0).unknown();
-        Operation flag = put("flag", 0, 2);
-        assertThat(violatesOrder(unknown, flag, get("data", null, 3, 4), get("data", "new", 5, 6)))
+        Operation flag = newPutOperation("flag", 0, 2);
+        assertThat(violatesOrder(
+                        unknown, flag, newGetOperation("data", null, 3, 4), newGetOperation("data", "new", 5, 6)))
                 .isTrue();
-        assertThat(violatesOrder(unknown, flag, get("data", null, 3, 4), get("data", null, 5, 6)))
+        assertThat(violatesOrder(
+                        unknown, flag, newGetOperation("data", null, 3, 4), newGetOperation("data", null, 5, 6)))
                 .isFalse();
     }
 }

@@ -1,6 +1,6 @@
 package kvctl.node;
 
-import static kvctl.node.TestCluster.bytes;
+import static kvctl.node.TestCluster.utf8Bytes;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -42,25 +42,25 @@ class ConsistencyTest {
         await().atMost(Duration.ofSeconds(30)).until(() -> {
             leader = cluster.awaitLeader(1);
             follower = leader % 3 + 1;
-            return cluster.replica(follower, 1).leaderId() == leader;
+            return cluster.replicaStatus(follower, 1).leaderId() == leader;
         });
     }
 
-    private Response call(int nodeId, Request request) throws IOException, ProtocolException {
+    private Response sendRequestToNode(int nodeId, Request request) throws IOException, ProtocolException {
         try (RawClient client = RawClient.connect(cluster.node(nodeId))) {
             return client.call(request);
         }
     }
 
-    private Response get(int nodeId, Freshness freshness) throws IOException, ProtocolException {
-        return call(nodeId, new Request.ReadAs(new Request.Get(bytes("a")), freshness));
+    private Response readTestKey(int nodeId, Freshness freshness) throws IOException, ProtocolException {
+        return sendRequestToNode(nodeId, new Request.ReadAs(new Request.Get(utf8Bytes("a")), freshness));
     }
 
     private Request.Put newPut(String value) {
-        return new Request.Put(new Request.Tag(1, 1, ++seq, 1), bytes("a"), bytes(value));
+        return new Request.Put(new Request.Tag(1, 1, ++seq, 1), utf8Bytes("a"), utf8Bytes(value));
     }
 
-    private static Freshness staleReadLevel(long maxAgeMs, long minVersion) {
+    private static Freshness staleReadOptions(long maxAgeMs, long minVersion) {
         return new Freshness(Level.STALE, true, maxAgeMs, minVersion);
     }
 
@@ -68,7 +68,7 @@ class ConsistencyTest {
         return ((Refused) response).code();
     }
 
-    private static String value(Response response) {
+    private static String valueFromResponse(Response response) {
         Response unwrapped = response instanceof Relaxed relaxed ? relaxed.answer() : response;
         assertThat(unwrapped).isInstanceOf(Value.class);
         return new String(((Value) unwrapped).value(), java.nio.charset.StandardCharsets.UTF_8);
@@ -78,40 +78,46 @@ class ConsistencyTest {
     void nodesHonorRequestedReadLevelAndAckMode() throws Exception {
         start(TestCluster.STABLE_LEADER_SETTINGS);
         try {
-            long version = ((Response.Written) call(leader, newPut("1"))).version();
-            assertThat(errorCode(call(follower, new Request.Get(bytes("a"))))).isEqualTo(Code.NOT_LEADER);
-            assertThat(value(get(follower, LOCAL_LINEARIZABLE))).isEqualTo("1");
-            assertThat(get(follower, LOCAL_LINEARIZABLE)).isInstanceOf(Value.class);
-            assertThat(get(leader, LOCAL_LINEARIZABLE)).isInstanceOf(Value.class);
-            assertThat(errorCode(get(follower, Freshness.LEASE))).isEqualTo(Code.NOT_LEADER);
+            long version = ((Response.Written) sendRequestToNode(leader, newPut("1"))).version();
+            assertThat(errorCode(sendRequestToNode(follower, new Request.Get(utf8Bytes("a")))))
+                    .isEqualTo(Code.NOT_LEADER);
+            assertThat(valueFromResponse(readTestKey(follower, LOCAL_LINEARIZABLE)))
+                    .isEqualTo("1");
+            assertThat(readTestKey(follower, LOCAL_LINEARIZABLE)).isInstanceOf(Value.class);
+            assertThat(readTestKey(leader, LOCAL_LINEARIZABLE)).isInstanceOf(Value.class);
+            assertThat(errorCode(readTestKey(follower, Freshness.LEASE))).isEqualTo(Code.NOT_LEADER);
 
             // The follower receives a heartbeat every 50 ms.
             Relaxed staleRead = await().until(
-                            () -> (Relaxed) get(follower, Freshness.STALE),
+                            () -> (Relaxed) readTestKey(follower, Freshness.STALE),
                             response -> response.heardMs() >= 0 && response.heardMs() < 500);
-            assertThat(value(staleRead)).isEqualTo("1");
+            assertThat(valueFromResponse(staleRead)).isEqualTo("1");
             assertThat(staleRead.shardVersion()).isEqualTo(version);
-            assertThat(errorCode(get(follower, staleReadLevel(0, version + 1)))).isEqualTo(Code.TOO_OLD);
-            Response page = call(
-                    follower, new Request.ReadAs(new Request.Scan(0, bytes(""), bytes(""), 10), LOCAL_LINEARIZABLE));
+            assertThat(errorCode(readTestKey(follower, staleReadOptions(0, version + 1))))
+                    .isEqualTo(Code.TOO_OLD);
+            Response page = sendRequestToNode(
+                    follower,
+                    new Request.ReadAs(new Request.Scan(0, utf8Bytes(""), utf8Bytes(""), 10), LOCAL_LINEARIZABLE));
             assertThat(page).isInstanceOf(Response.Page.class);
-            Request.Scan count = new Request.Scan(0, bytes(""), bytes(""), Request.Scan.COUNT);
-            assertThat(call(follower, new Request.ReadAs(count, LOCAL_LINEARIZABLE)))
+            Request.Scan count = new Request.Scan(0, utf8Bytes(""), utf8Bytes(""), Request.Scan.COUNT);
+            assertThat(sendRequestToNode(follower, new Request.ReadAs(count, LOCAL_LINEARIZABLE)))
                     .isInstanceOf(Response.Counted.class);
-            Relaxed staleCount = (Relaxed) call(follower, new Request.ReadAs(count, Freshness.STALE));
+            Relaxed staleCount = (Relaxed) sendRequestToNode(follower, new Request.ReadAs(count, Freshness.STALE));
             assertThat(staleCount.answer()).isInstanceOf(Response.Counted.class);
 
-            Response.Accepted accepted = (Response.Accepted) call(leader, new Request.AckBy(newPut("2"), Ack.LEADER));
+            Response.Accepted accepted =
+                    (Response.Accepted) sendRequestToNode(leader, new Request.AckBy(newPut("2"), Ack.LEADER));
             assertThat(accepted.index()).isPositive();
-            Request.Write other = new Request.Delete(new Request.Tag(1, 1, ++seq, 1), bytes("a"), 99);
-            assertThat(call(leader, new Request.AckBy(other, Ack.LEADER))).isInstanceOf(Response.Unchanged.class);
-            assertThat(value(get(follower, staleReadLevel(1, 0))))
+            Request.Write other = new Request.Delete(new Request.Tag(1, 1, ++seq, 1), utf8Bytes("a"), 99);
+            assertThat(sendRequestToNode(leader, new Request.AckBy(other, Ack.LEADER)))
+                    .isInstanceOf(Response.Unchanged.class);
+            assertThat(valueFromResponse(readTestKey(follower, staleReadOptions(1, 0))))
                     .as("the follower must contact the leader")
                     .isEqualTo("2");
-            assertThat(errorCode(call(follower, new Request.AckBy(newPut("3"), Ack.LEADER))))
+            assertThat(errorCode(sendRequestToNode(follower, new Request.AckBy(newPut("3"), Ack.LEADER))))
                     .isEqualTo(Code.NOT_LEADER);
 
-            await().until(() -> get(leader, Freshness.LEASE) instanceof Relaxed);
+            await().until(() -> readTestKey(leader, Freshness.LEASE) instanceof Relaxed);
         } finally {
             cluster.close();
         }
@@ -121,18 +127,19 @@ class ConsistencyTest {
     void C10_C11_onlyRequestsWithoutGuaranteesSucceedWithoutQuorum() throws Exception {
         start(TestCluster.STABLE_LEADER_SETTINGS);
         try {
-            call(leader, newPut("1"));
-            assertThat(value(get(follower, LOCAL_LINEARIZABLE))).isEqualTo("1");
+            sendRequestToNode(leader, newPut("1"));
+            assertThat(valueFromResponse(readTestKey(follower, LOCAL_LINEARIZABLE)))
+                    .isEqualTo("1");
             cluster.stop(leader % 3 + 1);
             cluster.stop((leader + 1) % 3 + 1);
-            assertThat(call(leader, new Request.AckBy(newPut("2"), Ack.LEADER)))
+            assertThat(sendRequestToNode(leader, new Request.AckBy(newPut("2"), Ack.LEADER)))
                     .as("accepted until the leader notices that it has no quorum")
                     .isInstanceOf(Response.Accepted.class);
-            assertThat(errorCode(get(leader, LOCAL_LINEARIZABLE))).isEqualTo(Code.TOO_OLD);
-            assertThat(errorCode(call(leader, new Request.AckBy(newPut("3"), Ack.LEADER))))
+            assertThat(errorCode(readTestKey(leader, LOCAL_LINEARIZABLE))).isEqualTo(Code.TOO_OLD);
+            assertThat(errorCode(sendRequestToNode(leader, new Request.AckBy(newPut("3"), Ack.LEADER))))
                     .isEqualTo(Code.NOT_LEADER);
-            assertThat(value(get(leader, Freshness.STALE))).isEqualTo("1");
-            Refused refused = (Refused) get(leader, staleReadLevel(100, 0));
+            assertThat(valueFromResponse(readTestKey(leader, Freshness.STALE))).isEqualTo("1");
+            Refused refused = (Refused) readTestKey(leader, staleReadOptions(100, 0));
             assertThat(refused.code()).isEqualTo(Code.TOO_OLD);
             assertThat(refused.message())
                     .matches("n\\d got no response .* may be \\d+ ms old, but at most 100 ms are allowed\\.");
@@ -142,7 +149,7 @@ class ConsistencyTest {
     }
 
     private boolean isServedUnderLease(int nodeId) throws IOException, ProtocolException {
-        return get(nodeId, Freshness.LEASE) instanceof Relaxed;
+        return readTestKey(nodeId, Freshness.LEASE) instanceof Relaxed;
     }
 
     /**
@@ -154,7 +161,7 @@ class ConsistencyTest {
     void C6_excessiveClockDriftAllowsStaleLeaseRead() throws Exception {
         start("{ heartbeat: 50ms, election: 2s, faults: true }");
         try (TestFaultInjector injector = new TestFaultInjector(cluster)) {
-            call(leader, newPut("1"));
+            sendRequestToNode(leader, newPut("1"));
             await().until(() -> isServedUnderLease(leader));
             String oldLeader = "n" + leader;
             String one = "n" + follower;
@@ -169,10 +176,10 @@ class ConsistencyTest {
                     "cut " + oldLeader + ">" + two,
                     "cut " + two + ">" + oldLeader);
             await().atMost(Duration.ofSeconds(30))
-                    .until(() -> call(follower, newPut("2")) instanceof Response.Written
-                            || call(follower % 3 + 1, newPut("2")) instanceof Response.Written);
-            Response response = get(leader, Freshness.LEASE);
-            assertThat(value(response)).isEqualTo("1");
+                    .until(() -> sendRequestToNode(follower, newPut("2")) instanceof Response.Written
+                            || sendRequestToNode(follower % 3 + 1, newPut("2")) instanceof Response.Written);
+            Response response = readTestKey(leader, Freshness.LEASE);
+            assertThat(valueFromResponse(response)).isEqualTo("1");
             assertThat(((Relaxed) response).level()).isEqualTo(Level.LEASE);
         } finally {
             cluster.close();
@@ -192,17 +199,19 @@ class ConsistencyTest {
         NodeProcess third = NodeProcess.start(file, "n3", cluster.dataDirectory(3));
         try {
             await().atMost(Duration.ofSeconds(60)).ignoreExceptions().until(() -> {
-                call(1, new Request.TransferLeadership(1, 3));
-                call(2, new Request.TransferLeadership(1, 3));
+                sendRequestToNode(1, new Request.TransferLeadership(1, 3));
+                sendRequestToNode(2, new Request.TransferLeadership(1, 3));
                 return isServedUnderLease(3);
             });
-            call(3, newPut("1"));
+            sendRequestToNode(3, newPut("1"));
             try (RawClient client = RawClient.connect(cluster.node(3))) {
                 sendSignal("-STOP", third);
-                await().until(() -> isStopped(third.pid()));
-                long id = client.sendRequest(new Request.ReadAs(new Request.Get(bytes("a")), Freshness.LEASE), 20_000);
+                await().until(() -> isProcessSuspended(third.pid()));
+                long id = client.sendRequest(
+                        new Request.ReadAs(new Request.Get(utf8Bytes("a")), Freshness.LEASE), 20_000);
                 await().atMost(Duration.ofSeconds(30))
-                        .until(() -> call(cluster.awaitLeader(1), newPut("2")) instanceof Response.Written);
+                        .until(() ->
+                                sendRequestToNode(cluster.awaitLeader(1), newPut("2")) instanceof Response.Written);
                 sendSignal("-CONT", third);
                 assertThat(errorCode(client.awaitResponse(id))).isEqualTo(Code.NOT_LEADER);
             }
@@ -216,7 +225,7 @@ class ConsistencyTest {
      * Returns true if all threads of the process are stopped. On a busy machine, they keep running for a while after
      * SIGSTOP.
      */
-    private static boolean isStopped(long pid) throws IOException {
+    private static boolean isProcessSuspended(long pid) throws IOException {
         try (Stream<Path> threads = Files.list(Path.of("/proc", Long.toString(pid), "task"))) {
             for (Path thread : threads.toList()) {
                 if (!Files.readString(thread.resolve("status")).contains("State:\tT")) {
@@ -238,13 +247,15 @@ class ConsistencyTest {
     void readLevelAndAckModeDefaultToTopologySettings() throws Exception {
         start(TestCluster.STABLE_LEADER_SETTINGS + "\nread: stale\nack: leader");
         try {
-            assertThat(call(leader, newPut("1"))).isInstanceOf(Response.Accepted.class);
-            assertThat(call(leader, new Request.AckBy(newPut("2"), Ack.QUORUM))).isInstanceOf(Response.Written.class);
-            Request.Cas cas = new Request.Cas(new Request.Tag(1, 1, ++seq, 1), bytes("b"), 0, bytes("1"));
-            assertThat(call(leader, cas)).isInstanceOf(Response.Written.class);
-            assertThat(get(follower, Freshness.LINEARIZABLE)).isInstanceOf(Refused.class);
-            assertThat(value(get(leader, Freshness.LINEARIZABLE))).isEqualTo("2");
-            Response defaultRead = call(follower, new Request.Get(bytes("a")));
+            assertThat(sendRequestToNode(leader, newPut("1"))).isInstanceOf(Response.Accepted.class);
+            assertThat(sendRequestToNode(leader, new Request.AckBy(newPut("2"), Ack.QUORUM)))
+                    .isInstanceOf(Response.Written.class);
+            Request.Cas cas = new Request.Cas(new Request.Tag(1, 1, ++seq, 1), utf8Bytes("b"), 0, utf8Bytes("1"));
+            assertThat(sendRequestToNode(leader, cas)).isInstanceOf(Response.Written.class);
+            assertThat(readTestKey(follower, Freshness.LINEARIZABLE)).isInstanceOf(Refused.class);
+            assertThat(valueFromResponse(readTestKey(leader, Freshness.LINEARIZABLE)))
+                    .isEqualTo("2");
+            Response defaultRead = sendRequestToNode(follower, new Request.Get(utf8Bytes("a")));
             assertThat(((Relaxed) defaultRead).level()).isEqualTo(Level.STALE);
         } finally {
             cluster.close();

@@ -1,7 +1,7 @@
 package kvctl.node;
 
 import static kvctl.Rounds.FULL;
-import static kvctl.node.TestCluster.bytes;
+import static kvctl.node.TestCluster.utf8Bytes;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -90,7 +90,7 @@ class DamagedFilesTest {
         for (int i = 0; i < count; i++) {
             byte[] value = new byte[VALUE_BYTES];
             random.nextBytes(value);
-            client.put(bytes("k" + values.size()), value);
+            client.put(utf8Bytes("k" + values.size()), value);
             values.put("k" + values.size(), value);
         }
     }
@@ -252,13 +252,13 @@ class DamagedFilesTest {
         }
         try (RawClient rawClient = RawClient.connect(cluster.node(3))) {
             for (String key : values.keySet()) {
-                rawClient.sendRequest(new Request.ReadAs(new Request.Get(bytes(key)), LOCAL_LINEARIZABLE), 5_000);
+                rawClient.sendRequest(new Request.ReadAs(new Request.Get(utf8Bytes(key)), LOCAL_LINEARIZABLE), 5_000);
             }
             await().atMost(Duration.ofSeconds(30)).until(() -> !cluster.fatalErrors.isEmpty());
         }
         assertThat(cluster.fatalErrors).singleElement().matches(e -> isActionableError(e, ".xd is corrupt near byte "));
         values.forEach((key, value) ->
-                assertThat(client.get(bytes(key)).value()).as(key).isEqualTo(value));
+                assertThat(client.get(utf8Bytes(key)).value()).as(key).isEqualTo(value));
     }
 
     /** Returns the oldest table file, which the node reads first on every startup. */
@@ -300,17 +300,17 @@ class DamagedFilesTest {
         awaitNode3CaughtUp();
         try (RawClient rawClient = RawClient.connect(cluster.node(3))) {
             for (Map.Entry<String, byte[]> each : values.entrySet()) {
-                Request read = new Request.ReadAs(new Request.Get(bytes(each.getKey())), LOCAL_LINEARIZABLE);
+                Request read = new Request.ReadAs(new Request.Get(utf8Bytes(each.getKey())), LOCAL_LINEARIZABLE);
                 Response response = await().atMost(
                                 Duration.ofSeconds(30)) // On a busy machine, a leader election may be in progress.
-                        .until(() -> rawClient.call(read), found -> !isTooOldRejection(found));
+                        .until(() -> rawClient.call(read), found -> !isRejectedAsTooStale(found));
                 assertThat(response).as("%s after %s", each.getKey(), files[0]).isInstanceOf(Response.Value.class);
                 assertThat(((Response.Value) response).value()).isEqualTo(each.getValue());
             }
         }
     }
 
-    private static boolean isTooOldRejection(Response response) {
+    private static boolean isRejectedAsTooStale(Response response) {
         return response instanceof Response.Refused refused && refused.code() == Response.Code.TOO_OLD;
     }
 }

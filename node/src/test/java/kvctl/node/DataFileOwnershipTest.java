@@ -9,18 +9,19 @@ import org.junit.jupiter.api.Test;
 
 /** Tests the error message that a node gives if it cannot use a data file because another user owns it. */
 final class DataFileOwnershipTest {
-    private static String describeProblem(FileFlaw problem) {
-        return Node.describeOwnershipProblem("n1", Path.of("/data"), List.of(problem));
+    private static String describeOwnershipProblem(FileFlaw problem) {
+        return Node.describeFileOwnershipProblem("n1", Path.of("/data"), List.of(problem));
     }
 
     @Test
     void ownershipIsReportedOnlyForUnusableFileOfAnotherUser() {
-        assertThat(describeProblem(new FileFlaw(false, "/data/lock", "root", "kv")))
+        assertThat(describeOwnershipProblem(new FileFlaw(false, "/data/lock", "root", "kv")))
                 .isEqualTo(
                         "/data/lock belongs to root, but n1 runs as kv and may not use it. Run the node as root, or: chown -R kv /data");
-        assertThat(describeProblem(new FileFlaw(false, "/data", "kv", "kv")))
+        assertThat(describeOwnershipProblem(new FileFlaw(false, "/data", "kv", "kv")))
                 .as("a read-only disk")
                 .isNull();
-        assertThat(describeProblem(new FileFlaw(true, "/data", "root", "kv"))).isNull();
+        assertThat(describeOwnershipProblem(new FileFlaw(true, "/data", "root", "kv")))
+                .isNull();
     }
 }

@@ -101,7 +101,7 @@ final class GatewayTimeoutTest {
                     })
                     .hasMessageMatching("(?s)(UNKNOWN|CLUSTERDOWN) .*");
         }
-        assertThat(http.send(appendRequest(4000), HttpResponse.BodyHandlers.ofString())
+        assertThat(http.send(newAppendRequest(4000), HttpResponse.BodyHandlers.ofString())
                         .statusCode())
                 .isIn(424, 503);
     }
@@ -129,25 +129,25 @@ final class GatewayTimeoutTest {
         try (TestFaultInjector injector = new TestFaultInjector(cluster);
                 Jedis jedis = connectJedis(20_000);
                 RawClient raw = new RawClient(cluster.node(1))) {
-            awaitReply(() -> jedis.get(LOG_KEY) == null); // n1 is now connected to n2.
+            retryUntilExpectedReply(() -> jedis.get(LOG_KEY) == null); // n1 is now connected to n2.
             injector.inject("f1", cut);
             assertThatThrownBy(() -> jedis.set(LOG_KEY, "data")).hasMessageStartingWith("UNKNOWN ");
             assertThatThrownBy(() -> jedis.set("{3}flag", "1")).hasMessageContaining("an earlier write");
             assertThat(jedis.ping()).isEqualTo("PONG");
             injector.heal("");
-            awaitReply(() -> jedis.get("{3}flag") == null);
-            awaitReply(() -> Objects.equals(jedis.get(LOG_KEY), cut.equals("cut n2>n1") ? "data" : null));
+            retryUntilExpectedReply(() -> jedis.get("{3}flag") == null);
+            retryUntilExpectedReply(() -> Objects.equals(jedis.get(LOG_KEY), cut.equals("cut n2>n1") ? "data" : null));
 
             injector.inject("f2", cut);
             String put = "PUT /v1/kv/%s HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\n\r\n1";
             assertThat(raw.sendAndReadToEnd(put.formatted("%7B0%7Dlog") + put.formatted("%7B3%7Dflag")))
                     .startsWith("HTTP/1.1 424 ")
                     .containsOnlyOnce("HTTP/1.1 ");
-            awaitReply(() -> jedis.get("{3}flag") == null);
+            retryUntilExpectedReply(() -> jedis.get("{3}flag") == null);
         }
     }
 
-    private static void awaitReply(Callable<Boolean> isExpected) {
+    private static void retryUntilExpectedReply(Callable<Boolean> isExpected) {
         await().atMost(Duration.ofSeconds(60)).ignoreExceptions().until(isExpected);
     }
 
@@ -319,12 +319,12 @@ final class GatewayTimeoutTest {
 
     /** Appends one character to the test key over HTTP and expects the write to succeed. */
     private void appendOverHttp(int timeoutMs) throws IOException, InterruptedException {
-        assertThat(http.send(appendRequest(timeoutMs), HttpResponse.BodyHandlers.ofString())
+        assertThat(http.send(newAppendRequest(timeoutMs), HttpResponse.BodyHandlers.ofString())
                         .statusCode())
                 .isEqualTo(200);
     }
 
-    private HttpRequest appendRequest(int timeoutMs) {
+    private HttpRequest newAppendRequest(int timeoutMs) {
         return HttpRequest.newBuilder(
                         URI.create("http://" + cluster.node(1).address() + "/v1/kv/%7B0%7Dlog?route=proxy"))
                 .timeout(Duration.ofMillis(timeoutMs))

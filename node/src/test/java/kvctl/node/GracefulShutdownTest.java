@@ -37,8 +37,9 @@ final class GracefulShutdownTest {
             List<CompletableFuture<String>> resp = new ArrayList<>();
             List<CompletableFuture<String>> http = new ArrayList<>();
             resp.add(sendUntilClosed(
-                    leader, keys("resp").map("append %s .\r\n"::formatted).collect(Collectors.joining())));
-            keys("http")
+                    leader,
+                    testKeysWithPrefix("resp").map("append %s .\r\n"::formatted).collect(Collectors.joining())));
+            testKeysWithPrefix("http")
                     .forEach(key -> http.add(sendUntilClosed(
                             leader,
                             "POST /v1/kv/%s?route=proxy HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\n\r\n."
@@ -56,13 +57,13 @@ final class GracefulShutdownTest {
         }
     }
 
-    private static Stream<String> keys(String prefix) {
+    private static Stream<String> testKeysWithPrefix(String prefix) {
         return IntStream.range(0, KEY_COUNT).mapToObj(i -> prefix + i);
     }
 
     /** Returns the total length of the values of all test keys with the given prefix. */
     private static long totalValueLength(Jedis jedis, String prefix) {
-        return keys(prefix).mapToLong(jedis::strlen).sum();
+        return testKeysWithPrefix(prefix).mapToLong(jedis::strlen).sum();
     }
 
     private static long countSuccessfulResponses(List<CompletableFuture<String>> connections, String successPattern) {

@@ -1,6 +1,6 @@
 package kvctl.node;
 
-import static kvctl.node.TestCluster.bytes;
+import static kvctl.node.TestCluster.utf8Bytes;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -53,7 +53,7 @@ class HostileClientTest {
     @BeforeAll
     static void start() throws IOException {
         cluster = new TestCluster(directory, 1, "{ g1: [n1] }", "{ heap: 128m }")
-                .withStallTimeout(STALL_TIMEOUT_MS)
+                .withClientStallTimeout(STALL_TIMEOUT_MS)
                 .startAll();
         cluster.awaitLeader(1);
     }
@@ -92,7 +92,7 @@ class HostileClientTest {
     }
 
     private static void assertClosedWith(RawClient client, String message) throws Exception {
-        Frame last = client.receive();
+        Frame last = client.receiveFrame();
         assertThat(last).isEqualTo(new Frame.Failure(message));
         assertThat(client.readToEnd()).isEmpty();
     }
@@ -139,9 +139,9 @@ class HostileClientTest {
                 RawClient silent = connectWithoutHello()) {
             partialHello.sendBytes(new byte[] {0, 0, 0, 40, 1});
             partialFrame.sendBytes(new byte[] {0, 0, 1, 0, 1, 2, 3});
-            assertThat(partialHello.receive()).isInstanceOf(Frame.Failure.class);
+            assertThat(partialHello.receiveFrame()).isInstanceOf(Frame.Failure.class);
             assertThat(partialHello.readToEnd()).isEmpty();
-            assertThat(partialFrame.receive())
+            assertThat(partialFrame.receiveFrame())
                     .isInstanceOfSatisfying(
                             Frame.Failure.class,
                             failure -> assertThat(failure.message()).contains("a frame remained incomplete"));
@@ -174,15 +174,15 @@ class HostileClientTest {
     @Test
     void R19_clientCannotSendRaftMessages() throws Exception {
         try (RawClient client = connect()) {
-            client.send(new Frame.Peer(new BytesReader(new byte[] {1, 2, 3})));
-            assertThat(client.receive()).isInstanceOf(Frame.Failure.class);
+            client.sendFrame(new Frame.Peer(new BytesReader(new byte[] {1, 2, 3})));
+            assertThat(client.receiveFrame()).isInstanceOf(Frame.Failure.class);
         }
     }
 
     private static HelloReply.Refused sendRejectedHello(Hello hello) throws Exception {
         try (RawClient client = connectWithoutHello()) {
-            client.send(hello);
-            HelloReply.Refused refused = (HelloReply.Refused) client.receive();
+            client.sendFrame(hello);
+            HelloReply.Refused refused = (HelloReply.Refused) client.receiveFrame();
             assertThat(client.readToEnd()).isEmpty();
             return refused;
         }
@@ -239,16 +239,16 @@ class HostileClientTest {
         try (RawClient client = connect()) {
             byte[] value = new byte[(int) (9.2 * (1 << 20))];
             assertRejected(
-                    client.call(new Request.Put(nextRequestId(), bytes("k"), value)),
+                    client.call(new Request.Put(nextRequestId(), utf8Bytes("k"), value)),
                     Code.BAD_REQUEST,
                     "Value is 9.2 MiB; limit is 4 MiB.");
             assertRejected(
-                    client.call(new Request.Put(nextRequestId(), bytes("k"), new byte[Limits.MAX_VALUE_BYTES + 1])),
+                    client.call(new Request.Put(nextRequestId(), utf8Bytes("k"), new byte[Limits.MAX_VALUE_BYTES + 1])),
                     Code.BAD_REQUEST,
                     "Value is 4.1 MiB; limit is 4 MiB");
-            assertThat(client.call(new Request.Put(nextRequestId(), bytes("k"), new byte[Limits.MAX_VALUE_BYTES])))
+            assertThat(client.call(new Request.Put(nextRequestId(), utf8Bytes("k"), new byte[Limits.MAX_VALUE_BYTES])))
                     .isInstanceOf(Response.Written.class);
-            Response.Value readBack = (Response.Value) client.call(new Request.Get(bytes("k")));
+            Response.Value readBack = (Response.Value) client.call(new Request.Get(utf8Bytes("k")));
             assertThat(readBack.value()).hasSize(Limits.MAX_VALUE_BYTES);
         }
     }
@@ -287,7 +287,7 @@ class HostileClientTest {
     @Test
     void A4_expiredRequestIsNotExecuted() throws Exception {
         try (RawClient client = connect()) {
-            Request put = new Request.Put(nextRequestId(), bytes("late"), bytes("1"));
+            Request put = new Request.Put(nextRequestId(), utf8Bytes("late"), utf8Bytes("1"));
             assertRejected(
                     client.awaitResponse(client.sendRequest(put, 0)),
                     Code.EXPIRED,
@@ -303,14 +303,14 @@ class HostileClientTest {
         try (TestCluster ownCluster = new TestCluster(tempDir, 1, "{ g1: [n1] }", "{ heap: 128m }").startAll();
                 KvClient other = ownCluster.createClient(20_000);
                 RawClient slow = RawClient.connect(ownCluster.node(1))) {
-            other.put(bytes("big"), new byte[1 << 20]);
+            other.put(utf8Bytes("big"), new byte[1 << 20]);
             other.put("alive", "1");
             long[] lastRequestId = {0};
             // Keep sending requests, because the responses that fit in the kernel's socket buffers do not stay queued
             // in the node.
             await().atMost(Duration.ofSeconds(30)).until(() -> {
                 for (int i = 0; i < 50; i++) {
-                    lastRequestId[0] = slow.sendRequest(new Request.Get(bytes("big")), 60_000);
+                    lastRequestId[0] = slow.sendRequest(new Request.Get(utf8Bytes("big")), 60_000);
                 }
                 return ownCluster.queuedResponseBytes(1) > Server.CLIENT_WATER_MARKS.low();
             });
@@ -332,7 +332,7 @@ class HostileClientTest {
         int requestCount = 3 * InboundConnection.MAX_IN_FLIGHT;
         try (RawClient client = connect()) {
             for (int i = 0; i < requestCount; i++) {
-                client.sendRequest(new Request.Put(nextRequestId(), bytes("k" + i % 10), bytes("v")), 30_000);
+                client.sendRequest(new Request.Put(nextRequestId(), utf8Bytes("k" + i % 10), utf8Bytes("v")), 30_000);
             }
             int done = 0;
             for (long id = 1; id <= requestCount; id++) {

@@ -85,7 +85,7 @@ final class HttpTest {
                 : client.send(built, BodyHandlers.ofByteArray());
     }
 
-    private static String get(int nodeId, String path) throws Exception {
+    private static String httpGetBody(int nodeId, String path) throws Exception {
         return new String(send(REDIRECT_CLIENT, "GET", uri(nodeId, path), null).body(), UTF_8);
     }
 
@@ -142,18 +142,20 @@ final class HttpTest {
     void allOperationsWorkOnAnyNodeIfRedirectsAreFollowed() throws Exception {
         for (int nodeId = 1; nodeId <= 4; nodeId++) {
             String key = "any" + nodeId;
-            assertThat(get(nodeId, "/get?key=" + key)).isEqualTo("There is no key '" + key + "'.\n");
-            assertThat(get(nodeId, "/set?key=" + key + "&value=a+b%20c")).isEqualTo("ok\n");
-            assertThat(get(nodeId, "/append?key=" + key + "&value=%26d")).isEqualTo("ok\n");
-            assertThat(get(nodeId, "/get?key=" + key)).isEqualTo("a b c&d");
+            assertThat(httpGetBody(nodeId, "/get?key=" + key)).isEqualTo("There is no key '" + key + "'.\n");
+            assertThat(httpGetBody(nodeId, "/set?key=" + key + "&value=a+b%20c"))
+                    .isEqualTo("ok\n");
+            assertThat(httpGetBody(nodeId, "/append?key=" + key + "&value=%26d"))
+                    .isEqualTo("ok\n");
+            assertThat(httpGetBody(nodeId, "/get?key=" + key)).isEqualTo("a b c&d");
             assertThat(send(REDIRECT_CLIENT, "POST", uri(nodeId, "/v1/kv/" + key), new byte[] {'!'})
                             .statusCode())
                     .isEqualTo(200);
-            assertThat(get(nodeId, "/get?route=proxy&key=" + key)).isEqualTo("a b c&d!");
+            assertThat(httpGetBody(nodeId, "/get?route=proxy&key=" + key)).isEqualTo("a b c&d!");
             assertThat(send(CLIENT, "GET", uri(nodeId, "/get?route=proxy&key=" + key), null)
                             .statusCode())
                     .isEqualTo(200);
-            assertThat(get(nodeId, "/delete?key=" + key)).isEqualTo("ok\n");
+            assertThat(httpGetBody(nodeId, "/delete?key=" + key)).isEqualTo("ok\n");
             assertThat(send(REDIRECT_CLIENT, "DELETE", uri(nodeId, "/v1/kv/" + key), null)
                             .statusCode())
                     .isEqualTo(404);
@@ -165,7 +167,7 @@ final class HttpTest {
         byte[] all = new byte[256];
         IntStream.range(0, 256).forEach(i -> all[i] = (byte) i);
         String encoded = HexFormat.of().withPrefix("%").formatHex(all);
-        assertThat(get(1, "/set?key=" + encoded + "&value=" + encoded)).isEqualTo("ok\n");
+        assertThat(httpGetBody(1, "/set?key=" + encoded + "&value=" + encoded)).isEqualTo("ok\n");
         HttpResponse<byte[]> found = send(REDIRECT_CLIENT, "GET", uri(2, "/v1/kv/" + encoded), null);
         assertThat(found.body()).isEqualTo(all);
         assertThat(found.headers().firstValue("content-type")).contains("application/octet-stream");
@@ -188,7 +190,7 @@ final class HttpTest {
                 assertThat(client.sendAndReadToEnd(request)).startsWith("HTTP/1.1 200 OK\r\n");
             }
         }
-        assertThat(get(1, "/get?key=half")).isEqualTo("closed");
+        assertThat(httpGetBody(1, "/get?key=half")).isEqualTo("closed");
     }
 
     @Test
@@ -198,15 +200,15 @@ final class HttpTest {
                 Map.of("key=form&value=1%202", "1 2", "value=3&key=form", "3", "key=form&value=issue #4", "issue #4");
         for (Map.Entry<String, String> body : bodies.entrySet()) {
             send(REDIRECT_CLIENT, "POST", uri(3, "/set"), body.getKey().getBytes(UTF_8), "Content-Type", form);
-            assertThat(get(1, "/get?key=form")).isEqualTo(body.getValue());
+            assertThat(httpGetBody(1, "/get?key=form")).isEqualTo(body.getValue());
         }
         for (String text : List.of("just text", "https://localhost/?id=7&value=3#top")) {
             // `curl -d` sends plain text with the content type of a form.
             send(REDIRECT_CLIENT, "POST", uri(3, "/set?key=form"), text.getBytes(UTF_8), "Content-Type", form);
-            assertThat(get(1, "/get?key=form")).isEqualTo(text);
+            assertThat(httpGetBody(1, "/get?key=form")).isEqualTo(text);
         }
         send(REDIRECT_CLIENT, "PUT", uri(3, "/v1/kv/form"), "value=raw".getBytes(UTF_8), "Content-Type", form);
-        assertThat(get(1, "/get?key=form")).isEqualTo("value=raw");
+        assertThat(httpGetBody(1, "/get?key=form")).isEqualTo("value=raw");
         String[][] badRequests = {
             {"/set", "key=form"},
             {"/append", "key=form&vlaue=1"},
@@ -230,7 +232,7 @@ final class HttpTest {
         assertThat(send(REDIRECT_CLIENT, "POST", uri(3, "/set?key=form"), "--x--".getBytes(UTF_8), parts)
                         .statusCode())
                 .isEqualTo(415);
-        assertThat(get(1, "/get?key=form")).isEqualTo("value=raw");
+        assertThat(httpGetBody(1, "/get?key=form")).isEqualTo("value=raw");
     }
 
     /**
@@ -250,25 +252,27 @@ final class HttpTest {
                 String[] header = {"Kvctl-Request-Id", "5-%x-1".formatted(number)};
                 for (int attempt = 0; attempt < 2; attempt++) {
                     HttpResponse<byte[]> response = switch (variant) {
-                        case 0 -> sendText(nodeId, "GET", "/append?key=" + key + "&value=x&" + id, null, text);
-                        case 1 -> sendText(nodeId, "POST", "/append", "key=" + key + "&value=x&" + id, form);
-                        case 2 -> sendText(nodeId, "POST", "/append?key=" + key, id + "&value=x", form);
-                        case 3 -> sendText(nodeId, "POST", "/append?" + id, "value=x&key=" + key, form);
-                        case 4 -> sendText(nodeId, "POST", "/append?key=" + key + "&" + id, "x", text);
-                        case 5 -> sendText(nodeId, "POST", "/v1/kv/" + key + "?" + id, "x", form);
-                        case 6 -> sendText(nodeId, "POST", "/append?value=x&key=" + key, id, form);
-                        default -> sendText(nodeId, "POST", "/v1/kv/" + key, "x", header);
+                        case 0 -> sendWithTextBody(nodeId, "GET", "/append?key=" + key + "&value=x&" + id, null, text);
+                        case 1 -> sendWithTextBody(nodeId, "POST", "/append", "key=" + key + "&value=x&" + id, form);
+                        case 2 -> sendWithTextBody(nodeId, "POST", "/append?key=" + key, id + "&value=x", form);
+                        case 3 -> sendWithTextBody(nodeId, "POST", "/append?" + id, "value=x&key=" + key, form);
+                        case 4 -> sendWithTextBody(nodeId, "POST", "/append?key=" + key + "&" + id, "x", text);
+                        case 5 -> sendWithTextBody(nodeId, "POST", "/v1/kv/" + key + "?" + id, "x", form);
+                        case 6 -> sendWithTextBody(nodeId, "POST", "/append?value=x&key=" + key, id, form);
+                        default -> sendWithTextBody(nodeId, "POST", "/v1/kv/" + key, "x", header);
                     };
                     assertThat(response.statusCode()).as("way %d", variant).isEqualTo(200);
                 }
                 expected += "x";
-                assertThat(get(2, "/get?key=" + key)).as("way %d", variant).isEqualTo(expected);
+                assertThat(httpGetBody(2, "/get?key=" + key))
+                        .as("way %d", variant)
+                        .isEqualTo(expected);
             }
         }
     }
 
-    private static HttpResponse<byte[]> sendText(int nodeId, String method, String path, String body, String... headers)
-            throws Exception {
+    private static HttpResponse<byte[]> sendWithTextBody(
+            int nodeId, String method, String path, String body, String... headers) throws Exception {
         return send(REDIRECT_CLIENT, method, uri(nodeId, path), body == null ? null : body.getBytes(UTF_8), headers);
     }
 
@@ -300,14 +304,15 @@ final class HttpTest {
             {"GET", "/get?key=strict&route=prxy", null, "route must be proxy or redirect, not prxy"}
         };
         for (String[] each : rejected) {
-            HttpResponse<byte[]> response = sendText(1, each[0], each[1], each[2], form);
+            HttpResponse<byte[]> response = sendWithTextBody(1, each[0], each[1], each[2], form);
             assertThat(new String(response.body(), UTF_8))
                     .as("%s %s", each[1], each[2])
                     .startsWith(each[3]);
             assertThat(response.statusCode()).isEqualTo(400);
         }
-        assertThat(get(1, "/get?key=strict")).startsWith("There is no key");
-        HttpResponse<byte[]> leaderAck = sendText(1, "POST", "/set", "key=less&value=1&ack=leader&route=proxy", form);
+        assertThat(httpGetBody(1, "/get?key=strict")).startsWith("There is no key");
+        HttpResponse<byte[]> leaderAck =
+                sendWithTextBody(1, "POST", "/set", "key=less&value=1&ack=leader&route=proxy", form);
         assertThat(leaderAck.statusCode()).isEqualTo(202);
     }
 
@@ -317,7 +322,8 @@ final class HttpTest {
         Pattern form = Pattern.compile("<form action=\"(/\\w+)\"( method=\"post\")?>"
                 + "(?:<input type=\"hidden\" name=\"(\\w+)\" value=\"(\\w+)\">)?");
         for (int nodeId = 1; nodeId <= 4; nodeId++) {
-            List<MatchResult> forms = form.matcher(get(nodeId, "/")).results().toList();
+            List<MatchResult> forms =
+                    form.matcher(httpGetBody(nodeId, "/")).results().toList();
             assertThat(forms).hasSize(2);
             for (int groupId = 1; groupId <= 2; groupId++) {
                 String key = keyInGroup(groupId);
@@ -377,7 +383,7 @@ final class HttpTest {
         assertThat(send(CLIENT, "GET", uri(follower, path + "?read=lease"), null)
                         .statusCode())
                 .isEqualTo(307);
-        assertThat(get(1, "/get?key=a&read=never")).startsWith("read must be linearizable, lease, stale or");
+        assertThat(httpGetBody(1, "/get?key=a&read=never")).startsWith("read must be linearizable, lease, stale or");
     }
 
     @Test
@@ -439,13 +445,13 @@ final class HttpTest {
 
     @Test
     void nodesServeHealthStatusAndConfigEndpoints() throws Exception {
-        assertThat(get(1, "/healthz")).isEqualTo("ok\n");
-        await().until(() -> get(4, "/readyz").equals("ready\n"));
-        assertThat(get(1, "/v1/status"))
+        assertThat(httpGetBody(1, "/healthz")).isEqualTo("ok\n");
+        await().until(() -> httpGetBody(4, "/readyz").equals("ready\n"));
+        assertThat(httpGetBody(1, "/v1/status"))
                 .startsWith("{\"nodeId\":1,\"name\":\"n1\"")
                 .contains("\"group\":\"g1\"");
-        assertThat(get(1, "/v1/config")).contains("\"shardGroups\":[1,1,1,1,2,2,2,2]");
-        assertThat(get(1, "/")).contains("<h1>n1 <small>of cluster test</small></h1>", "<td>g1<td>");
+        assertThat(httpGetBody(1, "/v1/config")).contains("\"shardGroups\":[1,1,1,1,2,2,2,2]");
+        assertThat(httpGetBody(1, "/")).contains("<h1>n1 <small>of cluster test</small></h1>", "<td>g1<td>");
         assertThat(send(CLIENT, "DELETE", uri(1, "/v1/status"), null).statusCode())
                 .isEqualTo(405);
     }
@@ -463,15 +469,16 @@ final class HttpTest {
             do { // Read until an update has no new events. Events that were already sent are not repeated.
                 update = nextLineStartingWith(iterator, "data: {\"nodeId\":1,");
             } while (!update.endsWith(",\"events\":[]}"));
-            long writes = totalWrites(update);
+            long writes = sumWriteCounters(update);
             String key = keyInGroup(1);
-            assertThat(get(1, "/set?key=" + key + "&value=1&route=proxy")).isEqualTo("ok\n");
-            while (totalWrites(update) == writes) {
+            assertThat(httpGetBody(1, "/set?key=" + key + "&value=1&route=proxy"))
+                    .isEqualTo("ok\n");
+            while (sumWriteCounters(update) == writes) {
                 update = nextLineStartingWith(iterator, "data: {\"nodeId\":1,");
             }
         }
-        assertThat(get(1, "/")).contains(" src=\"/picture/home.js\"");
-        assertThat(get(1, "/picture/home.js")).contains("'/v1/events'");
+        assertThat(httpGetBody(1, "/")).contains(" src=\"/picture/home.js\"");
+        assertThat(httpGetBody(1, "/picture/home.js")).contains("'/v1/events'");
         assertThat(send(CLIENT, "GET", uri(1, "/picture/%2e%2e/Home.class"), null)
                         .statusCode())
                 .isEqualTo(404);
@@ -504,7 +511,7 @@ final class HttpTest {
         return line;
     }
 
-    private static long totalWrites(String statusJson) {
+    private static long sumWriteCounters(String statusJson) {
         return Pattern.compile("\"writes\":(\\d+)")
                 .matcher(statusJson)
                 .results()

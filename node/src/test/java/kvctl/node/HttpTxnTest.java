@@ -55,54 +55,57 @@ final class HttpTxnTest {
         cluster.close();
     }
 
-    private static HttpRequest.Builder request(String path) {
+    private static HttpRequest.Builder requestBuilder(String path) {
         return HttpRequest.newBuilder(URI.create("http://" + cluster.node(1).address() + path));
     }
 
-    private static HttpResponse<String> sendForResponse(HttpRequest.Builder request) throws Exception {
+    private static HttpResponse<String> sendForFullResponse(HttpRequest.Builder request) throws Exception {
         return HttpRetries.sendWithRetry(CLIENT, request.build(), BodyHandlers.ofString());
     }
 
-    private static String send(HttpRequest.Builder request) throws Exception {
+    private static String sendForStatusAndBody(HttpRequest.Builder request) throws Exception {
         return HttpRetries.sendForStatusAndBody(CLIENT, request);
     }
 
-    private static String get(String path) throws Exception {
-        return send(request(path));
+    private static String httpGet(String path) throws Exception {
+        return sendForStatusAndBody(requestBuilder(path));
     }
 
     private static String responseHeader(String path, String name) throws Exception {
-        return sendForResponse(request(path)).headers().firstValue(name).orElse(null);
+        return sendForFullResponse(requestBuilder(path))
+                .headers()
+                .firstValue(name)
+                .orElse(null);
     }
 
-    private static HttpRequest.Builder txnRequest(String json) {
-        return request("/v1/txn").POST(BodyPublishers.ofString(json.replace('\'', '"')));
+    private static HttpRequest.Builder newTxnRequest(String json) {
+        return requestBuilder("/v1/txn").POST(BodyPublishers.ofString(json.replace('\'', '"')));
     }
 
     private static HttpRequest.Builder newPutRequest(String key) {
-        return request("/v1/kv/" + key).PUT(BodyPublishers.ofString("new"));
+        return requestBuilder("/v1/kv/" + key).PUT(BodyPublishers.ofString("new"));
     }
 
     @Test
     void keyReportsItsTtlAndExpires() throws Exception {
-        assertThat(get("/set?key=session&value=ann&ttl=1h")).isEqualTo("200 ok");
+        assertThat(httpGet("/set?key=session&value=ann&ttl=1h")).isEqualTo("200 ok");
         assertThat(Long.parseLong(responseHeader("/get?key=session", "kvctl-ttl-ms")))
                 .isBetween(3_000_000L, 3_600_000L);
-        assertThat(get("/persist?key=session")).isEqualTo("200 ok");
+        assertThat(httpGet("/persist?key=session")).isEqualTo("200 ok");
         assertThat(responseHeader("/get?key=session", "kvctl-ttl-ms")).isNull();
-        assertThat(get("/expire?key=session&ttl=50ms")).isEqualTo("200 ok");
+        assertThat(httpGet("/expire?key=session&ttl=50ms")).isEqualTo("200 ok");
         await().atMost(Duration.ofSeconds(30))
-                .until(() -> get("/get?key=session").startsWith("404"));
-        assertThat(get("/expire?key=session&ttl=5")).isEqualTo("404 There is no key 'session'.");
+                .until(() -> httpGet("/get?key=session").startsWith("404"));
+        assertThat(httpGet("/expire?key=session&ttl=5")).isEqualTo("404 There is no key 'session'.");
     }
 
     @Test
     void retriedIncrementIsAppliedOnce() throws Exception {
-        assertThat(get("/incr?key=hits")).isEqualTo("200 1");
+        assertThat(httpGet("/incr?key=hits")).isEqualTo("200 1");
         for (int i = 0; i < 2; i++) {
-            assertThat(get("/incr?key=hits&by=-5&request-id=first")).isEqualTo("200 -4");
+            assertThat(httpGet("/incr?key=hits&by=-5&request-id=first")).isEqualTo("200 -4");
         }
-        assertThat(get("/incr?key=hits&by=7&request-id=first")).startsWith("400 This request id was already used");
+        assertThat(httpGet("/incr?key=hits&by=7&request-id=first")).startsWith("400 This request id was already used");
     }
 
     @Test
@@ -111,13 +114,14 @@ final class HttpTxnTest {
                 "{'if': [{'key': '{b}a', 'exists': false}], 'then': [{'op': 'put', 'key': '{b}a', 'value_base64': 'OTA='},"
                         + " {'op': 'incr', 'key': '{b}n', 'by': 10}]}";
         for (int i = 0; i < 2; i++) {
-            assertThat(send(txnRequest(open).header("Idempotency-Key", "open")))
+            assertThat(sendForStatusAndBody(newTxnRequest(open).header("Idempotency-Key", "open")))
                     .startsWith("200 {\"committed\":true,\"sum\":10,");
         }
-        assertThat(send(txnRequest(open))).startsWith("412 {\"committed\":false,\"condition\":0,\"version\":");
-        assertThat(get("/get?key=%7Bb%7Da")).isEqualTo("200 90");
-        assertThat(get("/get?key=%7Bb%7Dn")).isEqualTo("200 10");
-        assertThat(send(txnRequest(open).header("Origin", "http://other.example")))
+        assertThat(sendForStatusAndBody(newTxnRequest(open)))
+                .startsWith("412 {\"committed\":false,\"condition\":0,\"version\":");
+        assertThat(httpGet("/get?key=%7Bb%7Da")).isEqualTo("200 90");
+        assertThat(httpGet("/get?key=%7Bb%7Dn")).isEqualTo("200 10");
+        assertThat(sendForStatusAndBody(newTxnRequest(open).header("Origin", "http://other.example")))
                 .startsWith("403");
     }
 
@@ -134,7 +138,7 @@ final class HttpTxnTest {
             {'if': [{'key': 'a', 'version': 0}, {'key': 'b', 'version': 0}]} | 'a' is in shard 7 and 'b' in shard 1
             """)
     void invalidTransactionIsRejectedWithReason(String json, String cause) throws Exception {
-        assertThat(send(txnRequest(json))).startsWith("400 ").contains(cause);
+        assertThat(sendForStatusAndBody(newTxnRequest(json))).startsWith("400 ").contains(cause);
     }
 
     @ParameterizedTest
@@ -148,23 +152,24 @@ final class HttpTxnTest {
             /v1/txn                        | 405
             """)
     void invalidUrlIsRejectedWithReason(String path, String expected) throws Exception {
-        assertThat(get(path)).startsWith(expected);
+        assertThat(httpGet(path)).startsWith(expected);
     }
 
     @Test
     void watchResumesFromLastEventId() throws Exception {
         String id;
-        try (Stream<String> lines = openWatch(request("/v1/watch?prefix=w"))) {
+        try (Stream<String> lines = openWatch(requestBuilder("/v1/watch?prefix=w"))) {
             Iterator<String> iterator = lines.iterator();
             assertThat(nextEvent(iterator).get(0)).isEqualTo("event: begun");
-            get("/set?key=other&value=1");
-            get("/set?key=w1&value=one");
+            httpGet("/set?key=other&value=1");
+            httpGet("/set?key=w1&value=one");
             List<String> event = nextEvent(iterator);
             assertThat(event.get(2)).startsWith("data: {\"key\":\"w1\",\"value\":\"one\",\"version\":");
             id = event.get(1).substring("id: ".length());
         }
-        get("/set?key=w2&value=two&ttl=10ms");
-        try (Stream<String> lines = openWatch(request("/v1/watch?prefix=w").header("Last-Event-ID", id))) {
+        httpGet("/set?key=w2&value=two&ttl=10ms");
+        try (Stream<String> lines =
+                openWatch(requestBuilder("/v1/watch?prefix=w").header("Last-Event-ID", id))) {
             Iterator<String> iterator = lines.iterator();
             assertThat(List.of(
                             nextEvent(iterator).get(0),
@@ -179,8 +184,9 @@ final class HttpTxnTest {
         String text = "a\0\b\t\n\f\r\u001f\"\\/\u007fé€";
         String escaped = "a\\u0000\\b\\t\\n\\f\\r\\u001F\\\"\\\\/\u007fé€";
         for (int count : List.of(1, 5000)) {
-            send(request("/v1/kv/escaped").PUT(HttpRequest.BodyPublishers.ofString(text.repeat(count))));
-            assertThat(send(request("/v1/kv/escaped").header("Accept", "application/json")))
+            sendForStatusAndBody(
+                    requestBuilder("/v1/kv/escaped").PUT(HttpRequest.BodyPublishers.ofString(text.repeat(count))));
+            assertThat(sendForStatusAndBody(requestBuilder("/v1/kv/escaped").header("Accept", "application/json")))
                     .startsWith("200 {\"key\":\"escaped\",\"value\":\"" + escaped.repeat(count) + "\",\"version\":");
         }
     }
@@ -203,26 +209,29 @@ final class HttpTxnTest {
 
     @Test
     void conditionalHeadersFollowHttpRfc() throws Exception {
-        assertThat(send(newPutRequest("rfc").header("If-Match", "*"))).startsWith("412");
-        get("/set?key=rfc&value=old");
+        assertThat(sendForStatusAndBody(newPutRequest("rfc").header("If-Match", "*")))
+                .startsWith("412");
+        httpGet("/set?key=rfc&value=old");
         String etag = responseHeader("/v1/kv/rfc", "etag");
         for (String known : List.of("*", "W/" + etag, "\"999\", " + etag)) {
             HttpResponse<String> response =
-                    sendForResponse(request("/v1/kv/rfc").header("If-None-Match", known));
+                    sendForFullResponse(requestBuilder("/v1/kv/rfc").header("If-None-Match", known));
             assertThat(response.statusCode()).as(known).isEqualTo(304);
             assertThat(response.headers().map()).containsKey("date").doesNotContainKey("content-length");
         }
-        assertThat(send(newPutRequest("rfc").header("If-Match", "\"998\", \"999\"")))
+        assertThat(sendForStatusAndBody(newPutRequest("rfc").header("If-Match", "\"998\", \"999\"")))
                 .startsWith("412");
-        assertThat(send(newPutRequest("rfc").header("If-Match", "\"999\", " + etag)))
+        assertThat(sendForStatusAndBody(newPutRequest("rfc").header("If-Match", "\"999\", " + etag)))
                 .isEqualTo("200 ok");
-        assertThat(send(newPutRequest("rfc").header("If-Match", "*"))).isEqualTo("200 ok");
-        assertThat(send(request("/v1/kv/rfc").header("Accept", "text/plain, application/json;q=0")))
+        assertThat(sendForStatusAndBody(newPutRequest("rfc").header("If-Match", "*")))
+                .isEqualTo("200 ok");
+        assertThat(sendForStatusAndBody(
+                        requestBuilder("/v1/kv/rfc").header("Accept", "text/plain, application/json;q=0")))
                 .isEqualTo("200 new");
     }
 
     @Test
-    void hostHeaderIsValidatedAndOnlyNodeAddressGetsRedirect() throws Exception {
+    void hostHeaderIsValidatedAndRedirectsRequireNodeAddressAsHost() throws Exception {
         assertThat(sendRawGet("")).startsWith("HTTP/1.1 400");
         assertThat(sendRawGet("Host: localhost\r\nHost: localhost\r\n")).startsWith("HTTP/1.1 400");
         await().atMost(Duration.ofSeconds(30))

@@ -47,17 +47,17 @@ final class HttpWritesTest {
         cluster.close();
     }
 
-    private static HttpRequest.Builder request(int nodeId, String path) {
+    private static HttpRequest.Builder requestBuilder(int nodeId, String path) {
         return HttpRequest.newBuilder(
                 URI.create("http://" + cluster.node(nodeId).address() + path));
     }
 
-    private static String send(HttpRequest.Builder request) throws Exception {
+    private static String sendForStatusAndBody(HttpRequest.Builder request) throws Exception {
         return HttpRetries.sendForStatusAndBody(CLIENT, request);
     }
 
-    private static String get(String key) throws Exception {
-        return send(request(1, "/get?route=proxy&key=" + key));
+    private static String getKeyOverHttp(String key) throws Exception {
+        return sendForStatusAndBody(requestBuilder(1, "/get?route=proxy&key=" + key));
     }
 
     /** Uses keys of both groups, so that every node receives a write for a group that it does not lead. */
@@ -67,11 +67,13 @@ final class HttpWritesTest {
             for (int i = 0; i < 4; i++) {
                 String key = "once" + nodeId + i;
                 ByteArrayInputStream body = new ByteArrayInputStream("streamed".getBytes(UTF_8));
-                assertThat(send(request(nodeId, "/v1/kv/" + key).PUT(BodyPublishers.ofInputStream(() -> body))))
+                assertThat(sendForStatusAndBody(
+                                requestBuilder(nodeId, "/v1/kv/" + key).PUT(BodyPublishers.ofInputStream(() -> body))))
                         .as("n%d, %s", nodeId, key)
                         .isEqualTo("200 ok");
-                assertThat(send(request(nodeId, "/append?value=!&key=" + key))).isEqualTo("200 ok");
-                assertThat(get(key)).isEqualTo("200 streamed!");
+                assertThat(sendForStatusAndBody(requestBuilder(nodeId, "/append?value=!&key=" + key)))
+                        .isEqualTo("200 ok");
+                assertThat(getKeyOverHttp(key)).isEqualTo("200 streamed!");
             }
         }
     }
@@ -79,10 +81,12 @@ final class HttpWritesTest {
     @Test
     void crossSiteWriteIsRejectedByEveryNode() throws Exception {
         for (int nodeId = 1; nodeId <= 3; nodeId++) {
-            HttpRequest.Builder foreign = request(nodeId, "/v1/kv/foreign").header("Sec-Fetch-Site", "cross-site");
-            assertThat(send(foreign.PUT(BodyPublishers.ofString("x")))).startsWith("403 Pages of other sites");
+            HttpRequest.Builder foreign =
+                    requestBuilder(nodeId, "/v1/kv/foreign").header("Sec-Fetch-Site", "cross-site");
+            assertThat(sendForStatusAndBody(foreign.PUT(BodyPublishers.ofString("x"))))
+                    .startsWith("403 Pages of other sites");
         }
-        assertThat(get("foreign")).startsWith("404 ");
+        assertThat(getKeyOverHttp("foreign")).startsWith("404 ");
     }
 
     /**
@@ -91,7 +95,7 @@ final class HttpWritesTest {
      */
     @Test
     void partialOrCompressedBodyIsRejected() throws Exception {
-        assertThat(send(request(1, "/v1/kv/whole").PUT(BodyPublishers.ofString("Hello World"))))
+        assertThat(sendForStatusAndBody(requestBuilder(1, "/v1/kv/whole").PUT(BodyPublishers.ofString("Hello World"))))
                 .isEqualTo("200 ok");
         String[][] rejected = {
             {"Content-Range", "bytes 6-10/11", "400 Send the whole value"},
@@ -100,22 +104,24 @@ final class HttpWritesTest {
         };
         for (String[] each : rejected) {
             for (String method : new String[] {"PUT", "POST"}) {
-                HttpRequest.Builder part = request(2, "/v1/kv/whole").method(method, BodyPublishers.ofString("World"));
-                assertThat(send(part.header(each[0], each[1]))).startsWith(each[2]);
+                HttpRequest.Builder part =
+                        requestBuilder(2, "/v1/kv/whole").method(method, BodyPublishers.ofString("World"));
+                assertThat(sendForStatusAndBody(part.header(each[0], each[1]))).startsWith(each[2]);
             }
-            HttpRequest.Builder set = request(3, "/set?key=whole").POST(BodyPublishers.ofString("World"));
-            assertThat(send(set.header(each[0], each[1]))).startsWith(each[2]);
+            HttpRequest.Builder set = requestBuilder(3, "/set?key=whole").POST(BodyPublishers.ofString("World"));
+            assertThat(sendForStatusAndBody(set.header(each[0], each[1]))).startsWith(each[2]);
         }
-        assertThat(get("whole")).isEqualTo("200 Hello World");
-        HttpRequest.Builder same = request(3, "/v1/kv/whole").POST(BodyPublishers.ofString("!"));
-        assertThat(send(same.header("Content-Encoding", "identity"))).isEqualTo("200 ok");
+        assertThat(getKeyOverHttp("whole")).isEqualTo("200 Hello World");
+        HttpRequest.Builder same = requestBuilder(3, "/v1/kv/whole").POST(BodyPublishers.ofString("!"));
+        assertThat(sendForStatusAndBody(same.header("Content-Encoding", "identity")))
+                .isEqualTo("200 ok");
         try (RawClient client = new RawClient(cluster.node(1))) {
             String compressed =
                     "PUT /v1/kv/whole HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nTransfer-Encoding: gzip, chunked\r\n\r\n";
             client.sendBytes((compressed + "1\r\nx\r\n0\r\n\r\n").getBytes(UTF_8));
             assertThat(client.readToEnd()).startsWith("HTTP/1.1 501 ");
         }
-        assertThat(get("whole")).isEqualTo("200 Hello World!");
+        assertThat(getKeyOverHttp("whole")).isEqualTo("200 Hello World!");
     }
 
     @Test
@@ -126,10 +132,10 @@ final class HttpWritesTest {
         for (int nodeId = 1; nodeId <= 3; nodeId++) {
             String url = "http://" + cluster.node(nodeId).address() + "/v1/kv/typed";
             assertThat(runCurl("-X", "PUT", "-d", "x", url)).isZero();
-            assertThat(get("typed")).isEqualTo("200 x");
+            assertThat(getKeyOverHttp("typed")).isEqualTo("200 x");
             assertThat(runCurl("-T", file, url)).isZero();
             assertThat(runCurl("-C", "6", "-T", file, url)).as("resumed upload").isEqualTo(22);
-            assertThat(get("typed")).isEqualTo("200 Hello World");
+            assertThat(getKeyOverHttp("typed")).isEqualTo("200 Hello World");
         }
     }
 
@@ -145,39 +151,48 @@ final class HttpWritesTest {
     /** Browsers prefetch links and partially typed URLs before the user has decided to open them. */
     @Test
     void browserPrefetchCannotModifyData() throws Exception {
-        assertThat(send(request(1, "/set?key=ahead&value=1"))).isEqualTo("200 ok");
+        assertThat(sendForStatusAndBody(requestBuilder(1, "/set?key=ahead&value=1")))
+                .isEqualTo("200 ok");
         for (String path : new String[] {"/set?value=2&key=", "/append?value=2&key=", "/delete?key="}) {
             for (int nodeId = 1; nodeId <= 3; nodeId++) {
-                HttpRequest.Builder fetch = request(nodeId, path + "ahead").header("Sec-Purpose", "prefetch;prerender");
-                assertThat(send(fetch)).startsWith("403 ");
+                HttpRequest.Builder fetch =
+                        requestBuilder(nodeId, path + "ahead").header("Sec-Purpose", "prefetch;prerender");
+                assertThat(sendForStatusAndBody(fetch)).startsWith("403 ");
             }
         }
-        assertThat(send(request(1, "/get?route=proxy&key=ahead").header("Sec-Purpose", "prefetch")))
+        assertThat(sendForStatusAndBody(
+                        requestBuilder(1, "/get?route=proxy&key=ahead").header("Sec-Purpose", "prefetch")))
                 .isEqualTo("200 1");
     }
 
     @Test
-    void noOpPersistReturnsCurrentVersionOfKey() throws Exception {
-        String version = sendAndGetEtag(request(1, "/set?key=%7Bp%7Dkept&value=1"));
-        assertThat(sendAndGetEtag(request(1, "/set?key=%7Bp%7Dother&value=1"))).isNotEqualTo(version);
-        assertThat(send(request(1, "/persist?key=%7Bp%7Dkept").header("Accept", "application/json")))
+    void persistOnKeyWithoutTtlReturnsItsCurrentVersion() throws Exception {
+        String version = sendAndGetEtag(requestBuilder(1, "/set?key=%7Bp%7Dkept&value=1"));
+        assertThat(sendAndGetEtag(requestBuilder(1, "/set?key=%7Bp%7Dother&value=1")))
+                .isNotEqualTo(version);
+        assertThat(sendForStatusAndBody(
+                        requestBuilder(1, "/persist?key=%7Bp%7Dkept").header("Accept", "application/json")))
                 .contains("\"version\":" + version.replace("\"", "") + ",");
     }
 
     @Test
     void requestIdInServerFormatCannotBeReusedForAnotherWrite() throws Exception {
         String id = "&request-id=19a2b3c4d5e-7c1e9a0b12345678-1";
-        assertThat(send(request(1, "/set?key=reused&value=1" + id))).isEqualTo("200 ok");
-        assertThat(send(request(2, "/set?key=reused&value=2" + id))).startsWith("400 This request id");
-        assertThat(send(request(2, "/incr?key=reused" + id))).startsWith("400 This request id");
-        assertThat(send(request(3, "/set?key=reused&value=1" + id))).isEqualTo("200 ok");
+        assertThat(sendForStatusAndBody(requestBuilder(1, "/set?key=reused&value=1" + id)))
+                .isEqualTo("200 ok");
+        assertThat(sendForStatusAndBody(requestBuilder(2, "/set?key=reused&value=2" + id)))
+                .startsWith("400 This request id");
+        assertThat(sendForStatusAndBody(requestBuilder(2, "/incr?key=reused" + id)))
+                .startsWith("400 This request id");
+        assertThat(sendForStatusAndBody(requestBuilder(3, "/set?key=reused&value=1" + id)))
+                .isEqualTo("200 ok");
     }
 
     /** The first attempt matches the second version listed in {@code If-Match}; the retry matches none. */
     @Test
     void retryWithSeveralVersionsInIfMatchGetsOriginalResult() throws Exception {
-        String version = sendAndGetEtag(request(1, "/set?key=listed&value=1"));
-        HttpRequest.Builder put = request(1, "/v1/kv/listed")
+        String version = sendAndGetEtag(requestBuilder(1, "/set?key=listed&value=1"));
+        HttpRequest.Builder put = requestBuilder(1, "/v1/kv/listed")
                 .PUT(BodyPublishers.ofString("2"))
                 .header("If-Match", "\"999999\", " + version)
                 .header("Idempotency-Key", "listed");
@@ -199,19 +214,19 @@ final class HttpWritesTest {
                 String encoded = URLEncoder.encode(requestId, ISO_8859_1);
                 for (int nodeId = 1; nodeId <= 3; nodeId++) {
                     HttpRequest.Builder append =
-                            request(nodeId, "/append?key=" + key + "&value=x&request-id=" + encoded);
-                    assertThat(send(append)).as(requestId).isEqualTo("200 ok");
+                            requestBuilder(nodeId, "/append?key=" + key + "&value=x&request-id=" + encoded);
+                    assertThat(sendForStatusAndBody(append)).as(requestId).isEqualTo("200 ok");
                 }
-                HttpRequest.Builder header = request(2, "/v1/kv/" + key).POST(BodyPublishers.ofString("x"));
+                HttpRequest.Builder header = requestBuilder(2, "/v1/kv/" + key).POST(BodyPublishers.ofString("x"));
                 if (requestId.length() < 100) {
-                    assertThat(send(header.header("Idempotency-Key", requestId)))
+                    assertThat(sendForStatusAndBody(header.header("Idempotency-Key", requestId)))
                             .isEqualTo("200 ok");
                 }
                 expected += "x";
-                assertThat(get(key)).as(requestId).isEqualTo("200 " + expected);
+                assertThat(getKeyOverHttp(key)).as(requestId).isEqualTo("200 " + expected);
             }
-            HttpRequest.Builder other = request(1, "/v1/kv/" + key).PUT(BodyPublishers.ofString("y"));
-            assertThat(send(other.header("Idempotency-Key", "order 66")))
+            HttpRequest.Builder other = requestBuilder(1, "/v1/kv/" + key).PUT(BodyPublishers.ofString("y"));
+            assertThat(sendForStatusAndBody(other.header("Idempotency-Key", "order 66")))
                     .isEqualTo(
                             "400 This request id was already used for another write, so nothing was written. Use a new id, or none.");
         }

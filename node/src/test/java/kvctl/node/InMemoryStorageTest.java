@@ -1,6 +1,6 @@
 package kvctl.node;
 
-import static kvctl.node.TestCluster.bytes;
+import static kvctl.node.TestCluster.utf8Bytes;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -76,21 +76,21 @@ class InMemoryStorageTest {
         int first = leader % 3 + 1;
         int second = first % 3 + 1;
         await().atMost(Duration.ofSeconds(20)) // Wait until the follower has data that it can lose.
-                .until(() -> cluster.replica(first, 1).lastApplied()
-                        >= cluster.replica(leader, 1).commitIndex());
+                .until(() -> cluster.replicaStatus(first, 1).lastApplied()
+                        >= cluster.replicaStatus(leader, 1).commitIndex());
         cluster.stop(first);
         cluster.stop(leader);
         await().atMost(Duration.ofSeconds(20))
-                .until(() -> !cluster.replica(second, 1).role().equals("leader"));
+                .until(() -> !cluster.replicaStatus(second, 1).role().equals("leader"));
         cluster.start(leader);
         cluster.start(first);
         await().pollInterval(Duration.ofMillis(50))
                 .during(Duration.ofMillis(1_500))
                 .atMost(Duration.ofSeconds(20))
                 .untilAsserted(() -> {
-                    assertThat(cluster.replica(leader, 1).role()).isEqualTo("forgetful");
-                    assertThat(cluster.replica(first, 1).role()).isEqualTo("forgetful");
-                    assertThat(cluster.replica(second, 1).role()).isNotEqualTo("leader");
+                    assertThat(cluster.replicaStatus(leader, 1).role()).isEqualTo("forgetful");
+                    assertThat(cluster.replicaStatus(first, 1).role()).isEqualTo("forgetful");
+                    assertThat(cluster.replicaStatus(second, 1).role()).isNotEqualTo("leader");
                 });
     }
 
@@ -99,7 +99,7 @@ class InMemoryStorageTest {
         start("heap: 32m");
         byte[] value = new byte[200_000];
         for (int i = 0; i < 10; i++) {
-            client.put(bytes("k" + i), value);
+            client.put(utf8Bytes("k" + i), value);
         }
         try (KvClient shortTimeoutClient = cluster.createClient(1_000)) {
             assertThat(writeUntilMemoryIsFull(shortTimeoutClient, value))
@@ -108,9 +108,9 @@ class InMemoryStorageTest {
                     .hasFieldOrPropertyWithValue("outcome", KvException.Outcome.NOT_APPLIED);
         }
         assertThat(cluster.status(1).store().lasts()).isFalse();
-        assertThat(client.get(bytes("k0")).value()).hasSize(value.length);
+        assertThat(client.get(utf8Bytes("k0")).value()).hasSize(value.length);
         for (int i = 0; i < 10; i++) {
-            client.delete(bytes("k" + i));
+            client.delete(utf8Bytes("k" + i));
         }
         client.put("a", "1");
         assertThat(client.get("a")).isEqualTo("1");
@@ -123,7 +123,7 @@ class InMemoryStorageTest {
     private static KvException writeUntilMemoryIsFull(KvClient client, byte[] value) {
         for (int i = 10; i < 200; i++) {
             try {
-                client.put(bytes("k" + i), value);
+                client.put(utf8Bytes("k" + i), value);
             } catch (KvException e) {
                 if (e.getMessage().contains("memory")) {
                     return e;

@@ -2,7 +2,7 @@ package kvctl.node;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
-import static kvctl.node.TestCluster.bytes;
+import static kvctl.node.TestCluster.utf8Bytes;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -102,16 +102,16 @@ class LargeValuesTest {
         put("worst", value);
 
         assertThat(Arrays.equals(readNextEventValue(events), value)).isTrue();
-        String[] response = get("/v1/kv/worst", ACCEPT_JSON).split("\r\n\r\n", 2);
+        String[] response = httpGet("/v1/kv/worst", ACCEPT_JSON).split("\r\n\r\n", 2);
         assertThat(response[0]).startsWith("HTTP/1.1 200").contains("Content-Length: " + response[1].length());
-        assertThat(Arrays.equals(parseValue(response[1]), value)).isTrue();
+        assertThat(Arrays.equals(parseValueFromJson(response[1]), value)).isTrue();
     }
 
     @Test
     void errorDoesNotEchoALargeRequest() throws IOException {
         String form = "\0".repeat(Limits.MAX_VALUE_BYTES) + "=1";
-        InputStream in = send("POST /set HTTP/1.0\r\nContent-Type: application/x-www-form-urlencoded\r\n" + ACCEPT_JSON
-                + "Content-Length: " + form.length() + "\r\n\r\n" + form);
+        InputStream in = sendOnNewConnection("POST /set HTTP/1.0\r\nContent-Type: application/x-www-form-urlencoded\r\n"
+                + ACCEPT_JSON + "Content-Length: " + form.length() + "\r\n\r\n" + form);
         String response = new String(in.readAllBytes(), ISO_8859_1);
         assertThat(response.length()).isLessThan(20_000);
         assertThat(response).startsWith("HTTP/1.1 400").contains("There is no parameter");
@@ -127,27 +127,27 @@ class LargeValuesTest {
             byte[] value = maxSizeValue('a' + i);
             put("shared", value);
             assertThat(Arrays.equals(readNextEventValue(healthy), value)).isTrue();
-            assertThat(get("/v1/kv/small", "")).startsWith("HTTP/1.1 200");
+            assertThat(httpGet("/v1/kv/small", "")).startsWith("HTTP/1.1 200");
         }
         // Each of these stalled watchers buffers a different value, so together they exceed the node's memory budget.
         for (int i = 0; i < 5; i++) {
             openWatch("own" + i);
             put("own" + i, maxSizeValue(0));
-            assertThat(get("/v1/kv/small", "")).startsWith("HTTP/1.1 200");
+            assertThat(httpGet("/v1/kv/small", "")).startsWith("HTTP/1.1 200");
         }
         await().atMost(Duration.ofMillis(TIMEOUT_MS))
                 .until(() -> Files.readString(node.stdoutFile()).contains("reads its events too slowly"));
         assertThat(unreadResponseBytes()).isLessThan(20 << 20);
-        put("shared", bytes("last"));
-        assertThat(readNextEventValue(healthy)).isEqualTo(bytes("last"));
+        put("shared", utf8Bytes("last"));
+        assertThat(readNextEventValue(healthy)).isEqualTo(utf8Bytes("last"));
     }
 
     @Test
-    void A2_clientsThatDoNotReadAreDisconnectedWhenTheyBlockReads() throws IOException {
+    void A2_stalledClientsAreDisconnectedWhenTheyBlockOtherReads() throws IOException {
         put("unread", maxSizeValue(0));
         for (int i = 0; i < 6; i++) {
-            InputStream in = send("GET /v1/kv/unread HTTP/1.0\r\n" + ACCEPT_JSON + "\r\n");
-            assertThat(readStatus(in)).isEqualTo(bytes("HTTP/1.1 200"));
+            InputStream in = sendOnNewConnection("GET /v1/kv/unread HTTP/1.0\r\n" + ACCEPT_JSON + "\r\n");
+            assertThat(readHttpStatusPrefix(in)).isEqualTo(utf8Bytes("HTTP/1.1 200"));
         }
         await().atMost(Duration.ofMillis(TIMEOUT_MS))
                 .until(() -> Files.readString(node.stdoutFile()).contains("does not read its responses"));
@@ -158,12 +158,12 @@ class LargeValuesTest {
     void largeMessageReachesManySubscribersInOrder() throws IOException {
         List<InputStream> subscribers = new ArrayList<>();
         for (int i = 0; i < 12; i++) {
-            subscribers.add(send("subscribe c\r\n"));
+            subscribers.add(sendOnNewConnection("subscribe c\r\n"));
             assertNextBytes(subscribers.get(i), "*3\r\n$9\r\nsubscribe\r\n$1\r\nc\r\n:1\r\n");
         }
         byte[] value = maxSizeValue(0xff);
-        client.txn(Txn.of(Txn.Write.publish(bytes("c"), value)));
-        client.txn(Txn.of(Txn.Write.publish(bytes("c"), bytes("next"))));
+        client.txn(Txn.of(Txn.Write.publish(utf8Bytes("c"), value)));
+        client.txn(Txn.of(Txn.Write.publish(utf8Bytes("c"), utf8Bytes("next"))));
 
         String head = "*3\r\n$7\r\nmessage\r\n$1\r\nc\r\n$";
         for (InputStream in : subscribers) {
@@ -177,12 +177,12 @@ class LargeValuesTest {
     void burstOfLargeMessagesCountsOnceAgainstMemoryBudget() throws IOException {
         List<InputStream> subscribers = new ArrayList<>();
         for (int i = 0; i < 40; i++) {
-            subscribers.add(send("subscribe b\r\n"));
+            subscribers.add(sendOnNewConnection("subscribe b\r\n"));
             assertNextBytes(subscribers.get(i), "*3\r\n$9\r\nsubscribe\r\n$1\r\nb\r\n:1\r\n");
         }
         String message = "m".repeat(40_000);
         Txn.Write[] burst = new Txn.Write[20];
-        Arrays.fill(burst, Txn.Write.publish(bytes("b"), bytes(message)));
+        Arrays.fill(burst, Txn.Write.publish(utf8Bytes("b"), utf8Bytes(message)));
         client.txn(Txn.of(burst));
 
         String expected = ("*3\r\n$7\r\nmessage\r\n$1\r\nb\r\n$40000\r\n" + message + "\r\n").repeat(burst.length);
@@ -198,7 +198,7 @@ class LargeValuesTest {
             put("{old}" + i, maxSizeValue(0));
             pipeline.append("set {old}").append(i).append(" new\r\n");
         }
-        assertNextBytes(send(pipeline.toString()), "+OK\r\n".repeat(4));
+        assertNextBytes(sendOnNewConnection(pipeline.toString()), "+OK\r\n".repeat(4));
         assertThat(client.get("{old}3")).isEqualTo("new");
     }
 
@@ -210,8 +210,8 @@ class LargeValuesTest {
             put("{w}busy", maxSizeValue('a'));
             assertThat(readNextEventValue(busy).length).isEqualTo(Limits.MAX_VALUE_BYTES);
         }
-        put("{w}idle", bytes("first"));
-        assertThat(readNextEventValue(idle)).isEqualTo(bytes("first"));
+        put("{w}idle", utf8Bytes("first"));
+        assertThat(readNextEventValue(idle)).isEqualTo(utf8Bytes("first"));
     }
 
     @Test
@@ -220,8 +220,8 @@ class LargeValuesTest {
             openWatch("idle");
         }
         for (String path : List.of("/v1/watch?key=idle", "/v1/events")) {
-            assertThat(get(path, "")).startsWith("HTTP/1.1 503");
-            assertThat(get(path, "Accept: text/event-stream\r\n"))
+            assertThat(httpGet(path, "")).startsWith("HTTP/1.1 503");
+            assertThat(httpGet(path, "Accept: text/event-stream\r\n"))
                     .startsWith("HTTP/1.1 200")
                     .contains("content-type: text/event-stream")
                     .endsWith("\r\n\r\nretry: 1000\n: Too many clients are watching n1.\n");
@@ -234,7 +234,7 @@ class LargeValuesTest {
         Set<Integer> usedShards = new HashSet<>();
         List<String> keys = new ArrayList<>();
         for (int i = 100; usedShards.size() < 7; i++) {
-            if (usedShards.add(Shards.forKey(bytes("scan:big" + i), shards))) {
+            if (usedShards.add(Shards.forKey(utf8Bytes("scan:big" + i), shards))) {
                 put("scan:big" + i, maxSizeValue(0));
                 keys.add("scan:big" + i);
             }
@@ -243,7 +243,7 @@ class LargeValuesTest {
 
         for (int i = 100; i < 120; i++) {
             for (String key : List.of("scan:a" + i, "scan:big" + i + "+", "scan:z" + i)) {
-                put(key, bytes("small"));
+                put(key, utf8Bytes("small"));
                 keys.add(key);
             }
         }
@@ -252,7 +252,7 @@ class LargeValuesTest {
 
     private static List<String> scanKeys(String prefix) {
         List<String> keys = new ArrayList<>();
-        Scan scan = client.scan(bytes(prefix), new byte[0], Long.MAX_VALUE);
+        Scan scan = client.scan(utf8Bytes(prefix), new byte[0], Long.MAX_VALUE);
         for (var rows = scan.next().join(); !rows.isEmpty(); rows = scan.next().join()) {
             assertThat(rows.stream().mapToInt(row -> row.value().length).sum()).isLessThanOrEqualTo(16 << 20);
             rows.forEach(row -> keys.add(new String(row.key(), UTF_8)));
@@ -267,14 +267,14 @@ class LargeValuesTest {
     }
 
     private static void put(String key, byte[] value) {
-        client.txn(Txn.of(Txn.Write.put(bytes(key), value)));
+        client.txn(Txn.of(Txn.Write.put(utf8Bytes(key), value)));
     }
 
     /**
      * Sends a request on a new connection and returns the response stream. The connection's small receive buffer forces
      * the node to buffer whatever the test does not read.
      */
-    private InputStream send(String request) throws IOException {
+    private InputStream sendOnNewConnection(String request) throws IOException {
         Socket socket = new Socket();
         sockets.add(socket);
         socket.setReceiveBufferSize(64 << 10);
@@ -284,14 +284,14 @@ class LargeValuesTest {
         return socket.getInputStream();
     }
 
-    private String get(String path, String headers) throws IOException {
-        try (InputStream in = send("GET " + path + " HTTP/1.0\r\n" + headers + "\r\n")) {
+    private String httpGet(String path, String headers) throws IOException {
+        try (InputStream in = sendOnNewConnection("GET " + path + " HTTP/1.0\r\n" + headers + "\r\n")) {
             return new String(in.readAllBytes(), ISO_8859_1);
         }
     }
 
     private long unreadResponseBytes() throws IOException {
-        return get("/metrics", "")
+        return httpGet("/metrics", "")
                 .lines()
                 .filter(line -> line.startsWith("kvctl_unread_answer_bytes"))
                 .mapToLong(line -> Long.parseLong(line.substring(line.lastIndexOf(' ') + 1)))
@@ -304,15 +304,15 @@ class LargeValuesTest {
         InputStream in = await().atMost(Duration.ofMillis(TIMEOUT_MS))
                 .pollDelay(Duration.ZERO)
                 .until(
-                        () -> send("GET /v1/watch?key=" + key + " HTTP/1.0\r\n\r\n"),
-                        response -> Arrays.equals(bytes("HTTP/1.1 200"), readStatus(response)));
+                        () -> sendOnNewConnection("GET /v1/watch?key=" + key + " HTTP/1.0\r\n\r\n"),
+                        response -> Arrays.equals(utf8Bytes("HTTP/1.1 200"), readHttpStatusPrefix(response)));
         for (int next = in.read(); next != '}'; next = in.read()) {
             assertThat(next).isNotNegative();
         }
         return in;
     }
 
-    private static byte[] readStatus(InputStream response) {
+    private static byte[] readHttpStatusPrefix(InputStream response) {
         try {
             return response.readNBytes("HTTP/1.1 200".length());
         } catch (IOException e) {
@@ -333,14 +333,14 @@ class LargeValuesTest {
                 .filter(line -> line.startsWith("data: "))
                 .findFirst()
                 .orElseThrow(() -> new AssertionError("the stream has ended"));
-        return parseValue(data.substring("data: ".length()));
+        return parseValueFromJson(data.substring("data: ".length()));
     }
 
-    private static byte[] parseValue(String json) throws IOException {
+    private static byte[] parseValueFromJson(String json) throws IOException {
         JsonNode fields = new ObjectMapper().readTree(json);
         assertThat(fields.has("version")).isTrue();
         return fields.has("value")
-                ? bytes(fields.get("value").textValue())
+                ? utf8Bytes(fields.get("value").textValue())
                 : fields.get("value_base64").binaryValue();
     }
 }

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import kvctl.protocol.Build;
+import kvctl.protocol.BuildInfo;
 import kvctl.storage.StorageException;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -20,19 +20,19 @@ final class LastBuildFileTest {
     @Test
     void storageErrorNamesBuildThatLastOpenedData() throws IOException {
         Files.writeString(data.resolve("build"), "9.0.0+28bc628d\n");
-        assertThat(new LastBuildFile(data).addBuildInfo(failure))
+        assertThat(new LastBuildFile(data).addBuildNamesToError(failure))
                 .hasMessage(
                         "use the newer release (kvctl 9.0.0+28bc628d opened the data last; this is %s)",
-                        Build.CURRENT.name());
+                        BuildInfo.CURRENT.versionWithCommit());
         new LastBuildFile(data).recordCurrentBuild();
-        assertThat(data.resolve("build")).hasContent(Build.CURRENT.name());
-        assertThat(new LastBuildFile(data).addBuildInfo(failure)).isSameAs(failure);
+        assertThat(data.resolve("build")).hasContent(BuildInfo.CURRENT.versionWithCommit());
+        assertThat(new LastBuildFile(data).addBuildNamesToError(failure)).isSameAs(failure);
     }
 
     @Test
     void missingOrCorruptBuildFileLeavesErrorUnchanged() throws IOException {
-        assertThat(new LastBuildFile(data).addBuildInfo(failure)).isSameAs(failure);
+        assertThat(new LastBuildFile(data).addBuildNamesToError(failure)).isSameAs(failure);
         Files.writeString(data.resolve("build"), "9.0.0+28b");
-        assertThat(new LastBuildFile(data).addBuildInfo(failure)).isSameAs(failure);
+        assertThat(new LastBuildFile(data).addBuildNamesToError(failure)).isSameAs(failure);
     }
 }

@@ -1,6 +1,6 @@
 package kvctl.node;
 
-import static kvctl.node.TestCluster.bytes;
+import static kvctl.node.TestCluster.utf8Bytes;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -68,7 +68,7 @@ class LinkFaultsTest {
     }
 
     @BeforeEach
-    void findLeader() {
+    void setUpInjectorAndRoles() {
         injector = new TestFaultInjector(cluster);
         client.put("a", "0");
         leader = cluster.awaitLeader(1);
@@ -128,7 +128,7 @@ class LinkFaultsTest {
                 .during(Duration.ofSeconds(2))
                 .until(() -> {
                     long before = last[0];
-                    last[0] = cluster.replica(third, 1).term();
+                    last[0] = cluster.replicaStatus(third, 1).term();
                     return last[0] == before;
                 });
     }
@@ -143,7 +143,7 @@ class LinkFaultsTest {
         assertThat(proxy.openConnectionCount(from, to)).isPositive();
 
         injector.inject("f1", "cut " + linkName(from, to));
-        long sent = proxy.bytesSentOnceIdle(from, to);
+        long sent = proxy.awaitIdleAndGetBytesSent(from, to);
         long other = proxy.bytesSent(to, from);
 
         for (int i = 0; i < 20; i++) {
@@ -167,8 +167,8 @@ class LinkFaultsTest {
         injector.heal("f1");
         injector.awaitLinkUp(from, to);
         eventually()
-                .until(() -> cluster.replica(follower, 1).lastApplied()
-                        >= cluster.replica(leader, 1).commitIndex() - 50);
+                .until(() -> cluster.replicaStatus(follower, 1).lastApplied()
+                        >= cluster.replicaStatus(leader, 1).commitIndex() - 50);
     }
 
     @Test
@@ -182,15 +182,16 @@ class LinkFaultsTest {
                 "cut " + linkName(third, leader));
         long sent = 0;
         for (int other : List.of(follower, third)) {
-            sent += proxy.bytesSentOnceIdle(leader, other) + proxy.bytesSentOnceIdle(other, leader);
+            sent += proxy.awaitIdleAndGetBytesSent(leader, other) + proxy.awaitIdleAndGetBytesSent(other, leader);
         }
         eventually()
                 .until(() -> List.of("leader")
-                                .contains(cluster.replica(follower, 1).role())
-                        || List.of("leader").contains(cluster.replica(third, 1).role()));
+                                .contains(cluster.replicaStatus(follower, 1).role())
+                        || List.of("leader")
+                                .contains(cluster.replicaStatus(third, 1).role()));
         awaitWrites(40);
         eventually()
-                .untilAsserted(() -> assertThat(cluster.replica(leader, 1).role())
+                .untilAsserted(() -> assertThat(cluster.replicaStatus(leader, 1).role())
                         .as("C2 R10")
                         .isNotEqualTo("leader"));
         assertThat(proxy.bytesSent(leader, follower)
@@ -226,9 +227,9 @@ class LinkFaultsTest {
         }
         awaitWrites(20);
         assertThat(injector.receivedProbes(leader, follower)).allMatch(number -> number < before);
-        long applied = cluster.replica(follower, 1).lastApplied();
+        long applied = cluster.replicaStatus(follower, 1).lastApplied();
         awaitWrites(20);
-        assertThat(cluster.replica(follower, 1).lastApplied()).isEqualTo(applied);
+        assertThat(cluster.replicaStatus(follower, 1).lastApplied()).isEqualTo(applied);
         injector.heal("f1");
         injector.awaitLinkUp(leader, follower);
     }
@@ -236,7 +237,7 @@ class LinkFaultsTest {
     @Test
     void A10_cutInjectedOnlyOnSenderBlocksMessages() throws Exception {
         injector.injectOnNode(leader, 0, "f1", "cut " + linkName(leader, follower));
-        long sent = proxy.bytesSentOnceIdle(leader, follower);
+        long sent = proxy.awaitIdleAndGetBytesSent(leader, follower);
         proxy.closeConnections(follower, leader);
         startLoad();
         long reverseBytes = proxy.bytesSent(follower, leader);
@@ -333,7 +334,7 @@ class LinkFaultsTest {
         byte[] value = new byte[1 << 20];
         try (KvClient shortTimeoutClient = cluster.createClient(2000)) {
             for (int i = 0; i < 30; i++) {
-                shortTimeoutClient.putAsync(bytes("big" + i), value);
+                shortTimeoutClient.putAsync(utf8Bytes("big" + i), value);
             }
             eventually().until(() -> injector.faultHitCount(leader, "f1") > 20);
             injector.awaitLinkUp(follower, third);
@@ -376,7 +377,7 @@ class LinkFaultsTest {
         injector.inject("f1", rules.toArray(String[]::new));
         StringBuilder expected = new StringBuilder();
         for (int i = 0; i < 60; i++) {
-            client.append(bytes("log"), bytes(i + ","));
+            client.append(utf8Bytes("log"), utf8Bytes(i + ","));
             expected.append(i).append(',');
             assertThat(client.get("log")).isEqualTo(expected.toString());
         }
@@ -384,9 +385,9 @@ class LinkFaultsTest {
                 .allSatisfy(rule -> assertThat(rule.lost()).isZero());
         injector.heal("f1");
         eventually().untilAsserted(() -> {
-            long applied = cluster.replica(leader, 1).commitIndex();
-            assertThat(cluster.replica(follower, 1).lastApplied()).isEqualTo(applied);
-            assertThat(cluster.replica(third, 1).lastApplied()).isEqualTo(applied);
+            long applied = cluster.replicaStatus(leader, 1).commitIndex();
+            assertThat(cluster.replicaStatus(follower, 1).lastApplied()).isEqualTo(applied);
+            assertThat(cluster.replicaStatus(third, 1).lastApplied()).isEqualTo(applied);
         });
         assertThat(client.get("log")).isEqualTo(expected.toString());
     }
@@ -402,9 +403,11 @@ class LinkFaultsTest {
         for (int round = 0; round < 2; round++) {
             int from = round == 0 ? leader : follower;
             int to = round == 0 ? follower : leader;
-            long connectCount = proxy.connectCount(from, to);
+            long connectCount = proxy.totalConnectionsOpened(from, to);
             proxy.flipBitInNextChunk(from, to);
-            eventually().until(() -> !proxy.isBitFlipPending(from, to) && proxy.connectCount(from, to) > connectCount);
+            eventually()
+                    .until(() ->
+                            !proxy.isBitFlipPending(from, to) && proxy.totalConnectionsOpened(from, to) > connectCount);
             awaitWrites(20);
             injector.awaitLinkUp(from, to);
         }
@@ -412,8 +415,9 @@ class LinkFaultsTest {
         load.get(60, TimeUnit.SECONDS);
         assertThat(client.get("load")).isEqualTo(Long.toString(writeCount.get() - 1));
         eventually()
-                .untilAsserted(() -> assertThat(cluster.replica(follower, 1).lastApplied())
-                        .isEqualTo(cluster.replica(leader, 1).commitIndex()));
+                .untilAsserted(
+                        () -> assertThat(cluster.replicaStatus(follower, 1).lastApplied())
+                                .isEqualTo(cluster.replicaStatus(leader, 1).commitIndex()));
     }
 
     @Test

@@ -28,7 +28,7 @@ class NodeDiagnosticsTest {
         return client.sightAsync(nodeId, after, 20_000).get(30, TimeUnit.SECONDS);
     }
 
-    private static NodeSight.Replica replica(NodeSight diagnostics) {
+    private static NodeSight.Replica replicaDiagnostics(NodeSight diagnostics) {
         return diagnostics.replicas().stream()
                 .filter(each -> each.groupId() == GROUP)
                 .findFirst()
@@ -41,7 +41,7 @@ class NodeDiagnosticsTest {
                 .toList();
     }
 
-    private static void await(Callable<Boolean> condition) {
+    private static void awaitCondition(Callable<Boolean> condition) {
         Awaitility.await().atMost(Duration.ofSeconds(40)).until(condition);
     }
 
@@ -63,7 +63,7 @@ class NodeDiagnosticsTest {
             injector.awaitLinkUp(other, third);
 
             NodeSight before = fetchDiagnostics(oldLeader, 0);
-            NodeSight.Replica leading = replica(before);
+            NodeSight.Replica leading = replicaDiagnostics(before);
             assertThat(leading.role()).isEqualTo("leader");
             assertThat(leading.electionMs()).isZero();
             assertThat(leading.writes()).isEqualTo(1);
@@ -72,7 +72,7 @@ class NodeDiagnosticsTest {
             assertThat(eventsOfKind(before, "leads"))
                     .extracting(NodeSight.Event::term)
                     .endsWith(leading.term());
-            NodeSight.Replica following = replica(fetchDiagnostics(other, 0));
+            NodeSight.Replica following = replicaDiagnostics(fetchDiagnostics(other, 0));
             assertThat(following.electionMs()).isBetween(3_000L, 5_999L);
             assertThat(following.electionLeftMs()).isBetween(1L, following.electionMs());
             long lastEvent = before.events().get(before.events().size() - 1).number();
@@ -84,7 +84,7 @@ class NodeDiagnosticsTest {
                     "cut n%d>n%d".formatted(other, oldLeader),
                     "cut n%d>n%d".formatted(oldLeader, third),
                     "cut n%d>n%d".formatted(third, oldLeader));
-            await(() -> !eventsOfKind(fetchDiagnostics(oldLeader, lastEvent), "steps-down")
+            awaitCondition(() -> !eventsOfKind(fetchDiagnostics(oldLeader, lastEvent), "steps-down")
                     .isEmpty());
             assertThat(fetchDiagnostics(oldLeader, lastEvent).events()).anySatisfy(event -> {
                 assertThat(event.kind()).isEqualTo("fault");
@@ -94,18 +94,20 @@ class NodeDiagnosticsTest {
                             .get(0)
                             .text())
                     .isEqualTo("no-majority");
-            await(() -> replica(fetchDiagnostics(other, 0)).role().equals("leader")
-                    || replica(fetchDiagnostics(third, 0)).role().equals("leader"));
+            awaitCondition(() -> replicaDiagnostics(fetchDiagnostics(other, 0))
+                            .role()
+                            .equals("leader")
+                    || replicaDiagnostics(fetchDiagnostics(third, 0)).role().equals("leader"));
 
             assertElectionReported(oldLeader, other, third, startNanos);
         }
     }
 
     private void assertElectionReported(int oldLeader, int other, int third, long startNanos) throws Exception {
-        int newLeader = replica(fetchDiagnostics(other, 0)).role().equals("leader") ? other : third;
+        int newLeader = replicaDiagnostics(fetchDiagnostics(other, 0)).role().equals("leader") ? other : third;
         int voter = other + third - newLeader;
         NodeSight winnerDiagnostics = fetchDiagnostics(newLeader, 0);
-        long term = replica(winnerDiagnostics).term();
+        long term = replicaDiagnostics(winnerDiagnostics).term();
         assertThat(eventsOfKind(winnerDiagnostics, "silence")).anySatisfy(silence -> {
             assertThat(silence.peerId()).isEqualTo(oldLeader);
             assertThat(silence.value())

@@ -60,7 +60,7 @@ class NodeFaultsTest {
     }
 
     @BeforeEach
-    void findLeader() {
+    void setUpInjectorAndRoles() {
         injector = new TestFaultInjector(cluster);
         client.put("a", "0");
         leader = cluster.awaitLeader(1);
@@ -249,7 +249,7 @@ class NodeFaultsTest {
     }
 
     @Test
-    void D12_fullDiskTransfersLeadershipAndFullClusterIsReadOnly() throws Exception {
+    void D12_leaderWithFullDiskStepsDownAndAllDisksFullMeansReadOnly() throws Exception {
         injector.inject("f1", "disk n" + leader + " full");
         // The leader with the full disk still handles this write if it arrives before the next disk space check.
         client.put("a", "1");
@@ -297,8 +297,8 @@ class NodeFaultsTest {
     void leaderWithSlowClockIsReplacedAndCanLeadAgainAfterHealing() throws Exception {
         injector.inject("f1", "clock n" + leader + " rate 0.01");
         eventually()
-                .until(() -> cluster.replica(other, 1).leaderId() != leader
-                        && cluster.replica(other, 1).leaderId() != 0);
+                .until(() -> cluster.replicaStatus(other, 1).leaderId() != leader
+                        && cluster.replicaStatus(other, 1).leaderId() != 0);
         client.put("a", "1");
         injector.heal("f1");
         eventually().ignoreExceptions().until(() -> {

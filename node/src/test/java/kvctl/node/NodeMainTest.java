@@ -70,7 +70,7 @@ class NodeMainTest {
             assertThat(exit).isEqualTo(NodeMain.EXIT_BAD_CONFIG);
         } finally {
             System.setErr(originalErr);
-            NodeLogTest.resetLoggingConfiguration();
+            NodeLoggingTest.resetLoggingConfiguration();
         }
         return stderr.toString(UTF_8).lines().toList();
     }

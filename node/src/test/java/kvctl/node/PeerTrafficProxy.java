@@ -80,7 +80,7 @@ final class PeerTrafficProxy implements AutoCloseable {
      * Waits until all peer connections opened by {@code from} are closed and none of its bytes are still passing
      * through the proxy, and then returns the result of {@link #bytesSent}.
      */
-    long bytesSentOnceIdle(int from, int to) {
+    long awaitIdleAndGetBytesSent(int from, int to) {
         long[] last = {-1};
         await().atMost(Duration.ofSeconds(20)).during(Duration.ofMillis(300)).until(() -> {
             boolean quiet = openConnectionCount(from, to) == 0 && last[0] == bytesSent(from, to);
@@ -103,7 +103,7 @@ final class PeerTrafficProxy implements AutoCloseable {
     }
 
     /** Returns the total number of peer connections that {@code from} has ever opened to {@code to}. */
-    long connectCount(int from, int to) {
+    long totalConnectionsOpened(int from, int to) {
         return connectCounts.get(new Link(from, to)).get();
     }
 
@@ -153,8 +153,8 @@ final class PeerTrafficProxy implements AutoCloseable {
                 bytesSent.get(link).addAndGet(first.length);
             }
             outbound.getOutputStream().write(first);
-            startDaemonThread(() -> forward(outbound, inbound, isPeer ? new Link(link.to, link.from) : null));
-            forward(inbound, outbound, isPeer ? link : null);
+            startDaemonThread(() -> forwardBytes(outbound, inbound, isPeer ? new Link(link.to, link.from) : null));
+            forwardBytes(inbound, outbound, isPeer ? link : null);
         } catch (IOException e) {
             // One end of the proxied connection is unavailable. The other end sees its connection close.
         } finally {
@@ -167,7 +167,7 @@ final class PeerTrafficProxy implements AutoCloseable {
      *
      * @param link the link to count the bytes for, or null for client traffic
      */
-    private void forward(Socket from, Socket to, Link link) {
+    private void forwardBytes(Socket from, Socket to, Link link) {
         byte[] buffer = new byte[64 << 10];
         try {
             InputStream in = from.getInputStream();

@@ -34,7 +34,7 @@ final class PipelineConnection implements AutoCloseable {
     }
 
     /** The RESP commands that can perform a put. Each one exercises a different code path in the node. */
-    private enum PutCommand {
+    private enum RespPutVariant {
         SET,
         SETEX,
         GETSET,
@@ -54,11 +54,11 @@ final class PipelineConnection implements AutoCloseable {
     }
 
     /** Sends gets, puts and appends as one pipeline, and returns the resulting history operations in the same order. */
-    List<Operation> send(List<Call> calls, RandomGenerator random) throws IOException {
-        List<PutCommand> puts = new ArrayList<>();
+    List<Operation> executePipeline(List<Call> calls, RandomGenerator random) throws IOException {
+        List<RespPutVariant> puts = new ArrayList<>();
         StringBuilder requests = new StringBuilder();
         for (Call call : calls) {
-            PutCommand put = random.nextBoolean() ? PutCommand.SET : PutCommand.values()[random.nextInt(4)];
+            RespPutVariant put = random.nextBoolean() ? RespPutVariant.SET : RespPutVariant.values()[random.nextInt(4)];
             puts.add(put);
             requests.append(protocol == Protocol.HTTP ? formatHttpRequest(call) : formatRespCommand(call, put));
         }
@@ -76,7 +76,7 @@ final class PipelineConnection implements AutoCloseable {
         return operations;
     }
 
-    private static String formatRespCommand(Call call, PutCommand put) {
+    private static String formatRespCommand(Call call, RespPutVariant put) {
         String command = switch (call.kind()) {
             case GET -> "GET %s";
             case APPEND -> "APPEND %s %s";
@@ -90,9 +90,9 @@ final class PipelineConnection implements AutoCloseable {
         return command.formatted(call.key(), call.argument()) + "\r\n";
     }
 
-    private List<Operation> readRespReply(Call call, PutCommand put) throws IOException {
+    private List<Operation> readRespReply(Call call, RespPutVariant put) throws IOException {
         boolean isPut = call.kind() == Operation.Kind.PUT;
-        if (isPut && put == PutCommand.MULTI) {
+        if (isPut && put == RespPutVariant.MULTI) {
             assertThat(List.of(readLine(), readLine())).containsExactly("+OK", "+QUEUED");
         }
         String line = readLine();
@@ -102,12 +102,12 @@ final class PipelineConnection implements AutoCloseable {
         }
         boolean hasSecondLine = line.startsWith("*") || line.startsWith("$") && !line.equals("$-1");
         String value = hasSecondLine ? readLine() : null;
-        if (isPut && put == PutCommand.GETSET) {
+        if (isPut && put == RespPutVariant.GETSET) {
             return List.of(
-                    completedOperation(Call.get(call.process(), call.key(), call.startNs()), value),
-                    completedOperation(call, null));
+                    toCompletedOperation(Call.get(call.process(), call.key(), call.startNs()), value),
+                    toCompletedOperation(call, null));
         }
-        return List.of(completedOperation(call, value));
+        return List.of(toCompletedOperation(call, value));
     }
 
     private static String formatHttpRequest(Call call) {
@@ -133,15 +133,15 @@ final class PipelineConnection implements AutoCloseable {
         }
         String body = new String(in.readNBytes(length), US_ASCII);
         return switch (status) {
-            case 200 -> completedOperation(call, body);
-            case 404 -> completedOperation(call, null);
+            case 200 -> toCompletedOperation(call, body);
+            case 404 -> toCompletedOperation(call, null);
             case 424 -> call.unknown();
             case 503 -> call.failed(System.nanoTime());
             default -> throw new AssertionError(call + " got the unexpected response " + status + " " + body);
         };
     }
 
-    private static Operation completedOperation(Call call, String value) {
+    private static Operation toCompletedOperation(Call call, String value) {
         return call.kind() == Operation.Kind.GET
                 ? call.read(System.nanoTime(), value, Operation.NOT_TOLD)
                 : call.written(System.nanoTime(), Operation.NOT_TOLD);

@@ -95,7 +95,7 @@ final class PipelineWorkload implements AutoCloseable {
                 connectionId = connections.incrementAndGet();
                 try (PipelineConnection connection = new PipelineConnection(protocol, node)) {
                     while (!stopped && !connection.isClosedByServer()) {
-                        operations.addAll(connection.send(generatePipeline(), random));
+                        operations.addAll(connection.executePipeline(generatePipeline(), random));
                         pipelines.incrementAndGet();
                     }
                 }
@@ -118,7 +118,7 @@ final class PipelineWorkload implements AutoCloseable {
                         left > 0;
                         left--) {
                     if (kind == 0) {
-                        calls.add(randomSharedKeyCall(startNs));
+                        calls.add(randomOperationOnSharedKey(startNs));
                     } else if (kind < 4) {
                         calls.add(Call.put(connectionId, randomKey("c" + connectionId), nextValue(), startNs));
                     } else {
@@ -129,7 +129,7 @@ final class PipelineWorkload implements AutoCloseable {
             return calls;
         }
 
-        private Call randomSharedKeyCall(long startNs) {
+        private Call randomOperationOnSharedKey(long startNs) {
             return switch (random.nextInt(4)) {
                 case 0 -> Call.put(connectionId, randomKey(SHARED_KEY_NAME), nextValue(), startNs);
                 case 1 -> Call.append(connectionId, randomKey(SHARED_KEY_NAME), nextValue(), startNs);

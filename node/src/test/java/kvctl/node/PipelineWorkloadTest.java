@@ -57,17 +57,17 @@ final class PipelineWorkloadTest {
 
     @Test
     void E13_generatedPipelinesKeepTheirOrderUnderFaults() throws Exception {
-        runAndCheck(Long.getLong("kvctl.seed", 1));
+        runWorkloadAndCheckHistory(Long.getLong("kvctl.seed", 1));
     }
 
     @Tag("long")
     @ParameterizedTest
     @ValueSource(longs = {2, 3, 4})
     void generatedPipelinesKeepTheirOrderWithMoreSeeds(long seed) throws Exception {
-        runAndCheck(seed);
+        runWorkloadAndCheckHistory(seed);
     }
 
-    private void runAndCheck(long seed) throws Exception {
+    private void runWorkloadAndCheckHistory(long seed) throws Exception {
         List<Operation> operations = recordHistory(new SplittableRandom(seed));
         Verdict verdict = Linearizability.check(new History(operations));
         assertThat(verdict.kind()).as("seed %d: %s", seed, verdict).isNotEqualTo(Verdict.Kind.VIOLATED);
@@ -96,7 +96,7 @@ final class PipelineWorkloadTest {
             try (PipelineWorkload clients = new PipelineWorkload(cluster.topology.nodes(), random)) {
                 workload = clients;
                 for (Fault fault : faults) {
-                    inject(fault, random);
+                    injectFault(fault, random);
                     injector.heal("");
                     cluster.awaitLeader(1);
                     cluster.awaitLeader(2);
@@ -107,7 +107,7 @@ final class PipelineWorkloadTest {
         }
     }
 
-    private void inject(Fault fault, SplittableRandom random) throws Exception {
+    private void injectFault(Fault fault, SplittableRandom random) throws Exception {
         int groupId = random.nextInt(1, 3);
         int leader = cluster.awaitLeader(groupId);
         int other = otherNode(leader, random);
@@ -154,7 +154,7 @@ final class PipelineWorkloadTest {
     /** Moves the shard to the other group and back, so that later phases still use both groups. */
     private void moveShard(String tag) {
         ShardMap map = admin.await(admin.mapAsync());
-        int shardId = Shards.forKey(TestCluster.bytes(tag), map.shardGroups().length);
+        int shardId = Shards.forKey(TestCluster.utf8Bytes(tag), map.shardGroups().length);
         int owner = map.shardGroups()[shardId];
         for (int groupId : List.of(3 - owner, owner)) {
             retryUntil(() -> {

@@ -12,7 +12,7 @@ import kvctl.client.Credentials;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Frame;
-import kvctl.protocol.Frames;
+import kvctl.protocol.FrameCodec;
 import kvctl.protocol.Hello;
 import kvctl.protocol.Limits;
 import kvctl.protocol.ProtocolException;
@@ -54,8 +54,8 @@ final class RawClient implements AutoCloseable {
 
     static RawClient connect(Topology.Node node, Credentials credentials) throws IOException, ProtocolException {
         RawClient client = new RawClient(node, credentials.open());
-        client.send(Hello.ofClient("", "test").withToken(credentials.token()));
-        client.receive();
+        client.sendFrame(Hello.ofClient("", "test").withToken(credentials.token()));
+        client.receiveFrame();
         return client;
     }
 
@@ -65,7 +65,7 @@ final class RawClient implements AutoCloseable {
      */
     static RawClient connectColocated(Topology.Node node, int colocatedNodeId) throws IOException {
         RawClient client = new RawClient(node);
-        client.send(Hello.ofClient("", "test").placedAt(colocatedNodeId));
+        client.sendFrame(Hello.ofClient("", "test").placedAt(colocatedNodeId));
         return client;
     }
 
@@ -84,16 +84,16 @@ final class RawClient implements AutoCloseable {
         return readToEnd();
     }
 
-    void send(Frame frame) throws IOException {
+    void sendFrame(Frame frame) throws IOException {
         BytesWriter out = new BytesWriter();
-        Frames.write(out, frame);
+        FrameCodec.write(out, frame);
         sendBytes(out.toBytes());
     }
 
     /** Sends a request without waiting for the response, and returns the request's correlation id. */
     long sendRequest(Request request, long timeLeftMs) throws IOException {
         lastCorrelationId++;
-        send(new Frame.Ask(lastCorrelationId, timeLeftMs, request));
+        sendFrame(new Frame.Ask(lastCorrelationId, timeLeftMs, request));
         return lastCorrelationId;
     }
 
@@ -103,21 +103,21 @@ final class RawClient implements AutoCloseable {
 
     Response awaitResponse(long id) throws IOException, ProtocolException {
         while (!bufferedResponses.containsKey(id)) {
-            Frame.Answer frame = (Frame.Answer) receive();
+            Frame.Answer frame = (Frame.Answer) receiveFrame();
             bufferedResponses.put(frame.correlationId(), frame.response());
         }
         return bufferedResponses.remove(id);
     }
 
     /** Reads the next frame. Throws an exception at the end of the stream. */
-    Frame receive() throws IOException, ProtocolException {
-        byte[] header = new byte[Frames.HEADER_BYTES];
+    Frame receiveFrame() throws IOException, ProtocolException {
+        byte[] header = new byte[FrameCodec.HEADER_BYTES];
         in.readFully(header);
-        int length = Frames.readBodyLength(header, 0, Limits.MAX_FRAME_BYTES);
-        byte[] frameBytes = new byte[Frames.HEADER_BYTES + length];
+        int length = FrameCodec.readBodyLength(header, 0, Limits.MAX_FRAME_BYTES);
+        byte[] frameBytes = new byte[FrameCodec.HEADER_BYTES + length];
         System.arraycopy(header, 0, frameBytes, 0, header.length);
         in.readFully(frameBytes, header.length, length);
-        return Frames.read(frameBytes, header.length, length);
+        return FrameCodec.read(frameBytes, header.length, length);
     }
 
     /** Returns true if no byte arrives within 300 ms and the connection stays open. */
@@ -132,7 +132,7 @@ final class RawClient implements AutoCloseable {
         }
     }
 
-    void skip(int bytes) throws IOException {
+    void skipBytes(int bytes) throws IOException {
         in.skipNBytes(bytes);
     }
 

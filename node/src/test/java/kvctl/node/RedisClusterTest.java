@@ -50,12 +50,12 @@ final class RedisClusterTest {
      * A client that writes keys and reads them back until it is stopped. It records the last acknowledged value of each
      * key.
      */
-    private record Worker(
+    private record ReadWriteWorker(
             String name,
             BiConsumer<String, String> set,
             Function<String, String> get,
             Map<String, String> acknowledged) {
-        Worker(String name, BiConsumer<String, String> set, Function<String, String> get) {
+        ReadWriteWorker(String name, BiConsumer<String, String> set, Function<String, String> get) {
             this(name, set, get, new ConcurrentSkipListMap<>());
         }
 
@@ -123,14 +123,15 @@ final class RedisClusterTest {
                     .build()) {
                 RedisAdvancedClusterCommands<String, String> commands =
                         lettuce.connect().sync();
-                List<Worker> workers =
-                        List.of(new Worker("j", jedis::set, jedis::get), new Worker("l", commands::set, commands::get));
+                List<ReadWriteWorker> workers = List.of(
+                        new ReadWriteWorker("j", jedis::set, jedis::get),
+                        new ReadWriteWorker("l", commands::set, commands::get));
                 runWorkersThroughFailoverAndMigration(cluster, workers);
-                for (Worker worker : workers) {
+                for (ReadWriteWorker worker : workers) {
                     assertThat(worker.acknowledged()).hasSize(50);
                     worker.acknowledged()
-                            .forEach((key, value) -> assertThat(
-                                            Worker.withRetry(() -> worker.get().apply(key)))
+                            .forEach((key, value) -> assertThat(ReadWriteWorker.withRetry(
+                                            () -> worker.get().apply(key)))
                                     .isEqualTo(value));
                 }
             } finally {
@@ -178,10 +179,11 @@ final class RedisClusterTest {
                 });
             }
             eventually()
-                    .untilAsserted(() -> assertThat(countKeysAt(cluster, first) + countKeysAt(cluster, second))
+                    .untilAsserted(() -> assertThat(
+                                    countKeysListedByNode(cluster, first) + countKeysListedByNode(cluster, second))
                             .isEqualTo(100));
             eventually()
-                    .untilAsserted(() -> assertThat(countKeysAt(cluster, follower))
+                    .untilAsserted(() -> assertThat(countKeysListedByNode(cluster, follower))
                             .as("keys replicated on the follower")
                             .isEqualTo(100));
             assertThat(replicationInfo(cluster, first)).contains("role:master\r\n", "connected_slaves:2\r\n");
@@ -197,9 +199,10 @@ final class RedisClusterTest {
             putTestKeys(client);
             assignLeaders(cluster, client, Map.of(ShardMap.CONTROLLER, 1, 1, 1, 2, 2));
             eventually()
-                    .untilAsserted(() -> assertThat(countKeysAt(cluster, 1) + countKeysAt(cluster, 2))
-                            .isEqualTo(100));
-            int otherMasterKeys = countKeysAt(cluster, 2);
+                    .untilAsserted(
+                            () -> assertThat(countKeysListedByNode(cluster, 1) + countKeysListedByNode(cluster, 2))
+                                    .isEqualTo(100));
+            int otherMasterKeys = countKeysListedByNode(cluster, 2);
             try (Jedis jedis = connectJedis(cluster.node(1))) {
                 jedis.clusterShards();
                 assertThat(jedis.flushAll()).isEqualTo("OK");
@@ -218,16 +221,20 @@ final class RedisClusterTest {
                 KvClient client = cluster.createClient(30_000)) {
             putTestKeys(client);
             assignLeaders(cluster, client, Map.of(1, 1, 2, 1));
-            eventually().untilAsserted(() -> assertThat(countKeysAt(cluster, 1)).isEqualTo(100));
+            eventually()
+                    .untilAsserted(
+                            () -> assertThat(countKeysListedByNode(cluster, 1)).isEqualTo(100));
             try (Jedis before = connectJedis(cluster.node(1));
                     Jedis atOtherNode = connectJedis(cluster.node(2))) {
                 before.ping();
                 atOtherNode.ping();
                 assignLeaders(cluster, client, Map.of(1, 1, 2, 2));
                 eventually()
-                        .untilAsserted(() -> assertThat(countKeysAt(cluster, 1)).isBetween(1, 99));
+                        .untilAsserted(() ->
+                                assertThat(countKeysListedByNode(cluster, 1)).isBetween(1, 99));
                 eventually()
-                        .untilAsserted(() -> assertThat(countKeysAt(cluster, 2)).isBetween(1, 99));
+                        .untilAsserted(() ->
+                                assertThat(countKeysListedByNode(cluster, 2)).isBetween(1, 99));
                 for (Jedis old : List.of(before, atOtherNode)) {
                     assertThat(old.keys("*").size()).isEqualTo(100);
                     assertThat(old.scan("0", new ScanParams().count(1000)).getResult())
@@ -236,7 +243,9 @@ final class RedisClusterTest {
                 assertThatThrownBy(before::flushAll).hasMessageStartingWith("ERR the masters have changed");
                 assertThat(countAllKeys(client)).isEqualTo(100);
                 before.clusterShards();
-                assertThat(before.keys("*")).as("after refreshing the topology").hasSize(countKeysAt(cluster, 1));
+                assertThat(before.keys("*"))
+                        .as("after refreshing the topology")
+                        .hasSize(countKeysListedByNode(cluster, 1));
             }
         }
     }
@@ -251,9 +260,13 @@ final class RedisClusterTest {
                 KvClient client = cluster.createClient(30_000)) {
             putTestKeys(client);
             assignLeaders(cluster, client, Map.of(1, 1, 2, 1));
-            eventually().untilAsserted(() -> assertThat(countKeysAt(cluster, 1)).isEqualTo(100));
+            eventually()
+                    .untilAsserted(
+                            () -> assertThat(countKeysListedByNode(cluster, 1)).isEqualTo(100));
             assignLeaders(cluster, client, Map.of(1, 1, 2, 3));
-            eventually().untilAsserted(() -> assertThat(countKeysAt(cluster, 1)).isBetween(1, 99));
+            eventually()
+                    .untilAsserted(
+                            () -> assertThat(countKeysListedByNode(cluster, 1)).isBetween(1, 99));
             try (Jedis late = connectJedis(cluster.node(1))) {
                 assertThat(late.keys("*")).hasSize(100);
                 assertThatThrownBy(late::flushAll).hasMessageContaining("send CLUSTER SLOTS");
@@ -347,7 +360,7 @@ final class RedisClusterTest {
     }
 
     /** Returns the number of keys that the node lists for a client that has just fetched the cluster topology. */
-    private static int countKeysAt(TestCluster cluster, int nodeId) {
+    private static int countKeysListedByNode(TestCluster cluster, int nodeId) {
         try (Jedis jedis = connectJedis(cluster.node(nodeId))) {
             jedis.clusterShards();
             int keys = jedis.keys("*").size();
@@ -362,7 +375,7 @@ final class RedisClusterTest {
         }
     }
 
-    private static void runWorkersThroughFailoverAndMigration(TestCluster cluster, List<Worker> workers)
+    private static void runWorkersThroughFailoverAndMigration(TestCluster cluster, List<ReadWriteWorker> workers)
             throws Exception {
         AtomicBoolean stop = new AtomicBoolean();
         List<CompletableFuture<Integer>> running = new ArrayList<>();
@@ -383,8 +396,8 @@ final class RedisClusterTest {
         }
     }
 
-    private static void awaitProgress(List<Worker> workers) {
-        for (Worker worker : workers) {
+    private static void awaitProgress(List<ReadWriteWorker> workers) {
+        for (ReadWriteWorker worker : workers) {
             Map<String, String> before = Map.copyOf(worker.acknowledged());
             eventually()
                     .until(() -> worker.acknowledged().size() == 50

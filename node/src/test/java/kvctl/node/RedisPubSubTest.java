@@ -167,7 +167,7 @@ final class RedisPubSubTest {
             for (int i = 0; i < 60 && receivers == 2; i++) {
                 receivers = publisher.publish("big", message);
                 sendAndExpect(reader, "", "*3 $7 message $3 big $1048576");
-                reader.skip(message.length() + 2);
+                reader.skipBytes(message.length() + 2);
                 assertThat(cluster.queuedResponseBytes(1)).isLessThan(20 << 20);
             }
             assertThat(receivers).isOne();
@@ -179,7 +179,7 @@ final class RedisPubSubTest {
         try (RawClient subscriber = new RawClient(cluster.node(3));
                 KvClient client = cluster.createClient(TIMEOUT.toMillis())) {
             List<byte[]> keys = Stream.of("{gap}1", "{gap}2", "{gap}3")
-                    .map(TestCluster::bytes)
+                    .map(TestCluster::utf8Bytes)
                     .toList();
             keys.forEach(key -> client.txn(Txn.of(Txn.Write.put(key, new byte[1_500_000]))));
             sendAndExpect(subscriber, "subscribe gap\r\n", "*3 $9 subscribe $3 gap :1");

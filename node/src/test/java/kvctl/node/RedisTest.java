@@ -339,7 +339,7 @@ final class RedisTest {
      * Stores a value of the given size under a key whose leader is n2, so that n1 has to fetch it remotely, and returns
      * the key.
      */
-    private static byte[] putRemoteValue(Jedis jedis, int bytes) {
+    private static byte[] putValueOnRemoteNode(Jedis jedis, int bytes) {
         byte[] key = "{0}far".getBytes(UTF_8);
         jedis.set(key, new byte[bytes]);
         return key;
@@ -422,7 +422,7 @@ final class RedisTest {
     void A1_proxiedRepliesCountAgainstMemoryBudget() throws Exception {
         List<RawClient> greedy = new ArrayList<>();
         try (Jedis jedis = connectJedis(RedisProtocol.RESP2)) {
-            String key = new String(putRemoteValue(jedis, Limits.MAX_VALUE_BYTES), UTF_8);
+            String key = new String(putValueOnRemoteNode(jedis, Limits.MAX_VALUE_BYTES), UTF_8);
             for (int i = 0; i < 30; i++) {
                 greedy.add(new RawClient(cluster.node(1)));
                 greedy.get(i).sendBytes(("get " + key + "\r\n").repeat(3).getBytes(UTF_8));
@@ -445,7 +445,7 @@ final class RedisTest {
     void A1_multiKeyCommandNeitherExhaustsMemoryNorBlocksNode() throws Exception {
         try (Jedis jedis = connectJedis(RedisProtocol.RESP2);
                 Jedis other = connectJedis(RedisProtocol.RESP2)) {
-            byte[][] large = Collections.nCopies(3, putRemoteValue(jedis, Limits.MAX_VALUE_BYTES))
+            byte[][] large = Collections.nCopies(3, putValueOnRemoteNode(jedis, Limits.MAX_VALUE_BYTES))
                     .toArray(byte[][]::new);
             assertThatThrownBy(() -> jedis.mget(large)).hasMessageContaining("request fewer keys at a time");
             String[] many = IntStream.range(0, 66_000).mapToObj(i -> "{3}" + i).toArray(String[]::new);

@@ -56,7 +56,7 @@ final class RedisTransactionsTest {
     @Test
     void E13_watchersSeeEveryPipelinedSetInOrder() throws IOException {
         try (KvClient client = cluster.createClient(60_000);
-                Watch watch = client.watch(KeyEvent.Scope.PREFIX, TestCluster.bytes("{batch}"), null)) {
+                Watch watch = client.watch(KeyEvent.Scope.PREFIX, TestCluster.utf8Bytes("{batch}"), null)) {
             client.await(watch.begun());
             assertThat(runPipeline("set {batch}b 1, set {batch}a 2, set {batch}b 3, set {batch}b 4, set {batch}c 5"))
                     .isEqualTo("+OK +OK +OK +OK +OK");
@@ -188,7 +188,7 @@ final class RedisTransactionsTest {
     void concurrentTransfersOnTwoNodesPreserveTotalBalance() {
         List<CompletableFuture<Void>> clients = IntStream.range(0, 4)
                 .mapToObj(i ->
-                        CompletableFuture.runAsync(() -> runTransfers(1 + i % 2), task -> new Thread(task).start()))
+                        CompletableFuture.runAsync(() -> runBankTransfers(1 + i % 2), task -> new Thread(task).start()))
                 .toList();
         clients.forEach(CompletableFuture::join);
         try (Jedis jedis = connectJedis(1)) {
@@ -196,7 +196,7 @@ final class RedisTransactionsTest {
         }
     }
 
-    private static void runTransfers(int nodeId) {
+    private static void runBankTransfers(int nodeId) {
         try (Jedis jedis = connectJedis(nodeId)) {
             for (int i = 0; i < 10; i++) {
                 Transaction txn = jedis.multi();

@@ -69,7 +69,7 @@ final class ReleasedHttpTest {
 
     @Test
     void everyReleasedRouteHasRecordedFieldsOrIsExempt() throws IOException {
-        Map<String, Set<String>> released = new ReleasedNames(GOLDEN_FILE).namesByHeading();
+        Map<String, Set<String>> released = new ReleasedNames(GOLDEN_FILE).releasedNamesBySection();
 
         Set<String> unpinned = new HashSet<>(released.get(ROUTES_HEADING));
         unpinned.removeAll(ROUTES_WITHOUT_JSON.keySet());
@@ -90,7 +90,7 @@ final class ReleasedHttpTest {
             recordKeyRoutes();
             recordTransactions();
             recordErrorResponses();
-            recordOtherRoutes();
+            recordNonDataRoutes();
             recordWatchEvents();
             recordTerminatedWatch();
         }
@@ -151,21 +151,21 @@ final class ReleasedHttpTest {
                         .toList());
     }
 
-    private void recordOtherRoutes() throws Exception {
+    private void recordNonDataRoutes() throws Exception {
         for (String route : ROUTES_WITHOUT_JSON.keySet()) {
             send("GET " + route, "", 200, BodyHandlers.discarding());
             names.addCurrentNames(ROUTES_HEADING, List.of(route));
         }
         recordResponseFields("GET /v1/config", "", 200);
         await().atMost(TIMEOUT).pollInSameThread().until(() -> {
-            String status = get(cluster.awaitLeader(1), "/v1/status", BodyHandlers.ofString());
+            String status = httpGetBody(cluster.awaitLeader(1), "/v1/status", BodyHandlers.ofString());
             names.addJsonFields("GET /v1/status -> 200", status);
             return LEADER_PEERS_PATTERN.matcher(status).find();
         });
         try (TestFaultInjector injector = new TestFaultInjector(cluster)) {
             injector.inject("f1", "delay n1>n2 1ms", "delay n2>n1 1ms");
             await().atMost(TIMEOUT).pollInSameThread().until(() -> {
-                try (Stream<String> lines = get(cluster.awaitLeader(1), "/v1/events", BodyHandlers.ofLines())) {
+                try (Stream<String> lines = httpGetBody(cluster.awaitLeader(1), "/v1/events", BodyHandlers.ofLines())) {
                     String data = recordEvents("GET /v1/events", lines.iterator(), "map", "faults", "entries", "sight");
                     return LEADER_PEERS_PATTERN.matcher(data).find();
                 }
@@ -253,7 +253,7 @@ final class ReleasedHttpTest {
      */
     private <T> HttpResponse<T> send(String request, String body, int status, BodyHandler<T> handler) {
         String[] methodAndPath = request.split(" ", 2);
-        HttpRequest.Builder builder = request(1, methodAndPath[1])
+        HttpRequest.Builder builder = jsonRequestBuilder(1, methodAndPath[1])
                 .method(methodAndPath[0], body.isEmpty() ? BodyPublishers.noBody() : BodyPublishers.ofString(body));
         if (status != 202) {
             // Status 202 requires a write without a request id, because a write with an id waits for a quorum.
@@ -265,12 +265,14 @@ final class ReleasedHttpTest {
                 .until(() -> client.send(builder.build(), handler), response -> response.statusCode() == status);
     }
 
-    private <T> T get(int nodeId, String path, BodyHandler<T> handler) throws IOException, InterruptedException {
-        return HttpRetries.sendWithRetry(client, request(nodeId, path).build(), handler)
+    private <T> T httpGetBody(int nodeId, String path, BodyHandler<T> handler)
+            throws IOException, InterruptedException {
+        return HttpRetries.sendWithRetry(
+                        client, jsonRequestBuilder(nodeId, path).build(), handler)
                 .body();
     }
 
-    private HttpRequest.Builder request(int nodeId, String path) {
+    private HttpRequest.Builder jsonRequestBuilder(int nodeId, String path) {
         return HttpRequest.newBuilder(
                         URI.create("http://" + cluster.node(nodeId).address() + path))
                 .header("Accept", "application/json");

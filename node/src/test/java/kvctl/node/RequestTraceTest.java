@@ -1,6 +1,6 @@
 package kvctl.node;
 
-import static kvctl.node.TestCluster.bytes;
+import static kvctl.node.TestCluster.utf8Bytes;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -38,7 +38,7 @@ class RequestTraceTest {
                 KvClient client = cluster.createClient(20_000)) {
             client.put("a", "0");
             long startNs = System.nanoTime();
-            Result put = client.await(Ways.send(client, 7, "put", bytes("a"), bytes("1")));
+            Result put = client.await(Ways.send(client, 7, "put", utf8Bytes("a"), utf8Bytes("1")));
             long totalUs = (System.nanoTime() - startNs) / 1_000;
             int leader = put.nodeId();
             await().atMost(Duration.ofSeconds(30))
@@ -56,9 +56,9 @@ class RequestTraceTest {
                     .filteredOn(step -> step.kind().equals("answered"))
                     .allMatch(step -> step.atUs() <= totalUs);
 
-            assertThat(client.await(Ways.send(client, 8, "get", bytes("a"), null))
+            assertThat(client.await(Ways.send(client, 8, "get", utf8Bytes("a"), null))
                             .value())
-                    .isEqualTo(bytes("1"));
+                    .isEqualTo(utf8Bytes("1"));
             assertThat(stepKinds(fetchTrace(client, leader, 8)))
                     .containsExactly("taken", "sent", "confirmed", "read", "answered");
             assertThat(fetchTrace(client, leader, 9)).isEqualTo(Way.UNKNOWN);
@@ -66,7 +66,7 @@ class RequestTraceTest {
             cluster.stop(leader % 3 + 1);
             cluster.stop((leader + 1) % 3 + 1);
             client.setRequestTimeoutMs(1_000);
-            assertThatThrownBy(() -> client.await(Ways.send(client, 10, "append", bytes("a"), bytes("2"))))
+            assertThatThrownBy(() -> client.await(Ways.send(client, 10, "append", utf8Bytes("a"), utf8Bytes("2"))))
                     .isInstanceOf(KvException.class);
             client.setRequestTimeoutMs(20_000);
             await().atMost(Duration.ofSeconds(30))

@@ -1,6 +1,6 @@
 package kvctl.node;
 
-import static kvctl.node.TestCluster.bytes;
+import static kvctl.node.TestCluster.utf8Bytes;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
@@ -51,14 +51,14 @@ class ShardSnapshotReadTest {
     private void writeAllKeys(String value) {
         List<java.util.concurrent.CompletableFuture<Result>> all = new ArrayList<>();
         for (int i = 0; i < KEY_COUNT; i++) {
-            all.add(client.putAsync(bytes("{" + hashTagOfShard() + "}" + i), bytes(value)));
+            all.add(client.putAsync(utf8Bytes("{" + hashTagOfShard() + "}" + i), utf8Bytes(value)));
         }
         all.forEach(client::await);
     }
 
     private static String hashTagOfShard() {
         int tag = 0;
-        while (kvctl.protocol.Shards.forKey(bytes("" + tag), 8) != SHARD) {
+        while (kvctl.protocol.Shards.forKey(utf8Bytes("" + tag), 8) != SHARD) {
             tag++;
         }
         return "" + tag;
@@ -89,7 +89,7 @@ class ShardSnapshotReadTest {
         assertThat(firstPage.page().rows().size() + lastPage.page().rows().size())
                 .isEqualTo(KEY_COUNT);
         assertThat(lastPage.page().rows())
-                .allSatisfy(row -> assertThat(row.value()).isEqualTo(bytes("before")));
+                .allSatisfy(row -> assertThat(row.value()).isEqualTo(utf8Bytes("before")));
         assertThat(lastPage.page().more()).isFalse();
         KvException closedError = catchThrowableOfType(
                 KvException.class, () -> readPage(first.nodeId(), firstPage.viewId(), nextStartKey(firstPage)));
@@ -103,7 +103,7 @@ class ShardSnapshotReadTest {
             Response.ViewPage page =
                     (Response.ViewPage) readPage(nodeId, 0, EMPTY_KEY).response();
             assertThat(page.page().rows())
-                    .allSatisfy(row -> assertThat(row.value()).isEqualTo(bytes("after")));
+                    .allSatisfy(row -> assertThat(row.value()).isEqualTo(utf8Bytes("after")));
         }
     }
 

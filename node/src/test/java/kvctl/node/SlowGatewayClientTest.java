@@ -38,7 +38,7 @@ final class SlowGatewayClientTest {
         // The request timeout is longer than the time for which stalled clients can hold reserved memory.
         String settings = "{ heartbeat: 50ms, election: 300ms }\nanswer_within: 60s";
         cluster = new TestCluster(directory, 1, "{ g1: [n1] }", settings)
-                .withStallTimeout(STALL_TIMEOUT_MS)
+                .withClientStallTimeout(STALL_TIMEOUT_MS)
                 .startAll();
         cluster.awaitLeader(1);
     }

@@ -1,6 +1,6 @@
 package kvctl.node;
 
-import static kvctl.node.TestCluster.bytes;
+import static kvctl.node.TestCluster.utf8Bytes;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -33,7 +33,7 @@ class SnapshotCatchUpTest {
                 cluster.stop(3);
                 List<CompletableFuture<Result>> puts = new ArrayList<>();
                 for (int i = 0; i < 5000; i++) {
-                    puts.add(client.putAsync(bytes("k" + i % 700), bytes("v" + i)));
+                    puts.add(client.putAsync(utf8Bytes("k" + i % 700), utf8Bytes("v" + i)));
                 }
                 puts.forEach(client::await);
                 // Write the key once more to get a known final value, because the earlier puts were concurrent and may
@@ -42,13 +42,14 @@ class SnapshotCatchUpTest {
                 int leader = cluster.awaitLeader(1);
                 await("log dropped")
                         .atMost(Duration.ofSeconds(30))
-                        .until(() -> cluster.replica(leader, 1).firstLogIndex() > 1000);
+                        .until(() -> cluster.replicaStatus(leader, 1).firstLogIndex() > 1000);
 
                 cluster.start(3);
                 await().atMost(Duration.ofSeconds(60))
-                        .untilAsserted(() -> assertThat(cluster.replica(3, 1).lastApplied())
-                                .isEqualTo(cluster.replica(leader, 1).commitIndex()));
-                assertThat(cluster.replica(3, 1).keys()).isEqualTo(701);
+                        .untilAsserted(() -> assertThat(
+                                        cluster.replicaStatus(3, 1).lastApplied())
+                                .isEqualTo(cluster.replicaStatus(leader, 1).commitIndex()));
+                assertThat(cluster.replicaStatus(3, 1).keys()).isEqualTo(701);
 
                 cluster.stop(leader);
                 assertThat(client.get("early")).isEqualTo("1");

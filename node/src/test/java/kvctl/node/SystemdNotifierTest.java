@@ -18,25 +18,25 @@ class SystemdNotifierTest {
     private final SystemdNotifier notifier =
             new SystemdNotifier((argument, status) -> notifications.add(argument + " " + status), () -> progress);
 
-    private void makeProgressAndCheck() {
+    private void advanceProgressAndExtendTimeout() {
         progress++;
         notifier.extendTimeoutIfProgressing("reads");
     }
 
     @Test
     void startupTimeoutIsExtendedOnlyWhileMakingProgress() {
-        makeProgressAndCheck();
+        advanceProgressAndExtendTimeout();
         notifier.extendTimeoutIfProgressing("hangs");
-        makeProgressAndCheck();
+        advanceProgressAndExtendTimeout();
         notifier.notifyReady("listens");
-        makeProgressAndCheck();
+        advanceProgressAndExtendTimeout();
         assertThat(notifications).containsExactly(EXTEND_TIMEOUT, EXTEND_TIMEOUT, "--ready listens");
     }
 
     @Test
     void numberOfStartupTimeoutExtensionsIsLimited() {
         for (int i = 0; i < 2 * SystemdNotifier.MAX_PROGRESS_CHECKS; i++) {
-            makeProgressAndCheck();
+            advanceProgressAndExtendTimeout();
         }
         assertThat(notifications).hasSize(SystemdNotifier.MAX_PROGRESS_CHECKS);
     }

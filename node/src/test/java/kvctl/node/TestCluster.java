@@ -137,7 +137,7 @@ final class TestCluster implements AutoCloseable {
      * Sets how long the nodes wait for a client that stalls in the middle of a request. The default is longer than any
      * pause that a busy machine causes.
      */
-    TestCluster withStallTimeout(long stallTimeoutMs) {
+    TestCluster withClientStallTimeout(long stallTimeoutMs) {
         this.stallTimeoutMs = stallTimeoutMs;
         return this;
     }
@@ -201,7 +201,7 @@ final class TestCluster implements AutoCloseable {
         }
     }
 
-    NodeStatus.Replica replica(int nodeId, int groupId) throws IOException, ProtocolException {
+    NodeStatus.Replica replicaStatus(int nodeId, int groupId) throws IOException, ProtocolException {
         return status(nodeId).replicas().stream()
                 .filter(replica -> replica.groupId() == groupId)
                 .findFirst()
@@ -232,7 +232,7 @@ final class TestCluster implements AutoCloseable {
         return leader[0];
     }
 
-    static byte[] bytes(String text) {
+    static byte[] utf8Bytes(String text) {
         return text.getBytes(StandardCharsets.UTF_8);
     }
 

@@ -23,19 +23,19 @@ public record Call(
         @Nullable String expectedValue,
         long startNs) {
     public static Call get(int process, String key, long startNs) {
-        return createUnconditional(process, Operation.Kind.GET, key, null, startNs);
+        return createNonCasCall(process, Operation.Kind.GET, key, null, startNs);
     }
 
     public static Call put(int process, String key, String argument, long startNs) {
-        return createUnconditional(process, Operation.Kind.PUT, key, argument, startNs);
+        return createNonCasCall(process, Operation.Kind.PUT, key, argument, startNs);
     }
 
     public static Call append(int process, String key, String argument, long startNs) {
-        return createUnconditional(process, Operation.Kind.APPEND, key, argument, startNs);
+        return createNonCasCall(process, Operation.Kind.APPEND, key, argument, startNs);
     }
 
     public static Call delete(int process, String key, long startNs) {
-        return createUnconditional(process, Operation.Kind.DELETE, key, null, startNs);
+        return createNonCasCall(process, Operation.Kind.DELETE, key, null, startNs);
     }
 
     /**
@@ -51,7 +51,7 @@ public record Call(
         return new Call(process, Operation.Kind.CAS, key, argument, Operation.NOT_TOLD, expectedValue, startNs);
     }
 
-    private static Call createUnconditional(
+    private static Call createNonCasCall(
             int process, Operation.Kind kind, String key, @Nullable String argument, long startNs) {
         return new Call(process, kind, key, argument, Operation.NOT_TOLD, null, startNs);
     }
@@ -95,14 +95,14 @@ public record Call(
      * time, or never.
      */
     public Operation unknown() {
-        return completeAsUnknownButObserved(Operation.OPEN);
+        return completeAsUnknownWithEndTime(Operation.OPEN);
     }
 
     /**
      * Completes this invocation like {@link #unknown}, for an operation whose effect had been observed by
      * {@code endNs}.
      */
-    Operation completeAsUnknownButObserved(long endNs) {
+    Operation completeAsUnknownWithEndTime(long endNs) {
         return new Operation(
                 this,
                 endNs,

@@ -58,17 +58,18 @@ final class CounterexampleShrinker {
      */
     static Verdict shrink(Verdict original, List<Operation> operations, Budget budget) {
         CounterexampleShrinker shrinker = new CounterexampleShrinker(original.key(), operations, budget);
-        shrinker.truncateEnd();
+        shrinker.dropHistorySuffix();
         // Checking by version order explains a violation more concisely than the linearization search does.
         Verdict verdict = VersionOrderChecker.check(original.key(), shrinker.window);
-        shrinker.truncateStart();
+        shrinker.dropHistoryPrefix();
         shrinker.dropReadOnlyOperations();
         shrinker.window.sort(Comparator.comparingLong(Operation::startNs));
         Verdict searchVerdict =
                 new LinearizationSearch(original.key(), shrinker.window, shrinker.budget).run(shrinker.initialState);
         boolean confirmed = searchVerdict.kind() == Verdict.Kind.VIOLATED;
-        List<Operation> order =
-                confirmed ? shrinker.restoreWithOutcomesAsChecked(searchVerdict.operations()) : original.operations();
+        List<Operation> order = confirmed
+                ? shrinker.restoreOriginalsKeepingUnknownOutcomes(searchVerdict.operations())
+                : original.operations();
         String searchReason = confirmed
                 ? LinearizationSearch.describeViolation(original.key(), shrinker.window.size(), order)
                 : original.reason();
@@ -87,9 +88,9 @@ final class CounterexampleShrinker {
      * Maps the operations of the shrunk history back to the originally recorded ones, but leaves the outcome unknown
      * where shrinking cut off the response, as the checker saw it.
      */
-    private List<Operation> restoreWithOutcomesAsChecked(List<Operation> reduced) {
+    private List<Operation> restoreOriginalsKeepingUnknownOutcomes(List<Operation> reduced) {
         return reduced.stream()
-                .map(op -> op.isDone()
+                .map(op -> op.hasCompletedWithResult()
                         ? recorded.get(op.call())
                         : recorded.get(op.call()).call().unknown())
                 .toList();
@@ -104,9 +105,9 @@ final class CounterexampleShrinker {
     }
 
     /** Shortens the counterexample to end at the earliest response by which the history is already non-linearizable. */
-    private void truncateEnd() {
+    private void dropHistorySuffix() {
         long[] ends = window.stream()
-                .filter(Operation::isDone)
+                .filter(Operation::hasCompletedWithResult)
                 .mapToLong(Operation::endNs)
                 .sorted()
                 .distinct()
@@ -133,7 +134,7 @@ final class CounterexampleShrinker {
      * Shortens the counterexample to start at the latest invocation from which it is still non-linearizable. Short
      * suffixes are tried first, because they are quick to check.
      */
-    private void truncateStart() {
+    private void dropHistoryPrefix() {
         List<Operation> all = window;
         long[] starts =
                 all.stream().mapToLong(Operation::startNs).sorted().distinct().toArray();
@@ -165,10 +166,10 @@ final class CounterexampleShrinker {
     private @Nullable List<Operation> findViolatingSuffix(List<Operation> all, long[] starts, int i) {
         List<Operation> reduced = historyFrom(all, starts[i]);
         List<Operation> simplified = dropUnobservedWrites(reduced);
-        if (isViolated(simplified, RegisterModel.UNCONSTRAINED)) {
+        if (isNonLinearizable(simplified, RegisterModel.UNCONSTRAINED)) {
             return simplified;
         }
-        return isViolated(reduced, RegisterModel.UNCONSTRAINED) ? reduced : null;
+        return isNonLinearizable(reduced, RegisterModel.UNCONSTRAINED) ? reduced : null;
     }
 
     /**
@@ -185,7 +186,7 @@ final class CounterexampleShrinker {
                 if (reduced.size() == window.size()) {
                     break;
                 }
-                if (isViolated(reduced, initialState)) {
+                if (isNonLinearizable(reduced, initialState)) {
                     window = reduced;
                 } else {
                     kept += size;
@@ -214,7 +215,7 @@ final class CounterexampleShrinker {
     }
 
     private static boolean isReadOnly(Operation op) {
-        return op.isDone() && !op.effective();
+        return op.hasCompletedWithResult() && !op.effective();
     }
 
     /**
@@ -230,9 +231,9 @@ final class CounterexampleShrinker {
                     && operations.stream()
                             .noneMatch(other ->
                                     other.value() != null && other.value().contains(op.argument()));
-            boolean isFailedCas = op.kind() == Operation.Kind.CAS && op.isDone() && !op.effective();
+            boolean isFailedCas = op.kind() == Operation.Kind.CAS && op.hasCompletedWithResult() && !op.effective();
             if (!unobserved && !isFailedCas) {
-                Operation unconditional = toUnconditional(op);
+                Operation unconditional = toUnconditionalWrite(op);
                 recorded.put(unconditional.call(), recorded.get(op.call()));
                 kept.add(unconditional);
             }
@@ -240,16 +241,18 @@ final class CounterexampleShrinker {
         return kept;
     }
 
-    private static Operation toUnconditional(Operation op) {
+    private static Operation toUnconditionalWrite(Operation op) {
         if (op.kind() == Operation.Kind.CAS) {
             Call put = Call.put(op.process(), op.key(), op.argument(), op.startNs());
-            return op.isDone() ? put.written(op.endNs(), op.version()) : put.completeAsUnknownButObserved(op.endNs());
+            return op.hasCompletedWithResult()
+                    ? put.written(op.endNs(), op.version())
+                    : put.completeAsUnknownWithEndTime(op.endNs());
         }
         boolean deletes = op.kind() == Operation.Kind.DELETE && op.effective();
-        return deletes ? op.call().completeAsUnknownButObserved(op.endNs()) : op;
+        return deletes ? op.call().completeAsUnknownWithEndTime(op.endNs()) : op;
     }
 
-    private boolean isViolated(List<Operation> operations, RegisterModel start) {
+    private boolean isNonLinearizable(List<Operation> operations, RegisterModel start) {
         return new LinearizationSearch(key, operations, budget).run(start).kind() == Verdict.Kind.VIOLATED;
     }
 
@@ -282,7 +285,7 @@ final class CounterexampleShrinker {
         for (Operation op : operations) {
             if (op.startNs() >= timeNs || !op.hasEndTime()) {
                 reduced.add(op);
-            } else if (op.endNs() >= timeNs && (op.effective() || !op.isDone())) {
+            } else if (op.endNs() >= timeNs && (op.effective() || !op.hasCompletedWithResult())) {
                 reduced.add(op.call().unknown());
             }
         }

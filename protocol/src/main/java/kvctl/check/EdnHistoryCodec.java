@@ -48,10 +48,10 @@ final class EdnHistoryCodec {
             }
             Map<String, Object> fields = new HashMap<>();
             form.forEach((name, value) -> fields.put(HistoryEvent.normalizeFieldName(String.valueOf(name)), value));
-            events.add(HistoryEvent.fromFields(fields, line, column, text.source()));
+            events.add(HistoryEvent.fromFields(fields, line, column, text.fileIndex()));
         }
         if (inVector) {
-            throw text.error("the vector of events is never closed");
+            throw text.createFormatException("the vector of events is never closed");
         }
     }
 
@@ -64,17 +64,17 @@ final class EdnHistoryCodec {
     static void write(History history, Appendable out) throws IOException {
         List<Operation> calls = new ArrayList<>(history.operations());
         calls.sort(Comparator.comparingLong(Operation::startNs));
-        new EventWriter(out).write(calls);
+        new EdnEventWriter(out).write(calls);
     }
 
-    private static final class EventWriter {
+    private static final class EdnEventWriter {
         private final Appendable out;
         private final Map<Integer, Operation> pending = new LinkedHashMap<>();
         private final Map<Integer, Integer> remappedProcesses = new HashMap<>();
         private int maxProcessId;
         private long index;
 
-        EventWriter(Appendable out) {
+        EdnEventWriter(Appendable out) {
             this.out = out;
         }
 
@@ -127,9 +127,9 @@ final class EdnHistoryCodec {
             for (Map.Entry<Integer, Operation> entry : completed) {
                 pending.remove(entry.getKey());
                 Operation op = entry.getValue();
-                String type = op.isDone() && (op.effective() || !op.isWrite())
+                String type = op.hasCompletedWithResult() && (op.effective() || !op.isWrite())
                         ? "ok"
-                        : op.isDone() || op.hasEndTime() ? "fail" : "info";
+                        : op.hasCompletedWithResult() || op.hasEndTime() ? "fail" : "info";
                 writeEvent(type, entry.getKey(), op, op.endNs());
             }
         }
@@ -155,13 +155,15 @@ final class EdnHistoryCodec {
                     .append(formatValue(op, type))
                     .append(']');
             if (op.kind() == Operation.Kind.CAS
-                    && !op.expectsValue()
+                    && !op.isValueBasedCas()
                     && op.call().expectedVersion() != 0) {
                 out.append(", :expected-version ")
                         .append(Long.toString(op.call().expectedVersion()));
             }
-            boolean unchanged = op.isDone() && op.isWrite() && !op.effective();
-            if (!type.equals("invoke") && op.isDone() && (op.version() != Operation.NOT_TOLD || unchanged)) {
+            boolean unchanged = op.hasCompletedWithResult() && op.isWrite() && !op.effective();
+            if (!type.equals("invoke")
+                    && op.hasCompletedWithResult()
+                    && (op.version() != Operation.NOT_TOLD || unchanged)) {
                 out.append(", :version ").append(op.version() < 0 ? "nil" : Long.toString(op.version()));
             }
             out.append("}\n");
@@ -172,7 +174,7 @@ final class EdnHistoryCodec {
                 return type.equals("ok") ? formatScalar(op.value()) : "nil";
             }
             boolean pair = op.kind() == Operation.Kind.CAS
-                    && (op.expectsValue() || op.call().expectedVersion() == 0);
+                    && (op.isValueBasedCas() || op.call().expectedVersion() == 0);
             return pair
                     ? "[" + formatScalar(op.call().expectedValue()) + " " + formatScalar(op.argument()) + "]"
                     : formatScalar(op.argument());

@@ -57,16 +57,17 @@ final class EdnParser {
     Object readForm() throws IOException {
         int c = skipToNextForm();
         if (++depth > MAX_DEPTH) {
-            throw text.error("more than " + MAX_DEPTH + " nested forms");
+            throw text.createFormatException("more than " + MAX_DEPTH + " nested forms");
         }
         Object form = switch (c) {
-            case SourceReader.EOF -> throw text.error("unexpected end of input inside a form");
+            case SourceReader.EOF -> throw text.createFormatException("unexpected end of input inside a form");
             case '"' -> text.readQuotedString();
             case '[' -> readList(']');
             case '(' -> readList(')');
             case '{' -> readMap();
             case '#' -> readTaggedForm();
-            case ']', ')', '}' -> throw text.error("'" + (char) c + "' has no matching opening bracket");
+            case ']', ')', '}' ->
+                throw text.createFormatException("'" + (char) c + "' has no matching opening bracket");
             default -> readAtom();
         };
         depth--;

@@ -53,7 +53,7 @@ final class EventHistoryBuilder {
         history.layout = EventValueLayout.detect(history.events);
         history.useEmbeddedVersions = history.layout.versioned();
         for (int i = 0; history.useEmbeddedVersions && i < history.events.size(); i++) {
-            history.useEmbeddedVersions = parseKind(history.events.get(i)) != Operation.Kind.DELETE;
+            history.useEmbeddedVersions = parseOperationKind(history.events.get(i)) != Operation.Kind.DELETE;
         }
         for (int i = 0; i < history.events.size(); i++) {
             history.addEvent(history.events.get(i), order.timesNs() == null ? i : order.timesNs()[i]);
@@ -70,9 +70,9 @@ final class EventHistoryBuilder {
         for (HistoryEvent event : all) {
             Object process = event.getField("process");
             if (process instanceof Long number && (number < 0 || number > Integer.MAX_VALUE)) {
-                throw event.error(":process must be a number from 0 to " + Integer.MAX_VALUE);
+                throw event.createFormatException(":process must be a number from 0 to " + Integer.MAX_VALUE);
             } else if (process == null) {
-                throw event.error(":process is missing");
+                throw event.createFormatException(":process is missing");
             }
             if (process instanceof Long || !process.toString().replace(":", "").startsWith("nemesis")) {
                 clientEvents.add(event);
@@ -104,20 +104,22 @@ final class EventHistoryBuilder {
         Integer process = processIds.get(event.getField("process"));
         String type = event.requireKeyword("type");
         if (!EVENT_TYPES.contains(type)) {
-            throw event.error(":type :" + type + " is not one of :invoke, :ok, :fail, :info");
+            throw event.createFormatException(":type :" + type + " is not one of :invoke, :ok, :fail, :info");
         }
         if (type.equals("invoke")) {
             PendingInvocation previous =
                     pending.put(process, new PendingInvocation(event, parseInvocation(event, process, nowNs)));
             if (previous != null) {
-                throw event.error("process " + event.getField("process") + " starts a new call before its call in line "
-                        + previous.event().line() + " has completed");
+                throw event.createFormatException(
+                        "process " + event.getField("process") + " starts a new call before its call in line "
+                                + previous.event().line() + " has completed");
             }
             return;
         }
         PendingInvocation invocation = pending.remove(process);
         if (invocation == null) {
-            throw event.error("process " + event.getField("process") + " has a response without a matching call");
+            throw event.createFormatException(
+                    "process " + event.getField("process") + " has a response without a matching call");
         }
         operations.add(
                 switch (type) {
@@ -131,7 +133,7 @@ final class EventHistoryBuilder {
     }
 
     private Operation parseOkCompletion(Call call, HistoryEvent event, long nowNs) throws HistoryFormatException {
-        EventValueLayout.Parts parts = layout.splitValue(event, call.kind());
+        EventValueLayout.ParsedEventValue parts = layout.splitValue(event, call.kind());
         long version = event.parseVersionField("version");
         if (useEmbeddedVersions && parts.version() instanceof Long reportedVersion) {
             version = reportedVersion;
@@ -144,10 +146,10 @@ final class EventHistoryBuilder {
     }
 
     private Call parseInvocation(HistoryEvent event, int process, long nowNs) throws HistoryFormatException {
-        Operation.Kind kind = parseKind(event);
-        EventValueLayout.Parts parts = layout.splitValue(event, kind);
+        Operation.Kind kind = parseOperationKind(event);
+        EventValueLayout.ParsedEventValue parts = layout.splitValue(event, kind);
         if (layout.keyed() && parts.key() == null) {
-            throw event.error("its :value has no key, unlike those of other events: [key value]");
+            throw event.createFormatException("its :value has no key, unlike those of other events: [key value]");
         }
         String key = parts.key() == null ? DEFAULT_KEY : event.toScalarString(parts.key());
         String argument = null;
@@ -161,7 +163,7 @@ final class EventHistoryBuilder {
                         nowNs);
             }
             if (!(parts.value() instanceof List<?> pair) || pair.size() != 2) {
-                throw event.error("the :value of a :cas must be [old new]");
+                throw event.createFormatException("the :value of a :cas must be [old new]");
             }
             argument = parseWrittenValue(event, pair.get(1));
             return pair.get(0) == null
@@ -174,17 +176,17 @@ final class EventHistoryBuilder {
         return new Call(process, kind, key, argument, Operation.NOT_TOLD, null, nowNs);
     }
 
-    static Operation.Kind parseKind(HistoryEvent event) throws HistoryFormatException {
+    static Operation.Kind parseOperationKind(HistoryEvent event) throws HistoryFormatException {
         String f = event.requireKeyword("f");
-        Operation.Kind kind = parseKind(f);
+        Operation.Kind kind = parseOperationKind(f);
         if (kind == null) {
-            throw event.error(":f :" + f + " is not one of :read, :write, :cas, :append, :delete");
+            throw event.createFormatException(":f :" + f + " is not one of :read, :write, :cas, :append, :delete");
         }
         return kind;
     }
 
     /** Returns the operation kind for a Jepsen {@code :f} name, or null if the name is not a register operation. */
-    static Operation.@Nullable Kind parseKind(String f) {
+    static Operation.@Nullable Kind parseOperationKind(String f) {
         return switch (f) {
             case "read", "r", "get" -> Operation.Kind.GET;
             case "write", "w", "put" -> Operation.Kind.PUT;
@@ -197,7 +199,8 @@ final class EventHistoryBuilder {
 
     private static String parseWrittenValue(HistoryEvent event, Object argument) throws HistoryFormatException {
         if (argument == null) {
-            throw event.error("nil can't be written, because it means that the key does not exist: use :delete");
+            throw event.createFormatException(
+                    "nil can't be written, because it means that the key does not exist: use :delete");
         }
         return event.toScalarString(argument);
     }
@@ -210,7 +213,7 @@ final class EventHistoryBuilder {
         boolean readsEmpty = false;
         for (Operation op : operations) {
             readsEmpty |= "".equals(op.value());
-            if (op.kind() == Operation.Kind.GET && op.isDone() && op.value() == null) {
+            if (op.kind() == Operation.Kind.GET && op.hasCompletedWithResult() && op.value() == null) {
                 return false;
             }
         }

@@ -53,11 +53,12 @@ record EventOrder(
     private static EventOrder inferForMultipleFiles(List<HistoryEvent> events, long[] timesNs)
             throws HistoryFormatException {
         if (timesNs == null) {
-            throw events.get(0).error("several files can be checked together only if each event has a time");
+            throw events.get(0)
+                    .createFormatException("several files can be checked together only if each event has a time");
         }
         String warning = "The events were sorted by time.";
         EventOrder order = sortByTime(events, timesNs, warning);
-        return hasSequentialProcesses(order.events)
+        return hasOnePendingOperationPerProcess(order.events)
                 ? order
                 : sortByTime(
                         events.stream()
@@ -89,14 +90,14 @@ record EventOrder(
             return new EventOrder(events, hasPreciseTimestamps(events, timesNs) ? timesNs : null, null);
         }
         int line = events.get(firstOutOfOrder).line();
-        if (!hasOutOfOrderBlock(events, timesNs)) {
+        if (!hasBlockOutOfTimeOrder(events, timesNs)) {
             String lateLineWarning = "Line " + line
                     + " has a slightly earlier time than the line before; the order of the lines " + "was kept.";
             return new EventOrder(events, null, lateLineWarning);
         }
         String warningPrefix = "The time goes back in line " + line;
         EventOrder byTime = sortByTime(events, timesNs, warningPrefix + ": the events were sorted by time.");
-        if (!hasSequentialProcesses(byTime.events)) {
+        if (!hasOnePendingOperationPerProcess(byTime.events)) {
             String overlapWarning = ", but sorted by time a process would have two calls at once, so the order of the"
                     + " lines was kept. If this file combines the histories of several clients, pass them"
                     + " as separate files: kvctl check FILE FILE ...";
@@ -134,7 +135,8 @@ record EventOrder(
      * belongs to another block if it is listed after a complete operation whose invocation and response both have later
      * timestamps, or if it would be more than {@link #MAX_LOGGING_DELAY_NS} late.
      */
-    private static boolean hasOutOfOrderBlock(List<HistoryEvent> events, long[] timesNs) throws HistoryFormatException {
+    private static boolean hasBlockOutOfTimeOrder(List<HistoryEvent> events, long[] timesNs)
+            throws HistoryFormatException {
         Map<Object, Long> invokedNs = new HashMap<>();
         long overtakenNs = Long.MIN_VALUE;
         long latestNs = timesNs[0];
@@ -158,7 +160,7 @@ record EventOrder(
      * Returns whether invocations and responses alternate in every process, so that no process has two pending
      * operations.
      */
-    private static boolean hasSequentialProcesses(List<HistoryEvent> events) throws HistoryFormatException {
+    private static boolean hasOnePendingOperationPerProcess(List<HistoryEvent> events) throws HistoryFormatException {
         Set<Object> pending = new HashSet<>();
         for (HistoryEvent event : events) {
             Object process = event.getField("process");

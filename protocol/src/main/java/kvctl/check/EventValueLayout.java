@@ -22,17 +22,17 @@ record EventValueLayout(boolean keyed, boolean versioned) {
      * @param key the key, or null if there is none
      * @param version the version, or null if there is none
      */
-    record Parts(@Nullable Object key, @Nullable Object version, Object value) {}
+    record ParsedEventValue(@Nullable Object key, @Nullable Object version, Object value) {}
 
     /**
      * Infers from the invocations, which must all agree, whether a history's values are preceded by a key or a version.
      * A null field means that there is no evidence yet.
      */
-    private static final class LayoutDetector {
+    private static final class ValueLayoutDetector {
         private Boolean keyed;
         private Boolean versioned;
 
-        void addInvocation(HistoryEvent event, Operation.Kind kind) throws HistoryFormatException {
+        void updateFromInvocation(HistoryEvent event, Operation.Kind kind) throws HistoryFormatException {
             Object value = normalizedValue(event, kind);
             if (!event.hasField("key")) {
                 boolean hasKey = hasKeyOrVersionPrefix(event, kind, value) && ((List<?>) value).get(0) != null;
@@ -51,17 +51,18 @@ record EventValueLayout(boolean keyed, boolean versioned) {
                 throws HistoryFormatException {
             if (before != null && before != now) {
                 event.toScalarString(event.getField("value"));
-                throw event.error("its :value has no key or version before it, unlike those of other events");
+                throw event.createFormatException(
+                        "its :value has no key or version before it, unlike those of other events");
             }
             return now;
         }
     }
 
     static EventValueLayout detect(List<HistoryEvent> events) throws HistoryFormatException {
-        LayoutDetector detector = new LayoutDetector();
+        ValueLayoutDetector detector = new ValueLayoutDetector();
         for (HistoryEvent event : events) {
             if (event.requireKeyword("type").equals("invoke")) {
-                detector.addInvocation(event, EventHistoryBuilder.parseKind(event));
+                detector.updateFromInvocation(event, EventHistoryBuilder.parseOperationKind(event));
             }
         }
         EventValueLayout layout =
@@ -111,7 +112,7 @@ record EventValueLayout(boolean keyed, boolean versioned) {
     private boolean writesReportVersions(List<HistoryEvent> events) throws HistoryFormatException {
         for (HistoryEvent event : events) {
             if (event.requireKeyword("type").equals("ok")
-                    && EventHistoryBuilder.parseKind(event) == Operation.Kind.PUT) {
+                    && EventHistoryBuilder.parseOperationKind(event) == Operation.Kind.PUT) {
                 Object written = splitValue(event, Operation.Kind.PUT).value();
                 return hasKeyOrVersionPrefix(event, Operation.Kind.PUT, written)
                         && ((List<?>) written).get(0) instanceof Long;
@@ -131,7 +132,7 @@ record EventValueLayout(boolean keyed, boolean versioned) {
         return kind != Operation.Kind.CAS || event.hasField("expected-version") || pair.get(1) instanceof List<?>;
     }
 
-    Parts splitValue(HistoryEvent event, Operation.Kind kind) {
+    ParsedEventValue splitValue(HistoryEvent event, Operation.Kind kind) {
         Object key = event.getField("key");
         Object version = null;
         Object value = normalizedValue(event, kind);
@@ -145,8 +146,8 @@ record EventValueLayout(boolean keyed, boolean versioned) {
         }
         Map<String, Object> fields = versioned && value instanceof Map<?, ?> map ? versionedValueFields(map) : Map.of();
         if (!fields.isEmpty()) {
-            return new Parts(key, fields.get("version"), fields.get("value"));
+            return new ParsedEventValue(key, fields.get("version"), fields.get("value"));
         }
-        return new Parts(key, version, value);
+        return new ParsedEventValue(key, version, value);
     }
 }

@@ -36,7 +36,7 @@ public final class FirstValue {
             return Optional.empty();
         }
         return history.of(violated.key()).stream()
-                .filter(Operation::isDone)
+                .filter(Operation::hasCompletedWithResult)
                 .sorted(Comparator.comparingLong(Operation::endNs))
                 .map(op -> op.isWrite() ? op.call().expectedValue() : op.value())
                 .filter(Objects::nonNull)
@@ -44,7 +44,7 @@ public final class FirstValue {
                 .filter(value -> COMMON_INITIAL_VALUES.contains(value)
                         || all.stream().noneMatch(op -> value.equals(op.argument())))
                 .limit(MAX_CANDIDATES)
-                .filter(value -> !Linearizability.isViolated(history.from(value), budget))
+                .filter(value -> !Linearizability.hasViolation(history.from(value), budget))
                 .findFirst();
     }
 }

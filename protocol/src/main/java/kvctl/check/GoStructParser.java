@@ -41,7 +41,7 @@ final class GoStructParser {
      * Returns whether the input starts like a printed Go struct or slice, without consuming anything. An EDN map never
      * starts with such keys.
      */
-    static boolean looksLikeGoOutput(HistoryLexer text) throws IOException {
+    static boolean looksLikePrintedGoStruct(HistoryLexer text) throws IOException {
         StringBuilder start = new StringBuilder();
         for (int i = 0; i < LOOKAHEAD_CHARS && text.peek(i) != SourceReader.EOF; i++) {
             start.append((char) text.peek(i));
@@ -54,7 +54,7 @@ final class GoStructParser {
         for (HistoryLexer text : sources) {
             while (text.peek() != SourceReader.EOF) {
                 int line = text.line();
-                parseLine(text.readLine(MAX_LINE_CHARS), line, text.source(), history);
+                parseLine(text.readLine(MAX_LINE_CHARS), line, text.fileIndex(), history);
             }
         }
         return history.build();

@@ -41,11 +41,11 @@ public record History(List<Operation> operations, @Nullable String first) {
      * definitely failed carry no information and are dropped. Writes with an unknown outcome get no end time. If there
      * is an initial value, a synthetic put of it precedes all other operations.
      */
-    Map<String, List<Operation>> partitionByKey() {
+    Map<String, List<Operation>> prepareOperationsByKey() {
         Map<String, List<Operation>> keys = new TreeMap<>();
         for (Operation operation : operations) {
             boolean unknown = operation.outcome() == Operation.Outcome.UNKNOWN;
-            if (operation.isDone() || unknown && operation.isWrite()) {
+            if (operation.hasCompletedWithResult() || unknown && operation.isWrite()) {
                 keys.computeIfAbsent(operation.key(), key -> new ArrayList<>())
                         .add(unknown ? operation.call().unknown() : operation);
             }

@@ -61,7 +61,7 @@ record HistoryEvent(List<String> names, List<Object> values, int line, int colum
         String keyword =
                 field instanceof String || field instanceof EdnParser.Symbol ? normalizeKeyword(field.toString()) : "";
         if (keyword.isEmpty()) {
-            throw error(":" + name + " is missing or not a keyword");
+            throw createFormatException(":" + name + " is missing or not a keyword");
         }
         return keyword;
     }
@@ -78,7 +78,7 @@ record HistoryEvent(List<String> names, List<Object> values, int line, int colum
         if (getField(name) instanceof Long version && version >= 0) {
             return version;
         }
-        throw error(":" + name + " is not a version");
+        throw createFormatException(":" + name + " is not a version");
     }
 
     /**
@@ -91,13 +91,13 @@ record HistoryEvent(List<String> names, List<Object> values, int line, int colum
         if (form instanceof List<?> || form instanceof Map<?, ?>) {
             String excerpt = form.toString().replace(", ", " ");
             excerpt = excerpt.length() <= MAX_DISPLAY_CHARS ? excerpt : excerpt.substring(0, MAX_DISPLAY_CHARS) + "...";
-            throw error(":f :" + requireKeyword("f") + " with " + excerpt
+            throw createFormatException(":f :" + requireKeyword("f") + " with " + excerpt
                     + " is not supported: a history can have only registers that hold a number, a word or a string");
         }
         return form == null ? null : form.toString();
     }
 
-    HistoryFormatException error(String message) {
+    HistoryFormatException createFormatException(String message) {
         return new HistoryFormatException(line, column, message).attachFileIndex(source);
     }
 }

@@ -88,7 +88,7 @@ public enum HistoryFormat {
     private static int indexOfFileBeingRead(List<HistoryLexer> sources) {
         int last = 0;
         for (HistoryLexer text : sources) {
-            last = text.hasStarted() ? text.source() : last;
+            last = text.hasStartedReading() ? text.fileIndex() : last;
         }
         return last;
     }
@@ -100,7 +100,7 @@ public enum HistoryFormat {
         }
         // Leading whitespace and Markdown code fences are skipped the same way in all formats.
         new JsonReader(text).skipWhitespace();
-        if (GoStructParser.looksLikeGoOutput(text)) {
+        if (GoStructParser.looksLikePrintedGoStruct(text)) {
             return GoStructParser.read(sources);
         }
         int ahead = text.peek() == '[' ? findNonWhitespace(text, 1) : 0;

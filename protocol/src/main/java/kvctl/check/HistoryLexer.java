@@ -29,14 +29,14 @@ final class HistoryLexer extends SourceReader {
         this.source = source;
     }
 
-    int source() {
+    int fileIndex() {
         return source;
     }
 
     @Override
     public int next() throws IOException {
         if (peek() == REPLACEMENT_CHAR) {
-            throw error("this character is not UTF-8: save the text as UTF-8");
+            throw createFormatException("this character is not UTF-8: save the text as UTF-8");
         }
         return super.next();
     }
@@ -45,9 +45,9 @@ final class HistoryLexer extends SourceReader {
     void expect(char expected, String context) throws IOException {
         if (peek() != expected) {
             if (Confusables.asciiReplacement(peek()) != null) {
-                throw error(Confusables.formatCorrectionHint(peek()));
+                throw createFormatException(Confusables.formatCorrectionHint(peek()));
             }
-            throw error("expected '" + expected + "' " + context + ", not " + describeChar(peek()));
+            throw createFormatException("expected '" + expected + "' " + context + ", not " + describeChar(peek()));
         }
         next();
     }
@@ -59,13 +59,13 @@ final class HistoryLexer extends SourceReader {
     String readLine(int maxChars) throws IOException {
         StringBuilder rest = new StringBuilder();
         while (peek() != EOF) {
-            while (isBuffered(0) && !isAtLineEnd() && peek() != REPLACEMENT_CHAR) {
+            while (isLookaheadBuffered(0) && !isAtLineEnd() && peek() != REPLACEMENT_CHAR) {
                 rest.append((char) next());
             }
             if (rest.length() > maxChars) {
-                throw error("this line has more than " + maxChars + " characters");
+                throw createFormatException("this line has more than " + maxChars + " characters");
             }
-            if (isBuffered(0)) {
+            if (isLookaheadBuffered(0)) {
                 next();
                 break;
             }
@@ -90,7 +90,7 @@ final class HistoryLexer extends SourceReader {
         while (peek() != EOF && !Character.isWhitespace(peek()) && delimiters.indexOf(peek()) < 0) {
             token.append((char) next());
             if (token.length() > MAX_TOKEN_CHARS) {
-                throw error("this name or number has more than " + MAX_TOKEN_CHARS + " characters");
+                throw createFormatException("this name or number has more than " + MAX_TOKEN_CHARS + " characters");
             }
         }
         int confusableIndex = Confusables.indexOfConfusable(token.toString());
@@ -155,17 +155,17 @@ final class HistoryLexer extends SourceReader {
                 for (int i = 0; i < 4; i++) {
                     int digit = Character.digit(next(), 16);
                     if (digit < 0) {
-                        throw error("\\u needs four hexadecimal digits");
+                        throw createFormatException("\\u needs four hexadecimal digits");
                     }
                     code = code * 16 + digit;
                 }
                 yield (char) code;
             }
-            default -> throw error("\\" + (c == EOF ? "" : (char) c) + " has no meaning in a string");
+            default -> throw createFormatException("\\" + (c == EOF ? "" : (char) c) + " has no meaning in a string");
         };
     }
 
-    HistoryFormatException error(String message) {
+    HistoryFormatException createFormatException(String message) {
         return new HistoryFormatException(line(), column(), message);
     }
 

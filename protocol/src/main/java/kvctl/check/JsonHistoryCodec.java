@@ -83,20 +83,21 @@ final class JsonHistoryCodec {
             Map<String, JsonReader.Field> fields = json.readObject();
             rejectConfusableFieldNames(fields);
             boolean isFirst = operations.isEmpty() && events.isEmpty();
-            if (!porcupine.isEmpty() || isFirst && PorcupineHistoryBuilder.hasOperationFields(fields.keySet())) {
-                porcupine.addOperation(fields, line, column, text.source());
+            if (!porcupine.isEmpty() || isFirst && PorcupineHistoryBuilder.hasPorcupineFields(fields.keySet())) {
+                porcupine.addOperation(fields, line, column, text.fileIndex());
             } else if (operations.isEmpty()
                     && (fields.containsKey("type") || fields.containsKey("f") || !events.isEmpty())) {
-                events.add(toEvent(fields, line, column, text.source()));
+                events.add(toEvent(fields, line, column, text.fileIndex()));
             } else {
-                operations.add(new JsonHistoryCodec(line, column).parseOperation(toScalarFields(fields)));
+                operations.add(
+                        new JsonHistoryCodec(line, column).parseOperation(validateAndExtractFieldValues(fields)));
             }
             if (json.skipWhitespace() == ',') {
                 text.next();
             }
         }
         if (inArray) {
-            throw text.error("the array is never closed");
+            throw text.createFormatException("the array is never closed");
         }
     }
 
@@ -125,7 +126,7 @@ final class JsonHistoryCodec {
         return HistoryEvent.fromFields(event, line, column, source);
     }
 
-    private static Map<String, Object> toScalarFields(Map<String, JsonReader.Field> fields)
+    private static Map<String, Object> validateAndExtractFieldValues(Map<String, JsonReader.Field> fields)
             throws HistoryFormatException {
         Map<String, Object> scalars = new LinkedHashMap<>();
         for (Map.Entry<String, JsonReader.Field> entry : fields.entrySet()) {
@@ -154,12 +155,13 @@ final class JsonHistoryCodec {
         long expectedVersion = parseVersion(fields, "expectedVersion");
         boolean writes = kind != Operation.Kind.GET && kind != Operation.Kind.DELETE;
         if (writes == (argument == null)) {
-            throw error(
+            throw createFormatException(
                     "a " + kind.name().toLowerCase(Locale.ROOT) + (writes ? " needs an" : " has no") + " 'argument'");
         }
         int expected = (expectedValue == null ? 0 : 1) + (expectedVersion == Operation.NOT_TOLD ? 0 : 1);
         if (expected != (kind == Operation.Kind.CAS ? 1 : 0)) {
-            throw error("either 'expectedVersion' or 'expectedValue' is needed in a cas, and allowed only there");
+            throw createFormatException(
+                    "either 'expectedVersion' or 'expectedValue' is needed in a cas, and allowed only there");
         }
         long startNs = requiredField(fields, "startNs", Long.class);
         int process = toBoundedInt("process", requiredField(fields, "process", Long.class));
@@ -172,7 +174,7 @@ final class JsonHistoryCodec {
         }
         long endNs = requiredField(fields, "endNs", Long.class);
         if (endNs < startNs) {
-            throw error("the operation ends before it starts");
+            throw createFormatException("the operation ends before it starts");
         }
         return outcome == Operation.Outcome.FAILED ? call.failed(endNs) : parseCompletion(call, endNs, fields);
     }
@@ -183,13 +185,14 @@ final class JsonHistoryCodec {
         boolean read = call.kind() == Operation.Kind.GET;
         boolean effective = optionalField(fields, "effective", Boolean.class, !read);
         if (read ? effective : value != null) {
-            throw error(
+            throw createFormatException(
                     read
                             ? "a get can't take effect"
                             : "only a get can have a 'value'; what is written is its " + "'argument'");
         }
         if (!read && !effective && call.kind() != Operation.Kind.CAS && call.kind() != Operation.Kind.DELETE) {
-            throw error("a put or append that completed always takes effect; otherwise its 'outcome' must be 'failed'");
+            throw createFormatException(
+                    "a put or append that completed always takes effect; otherwise its 'outcome' must be 'failed'");
         }
         Operation operation = read
                 ? call.read(endNs, value, version)
@@ -201,14 +204,14 @@ final class JsonHistoryCodec {
     private long parseVersion(Map<String, Object> fields, String name) throws HistoryFormatException {
         long version = optionalField(fields, name, Long.class, Operation.NOT_TOLD);
         if (version < Operation.NOT_TOLD) {
-            throw error("'" + name + "' must not be negative");
+            throw createFormatException("'" + name + "' must not be negative");
         }
         return version;
     }
 
     private int toBoundedInt(String name, long value) throws HistoryFormatException {
         if (value < Operation.NO_GROUP || value > Integer.MAX_VALUE) {
-            throw error("'" + name + "' must be a number from 0 to " + Integer.MAX_VALUE);
+            throw createFormatException("'" + name + "' must be a number from 0 to " + Integer.MAX_VALUE);
         }
         return (int) value;
     }
@@ -216,7 +219,7 @@ final class JsonHistoryCodec {
     private <T> T requiredField(Map<String, Object> fields, String name, Class<T> type) throws HistoryFormatException {
         T value = optionalField(fields, name, type, null);
         if (value == null) {
-            throw error("the field '" + name + "' is missing");
+            throw createFormatException("the field '" + name + "' is missing");
         }
         return value;
     }
@@ -230,7 +233,7 @@ final class JsonHistoryCodec {
         if (!type.isInstance(value)) {
             String expectedType =
                     type == Long.class ? "an integer" : type == Boolean.class ? "true or false" : "a string";
-            throw error("the field '" + name + "' must be " + expectedType);
+            throw createFormatException("the field '" + name + "' must be " + expectedType);
         }
         return type.cast(value);
     }
@@ -241,10 +244,11 @@ final class JsonHistoryCodec {
                 return value;
             }
         }
-        throw error("'" + name + "' is not one of " + Arrays.toString(values).toLowerCase(Locale.ROOT));
+        throw createFormatException(
+                "'" + name + "' is not one of " + Arrays.toString(values).toLowerCase(Locale.ROOT));
     }
 
-    private HistoryFormatException error(String message) {
+    private HistoryFormatException createFormatException(String message) {
         return new HistoryFormatException(line, column, message);
     }
 
@@ -264,7 +268,7 @@ final class JsonHistoryCodec {
             writeStringField(out, "outcome", op.outcome().name().toLowerCase(Locale.ROOT));
             writeStringField(out, "value", op.value());
             writeNumberField(out, "version", op.version(), Operation.NOT_TOLD);
-            if (op.isDone() && op.isWrite()) {
+            if (op.hasCompletedWithResult() && op.isWrite()) {
                 out.append(",\"effective\":").append(Boolean.toString(op.effective()));
             }
             writeNumberField(out, "groupId", op.groupId(), Operation.NO_GROUP);

@@ -73,7 +73,7 @@ final class JsonReader {
 
     private Object readValue() throws IOException {
         if (++depth > MAX_DEPTH) {
-            throw text.error("values are nested more than " + MAX_DEPTH + " levels deep");
+            throw text.createFormatException("values are nested more than " + MAX_DEPTH + " levels deep");
         }
         Object value = switch (skipWhitespace()) {
             case '"' -> text.readQuotedString();

@@ -51,8 +51,9 @@ final class KeyColumnDetector {
     private static KeyColumnEvidence classifyRow(List<String> cells) {
         boolean isInvocation = cells.size() >= LEADING_COLUMNS
                 && HistoryEvent.normalizeKeyword(cells.get(1)).equals("invoke");
-        Operation.Kind kind =
-                isInvocation ? EventHistoryBuilder.parseKind(HistoryEvent.normalizeKeyword(cells.get(2))) : null;
+        Operation.Kind kind = isInvocation
+                ? EventHistoryBuilder.parseOperationKind(HistoryEvent.normalizeKeyword(cells.get(2)))
+                : null;
         if (kind == null) {
             return KeyColumnEvidence.NONE;
         }

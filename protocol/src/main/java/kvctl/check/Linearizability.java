@@ -42,7 +42,7 @@ public final class Linearizability {
      */
     public static Verdict check(History history, Budget budget, MinimumLoad load) {
         VerdictAccumulator accumulator = new VerdictAccumulator(history);
-        Map<String, List<Operation>> keys = history.partitionByKey();
+        Map<String, List<Operation>> keys = history.prepareOperationsByKey();
         keys.forEach((key, operations) -> accumulator.add(operations, checkKey(key, operations, budget, accumulator)));
         Verdict verdict = accumulator.verdict;
         if (verdict.kind() == Verdict.Kind.VIOLATED) {
@@ -52,12 +52,12 @@ public final class Linearizability {
                     .map(shortfall -> Verdict.unknown(null, shortfall))
                     .orElse(verdict);
         }
-        return verdict.withCounts(accumulator.counts());
+        return verdict.withCounts(accumulator.buildStatistics());
     }
 
     /** Returns whether the history has a linearizability violation, without shrinking it to a counterexample. */
-    static boolean isViolated(History history, Budget budget) {
-        return history.partitionByKey().entrySet().stream()
+    static boolean hasViolation(History history, Budget budget) {
+        return history.prepareOperationsByKey().entrySet().stream()
                 .anyMatch(key -> checkKey(key.getKey(), key.getValue(), budget).kind() == Verdict.Kind.VIOLATED);
     }
 
@@ -156,7 +156,7 @@ public final class Linearizability {
             }
         }
 
-        Verdict.Counts counts() {
+        Verdict.Counts buildStatistics() {
             List<Operation> all = history.operations();
             long unknown = all.stream()
                     .filter(operation -> operation.outcome() == Operation.Outcome.UNKNOWN)

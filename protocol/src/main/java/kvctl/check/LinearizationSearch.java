@@ -119,7 +119,7 @@ final class LinearizationSearch {
         int branch = 0;
         boolean tryingOptional = false;
         for (long steps = 0; remaining > 0; steps++) {
-            String giveUpReason = checkBudget(steps);
+            String giveUpReason = findBudgetExhaustedReason(steps);
             if (giveUpReason != null) {
                 return Verdict.unknown(key, giveUpReason);
             }
@@ -154,7 +154,7 @@ final class LinearizationSearch {
             } else {
                 // Reached the response of an operation that is not linearized yet, so the last choice was wrong:
                 // backtrack.
-                recordLongestPrefix(cursor);
+                recordLongestPartialLinearization(cursor);
                 if (choices.isEmpty()) {
                     return violationVerdict();
                 }
@@ -176,7 +176,7 @@ final class LinearizationSearch {
     }
 
     /** Returns the reason for giving up if the search budget is exhausted, or null if the search may continue. */
-    private @Nullable String checkBudget(long steps) {
+    private @Nullable String findBudgetExhaustedReason(long steps) {
         if (steps > budget.stepsMax()) {
             return "gave up on '" + key + "' after " + budget.stepsMax() + " steps";
         }
@@ -194,8 +194,8 @@ final class LinearizationSearch {
      * must be linearized. At equal times invocations come first, so that such operations count as concurrent.
      */
     private int buildEventList() {
-        assignIds();
-        linkWritesByVersion();
+        assignOperationIds();
+        linkWritesInVersionOrder();
         List<EventListNode> events = new ArrayList<>();
         int required = 0;
         for (int id = 0; id < byId.length; id++) {
@@ -217,7 +217,7 @@ final class LinearizationSearch {
         return required;
     }
 
-    private void assignIds() {
+    private void assignOperationIds() {
         List<Operation> optional = new ArrayList<>();
         List<Operation> required = new ArrayList<>();
         operations.forEach(op -> (op.hasEndTime() ? required : optional).add(op));
@@ -232,7 +232,7 @@ final class LinearizationSearch {
         }
     }
 
-    private void linkWritesByVersion() {
+    private void linkWritesInVersionOrder() {
         TreeMap<Long, Integer> writers = new TreeMap<>();
         for (int id = 0; id < byId.length; id++) {
             Operation op = byId[id];
@@ -253,7 +253,7 @@ final class LinearizationSearch {
         return event.call != null ? event.call.startNs() : byId[event.id].endNs();
     }
 
-    private void recordLongestPrefix(@Nullable EventListNode cursor) {
+    private void recordLongestPartialLinearization(@Nullable EventListNode cursor) {
         if (cursor != null && (stuckAt == null || choices.size() > longestPrefix.size())) {
             stuckAt = byId[cursor.id];
             longestPrefix = new ArrayList<>();

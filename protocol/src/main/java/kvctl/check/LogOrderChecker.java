@@ -28,7 +28,7 @@ final class LogOrderChecker {
     static boolean isValidLinearization(List<Operation> operations) {
         List<Operation> order = new ArrayList<>(operations.size());
         for (Operation op : operations) {
-            if (!op.isDone()) {
+            if (!op.hasCompletedWithResult()) {
                 continue; // An operation without a response need not have taken effect.
             }
             boolean hasLogPosition = op.index() != Operation.NO_INDEX

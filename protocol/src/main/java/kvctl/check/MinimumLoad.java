@@ -30,9 +30,9 @@ public record MinimumLoad(long readsMin, long writesMin, long troubledMin, List<
         long writes = 0;
         long failedOrUnknown = 0;
         for (Operation operation : history.operations()) {
-            reads += operation.isDone() && !operation.isWrite() ? 1 : 0;
-            writes += operation.isDone() && operation.effective() ? 1 : 0;
-            failedOrUnknown += operation.isDone() ? 0 : 1;
+            reads += operation.hasCompletedWithResult() && !operation.isWrite() ? 1 : 0;
+            writes += operation.hasCompletedWithResult() && operation.effective() ? 1 : 0;
+            failedOrUnknown += operation.hasCompletedWithResult() ? 0 : 1;
         }
         if (reads < readsMin) {
             return describeShortfall(reads + " completed reads", readsMin);

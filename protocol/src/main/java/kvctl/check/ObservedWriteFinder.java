@@ -32,18 +32,18 @@ final class ObservedWriteFinder {
      * Returns the operations with an end time set on each write that has an unknown outcome but was observed by a read.
      */
     static List<Operation> inferEndTimes(List<Operation> operations) {
-        if (operations.stream().allMatch(Operation::isDone)) {
+        if (operations.stream().allMatch(Operation::hasCompletedWithResult)) {
             return operations;
         }
         ObservedWriteFinder observed = new ObservedWriteFinder(operations);
         operations.stream()
-                .filter(op -> op.isDone() && op.value() != null)
+                .filter(op -> op.hasCompletedWithResult() && op.value() != null)
                 .sorted(Comparator.comparingLong(Operation::endNs))
                 .forEach(observed::markWritesObservedBy);
         List<Operation> result = new ArrayList<>(operations.size());
         for (Operation op : operations) {
-            Long endNs = op.isDone() ? null : observed.observedByNs.get(op.call());
-            result.add(endNs == null ? op : op.call().completeAsUnknownButObserved(endNs));
+            Long endNs = op.hasCompletedWithResult() ? null : observed.observedByNs.get(op.call());
+            result.add(endNs == null ? op : op.call().completeAsUnknownWithEndTime(endNs));
         }
         return result;
     }
@@ -56,7 +56,7 @@ final class ObservedWriteFinder {
         String value = reader.value();
         Operation lastWrite = writeIndex.findUniqueWriter(value);
         while (lastWrite != null && observedWrites.add(lastWrite.call())) {
-            if (!lastWrite.isDone() && reader.endNs() >= lastWrite.startNs()) {
+            if (!lastWrite.hasCompletedWithResult() && reader.endNs() >= lastWrite.startNs()) {
                 observedByNs.put(lastWrite.call(), reader.endNs());
             }
             if (lastWrite.kind() != Operation.Kind.APPEND

@@ -90,7 +90,7 @@ public record Operation(
         return call.startNs();
     }
 
-    boolean isDone() {
+    boolean hasCompletedWithResult() {
         return outcome == Outcome.DONE;
     }
 
@@ -107,7 +107,7 @@ public record Operation(
     }
 
     /** Returns whether this is a CAS that expects a value rather than a version. */
-    boolean expectsValue() {
+    boolean isValueBasedCas() {
         return call.expectedValue() != null;
     }
 
@@ -119,7 +119,7 @@ public record Operation(
         out.append(' ').append(kind().name().toLowerCase(Locale.ROOT));
         out.append(' ').append(key());
         if (kind() == Kind.CAS) {
-            out.append(expectsValue() ? " \"" + call.expectedValue() + "\"" : " v" + call.expectedVersion());
+            out.append(isValueBasedCas() ? " \"" + call.expectedValue() + "\"" : " v" + call.expectedVersion());
         }
         if (argument() != null) {
             out.append(" \"").append(argument()).append('"');

@@ -26,7 +26,7 @@ final class PorcupineHistoryBuilder {
     private boolean readsEmpty;
     private boolean readsMissing;
 
-    static boolean hasOperationFields(Set<String> names) {
+    static boolean hasPorcupineFields(Set<String> names) {
         return names.stream()
                 .map(PorcupineHistoryBuilder::normalizeFieldName)
                 .toList()
@@ -49,8 +49,8 @@ final class PorcupineHistoryBuilder {
      */
     void addOperation(Map<?, ?> fields, int line, int column, int source) throws HistoryFormatException {
         HistoryEvent operation = HistoryEvent.fromFields(normalizeFieldNames(fields), line, column, source);
-        HistoryEvent input = parseStruct(operation, "input", INPUT_FIELDS);
-        Operation.Kind kind = parseKind(input);
+        HistoryEvent input = parseInputOrOutputStruct(operation, "input", INPUT_FIELDS);
+        Operation.Kind kind = parseOperationKind(input);
         String key =
                 input.hasField("key") ? input.toScalarString(input.getField("key")) : EventHistoryBuilder.DEFAULT_KEY;
         String value = input.toScalarString(input.getField("value"));
@@ -59,7 +59,7 @@ final class PorcupineHistoryBuilder {
                 Call.get(operation.hasField("clientid") ? (int) requireLong(operation, "clientid") : 0, key, startNs);
         if (kind != Operation.Kind.GET) {
             if (value == null || value.isEmpty() && kind == Operation.Kind.APPEND) {
-                throw input.error("its Input has no Value to write");
+                throw input.createFormatException("its Input has no Value to write");
             }
             call = kind == Operation.Kind.PUT && input.hasField("version")
                     ? Call.cas(call.process(), key, requireLong(input, "version"), value, startNs)
@@ -69,14 +69,14 @@ final class PorcupineHistoryBuilder {
         // A return time of 0 is Go's zero value for a field that was never set.
         boolean isPending = endNs == Operation.OPEN || endNs == 0 && startNs > 0;
         if (!isPending && endNs < startNs) {
-            throw operation.error("the operation returns before it is called");
+            throw operation.createFormatException("the operation returns before it is called");
         }
         if (isPending && operation.getField("output") == null) {
             // The operation never returned, so there is no output to parse.
             operations.add(call.unknown());
             return;
         }
-        HistoryEvent output = parseStruct(operation, "output", OUTPUT_FIELDS);
+        HistoryEvent output = parseInputOrOutputStruct(operation, "output", OUTPUT_FIELDS);
         operations.add(isPending ? call.unknown() : parseCompletion(call, endNs, output));
     }
 
@@ -101,25 +101,25 @@ final class PorcupineHistoryBuilder {
                 : call.unknown();
     }
 
-    private static Operation.Kind parseKind(HistoryEvent input) throws HistoryFormatException {
+    private static Operation.Kind parseOperationKind(HistoryEvent input) throws HistoryFormatException {
         Object op = input.getField("op");
         Operation.Kind kind = op instanceof Long number && number >= 0 && number < KINDS_BY_OP_CODE.size()
                 ? KINDS_BY_OP_CODE.get(number.intValue())
-                : EventHistoryBuilder.parseKind(HistoryEvent.normalizeKeyword(String.valueOf(op)));
+                : EventHistoryBuilder.parseOperationKind(HistoryEvent.normalizeKeyword(String.valueOf(op)));
         if (kind == null || !KINDS_BY_OP_CODE.contains(kind)) {
-            throw input.error("the Op of its Input must be 0 or get, 1 or put, 2 or append, not " + op);
+            throw input.createFormatException("the Op of its Input must be 0 or get, 1 or put, 2 or append, not " + op);
         }
         return kind;
     }
 
-    private static HistoryEvent parseStruct(HistoryEvent operation, String name, Set<String> allowedFields)
+    private static HistoryEvent parseInputOrOutputStruct(HistoryEvent operation, String name, Set<String> allowedFields)
             throws HistoryFormatException {
         Map<String, Object> struct =
                 operation.getField(name) instanceof Map<?, ?> map ? normalizeFieldNames(map) : Map.of("", "");
         boolean isSupported = allowedFields.containsAll(struct.keySet())
                 && struct.values().stream().noneMatch(value -> value instanceof Map || value instanceof List);
         if (!isSupported || struct.isEmpty() && name.equals("input")) {
-            throw operation.error("its " + name
+            throw operation.createFormatException("its " + name
                     + " can't be read: expected Input {Op, Key, Value, Version} and Output {Value, Version,"
                     + " Err}; Go writes a field to JSON only if its name begins with a capital letter");
         }
@@ -141,6 +141,6 @@ final class PorcupineHistoryBuilder {
         if (struct.getField(name) instanceof Long number) {
             return number;
         }
-        throw struct.error("its " + name + " must be a whole number");
+        throw struct.createFormatException("its " + name + " must be a whole number");
     }
 }

@@ -42,15 +42,15 @@ record RegisterModel(ValueCertainty known, @Nullable String value, long version,
             case PUT -> applyWrite(ValueCertainty.ALL, op.argument(), op);
             case APPEND -> applyAppend(op);
             case DELETE -> applyDelete(op);
-            case CAS -> op.isDone() ? applyCas(op) : applyIndeterminateCas(op);
+            case CAS -> op.hasCompletedWithResult() ? applyCas(op) : applyIndeterminateCas(op);
         };
     }
 
     private List<RegisterModel> applyRead(Operation op) {
         if (op.value() == null) {
-            return op.version() <= 0 ? assumeMissing() : List.of();
+            return op.version() <= 0 ? constrainToMissingKey() : List.of();
         }
-        return assumeValue(op.value(), op.version());
+        return constrainToValue(op.value(), op.version());
     }
 
     private List<RegisterModel> applyAppend(Operation op) {
@@ -61,35 +61,35 @@ record RegisterModel(ValueCertainty known, @Nullable String value, long version,
     }
 
     private List<RegisterModel> applyDelete(Operation op) {
-        if (!op.isDone()) {
-            List<RegisterModel> ifMissing = assumeMissing();
+        if (!op.hasCompletedWithResult()) {
+            List<RegisterModel> ifMissing = constrainToMissingKey();
             return ifMissing.isEmpty() ? applyWrite(ValueCertainty.ALL, null, op) : ifMissing;
         }
         if (op.effective()) {
             return isDefinitelyMissing() ? List.of() : applyWrite(ValueCertainty.ALL, null, op);
         }
-        return op.version() <= 0 ? assumeMissing() : List.of();
+        return op.version() <= 0 ? constrainToMissingKey() : List.of();
     }
 
     private List<RegisterModel> applyCas(Operation op) {
         if (op.effective()) {
-            return assumeCasMatches(op).isEmpty()
+            return constrainToCasCondition(op).isEmpty()
                     ? List.of()
-                    : assumeCasMatches(op).get(0).applyWrite(ValueCertainty.ALL, op.argument(), op);
+                    : constrainToCasCondition(op).get(0).applyWrite(ValueCertainty.ALL, op.argument(), op);
         }
         if (op.version() == 0) {
-            return op.expectsValue() || op.call().expectedVersion() != 0 ? assumeMissing() : List.of();
+            return op.isValueBasedCas() || op.call().expectedVersion() != 0 ? constrainToMissingKey() : List.of();
         }
         if (casDefinitelyMatches(op)
-                || !op.expectsValue() && op.version() == op.call().expectedVersion()) {
+                || !op.isValueBasedCas() && op.version() == op.call().expectedVersion()) {
             return List.of();
         }
-        return op.version() == Operation.NOT_TOLD ? List.of(this) : assumeExists(op.version());
+        return op.version() == Operation.NOT_TOLD ? List.of(this) : constrainToExistingKey(op.version());
     }
 
     private List<RegisterModel> applyIndeterminateCas(Operation op) {
         // An indeterminate CAS that changed nothing can simply be left out of the linearization.
-        List<RegisterModel> matching = assumeCasMatches(op);
+        List<RegisterModel> matching = constrainToCasCondition(op);
         return matching.isEmpty() ? List.of() : matching.get(0).applyWrite(ValueCertainty.ALL, op.argument(), op);
     }
 
@@ -97,18 +97,18 @@ record RegisterModel(ValueCertainty known, @Nullable String value, long version,
      * Returns this state, refined by the assumption that the condition of a CAS holds, or an empty list if it cannot
      * hold.
      */
-    private List<RegisterModel> assumeCasMatches(Operation op) {
-        if (op.expectsValue()) {
-            return assumeValue(op.call().expectedValue(), Operation.NOT_TOLD);
+    private List<RegisterModel> constrainToCasCondition(Operation op) {
+        if (op.isValueBasedCas()) {
+            return constrainToValue(op.call().expectedValue(), Operation.NOT_TOLD);
         }
         long version = op.call().expectedVersion();
-        return version == 0 ? assumeMissing() : assumeExists(version);
+        return version == 0 ? constrainToMissingKey() : constrainToExistingKey(version);
     }
 
     private boolean casDefinitelyMatches(Operation op) {
-        return !assumeCasMatches(op).isEmpty()
+        return !constrainToCasCondition(op).isEmpty()
                 && known == ValueCertainty.ALL
-                && (op.expectsValue() || value == null || exact);
+                && (op.isValueBasedCas() || value == null || exact);
     }
 
     private boolean isDefinitelyMissing() {
@@ -119,7 +119,7 @@ record RegisterModel(ValueCertainty known, @Nullable String value, long version,
      * Returns this state, refined by the assumption that the key does not exist, or an empty list if the key must
      * exist.
      */
-    private List<RegisterModel> assumeMissing() {
+    private List<RegisterModel> constrainToMissingKey() {
         if (known == ValueCertainty.NOTHING) {
             return List.of(new RegisterModel(ValueCertainty.ALL, null, version, exact));
         }
@@ -130,16 +130,17 @@ record RegisterModel(ValueCertainty known, @Nullable String value, long version,
      * Returns this state, refined by the assumption that the key has the given value and version, or an empty list if
      * that is impossible.
      */
-    private List<RegisterModel> assumeValue(String observedValue, long reportedVersion) {
+    private List<RegisterModel> constrainToValue(String observedValue, long reportedVersion) {
         return switch (known) {
-            case ALL -> observedValue.equals(value) ? assumeVersion(reportedVersion) : List.of();
+            case ALL -> observedValue.equals(value) ? constrainToVersion(reportedVersion) : List.of();
             case SUFFIX ->
                 observedValue.endsWith(value)
                         ? new RegisterModel(ValueCertainty.ALL, observedValue, version, exact)
-                                .assumeVersion(reportedVersion)
+                                .constrainToVersion(reportedVersion)
                         : List.of();
             case NOTHING ->
-                new RegisterModel(ValueCertainty.ALL, observedValue, version, exact).assumeVersion(reportedVersion);
+                new RegisterModel(ValueCertainty.ALL, observedValue, version, exact)
+                        .constrainToVersion(reportedVersion);
         };
     }
 
@@ -147,18 +148,18 @@ record RegisterModel(ValueCertainty known, @Nullable String value, long version,
      * Returns this state, refined by the assumption that the key exists with the given version, or an empty list if
      * that is impossible.
      */
-    private List<RegisterModel> assumeExists(long reportedVersion) {
+    private List<RegisterModel> constrainToExistingKey(long reportedVersion) {
         if (known == ValueCertainty.NOTHING) {
-            return new RegisterModel(ValueCertainty.SUFFIX, "", version, exact).assumeVersion(reportedVersion);
+            return new RegisterModel(ValueCertainty.SUFFIX, "", version, exact).constrainToVersion(reportedVersion);
         }
-        return value == null ? List.of() : assumeVersion(reportedVersion);
+        return value == null ? List.of() : constrainToVersion(reportedVersion);
     }
 
     /**
      * Returns this state, refined by the assumption that the key has the reported version, or an empty list if that is
      * impossible.
      */
-    private List<RegisterModel> assumeVersion(long reportedVersion) {
+    private List<RegisterModel> constrainToVersion(long reportedVersion) {
         if (reportedVersion == Operation.NOT_TOLD) {
             return List.of(this);
         }
@@ -170,7 +171,7 @@ record RegisterModel(ValueCertainty known, @Nullable String value, long version,
 
     private List<RegisterModel> applyWrite(ValueCertainty newKnown, @Nullable String newValue, Operation op) {
         long lowerBound = exact ? version : version + 1;
-        if (!op.isDone() || op.version() == Operation.NOT_TOLD) {
+        if (!op.hasCompletedWithResult() || op.version() == Operation.NOT_TOLD) {
             return List.of(new RegisterModel(newKnown, newValue, lowerBound, false));
         }
         return op.version() > lowerBound

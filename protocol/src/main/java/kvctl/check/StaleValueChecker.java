@@ -30,9 +30,9 @@ final class StaleValueChecker {
             Operation observer, @Nullable String value, long startNs, long endNs) {
         /** Returns the observation implied by an operation's response, or null if the response reveals no value. */
         static @Nullable ValueObservation fromOperation(Operation op) {
-            boolean foundNone = op.kind() == Operation.Kind.DELETE && op.isDone() && !op.effective()
+            boolean foundNone = op.kind() == Operation.Kind.DELETE && op.hasCompletedWithResult() && !op.effective()
                     || definitelyTookEffect(op) && op.call().expectedVersion() == 0;
-            boolean found = op.kind() == Operation.Kind.GET || definitelyTookEffect(op) && op.expectsValue();
+            boolean found = op.kind() == Operation.Kind.GET || definitelyTookEffect(op) && op.isValueBasedCas();
             String value =
                     op.kind() == Operation.Kind.GET ? op.value() : op.call().expectedValue();
             return found || foundNone ? new ValueObservation(op, value, op.startNs(), op.endNs()) : null;
@@ -87,7 +87,8 @@ final class StaleValueChecker {
         writes.add(initialDelete.written(Long.MIN_VALUE, Operation.NOT_TOLD));
         this.writeIndex = new WriteIndex(writes);
         this.completed = operations.stream()
-                .filter(op -> definitelyTookEffect(op) || op.isDone() && op.kind() != Operation.Kind.CAS)
+                .filter(op ->
+                        definitelyTookEffect(op) || op.hasCompletedWithResult() && op.kind() != Operation.Kind.CAS)
                 .sorted(Comparator.comparingLong(Operation::endNs))
                 .toList();
         this.summaries = new ObservedValueSummary[completed.size() + 1];
@@ -119,7 +120,7 @@ final class StaleValueChecker {
     }
 
     private static boolean definitelyTookEffect(Operation op) {
-        return op.effective() || !op.isDone() && op.hasEndTime();
+        return op.effective() || !op.hasCompletedWithResult() && op.hasEndTime();
     }
 
     /**
@@ -159,7 +160,7 @@ final class StaleValueChecker {
     private List<Operation> findCandidateWrites(ValueObservation observation) {
         Operation intervening = findInterveningOperation(observation);
         List<Operation> found = new ArrayList<>(2);
-        for (List<Operation> writes : writeIndex.findCandidates(observation.value)) {
+        for (List<Operation> writes : writeIndex.findCandidateWriters(observation.value)) {
             for (int i = countOperationsUpToTime(writes, Operation::startNs, observation.endNs) - 1; i >= 0; i--) {
                 Operation write = writes.get(i);
                 if (intervening == null || write.endNs() >= intervening.startNs()) {

@@ -49,11 +49,11 @@ public final class Staleness {
         Verdict verdict = Verdict.OK;
         int violated = 0;
         int undecided = 0;
-        Map<String, List<Operation>> keys = history.partitionByKey();
+        Map<String, List<Operation>> keys = history.prepareOperationsByKey();
         for (Map.Entry<String, List<Operation>> each : keys.entrySet()) {
             Verdict keyVerdict = new Staleness(each.getKey(), maxAgeMs * 1_000_000)
                     .checkKey(each.getValue())
-                    .asStaleReadVerdict();
+                    .withStaleReadsFlag();
             violated += keyVerdict.kind() == Verdict.Kind.VIOLATED ? 1 : 0;
             undecided += keyVerdict.kind() == Verdict.Kind.UNKNOWN ? 1 : 0;
             boolean isWorse = verdict.kind() == Verdict.Kind.OK
@@ -69,7 +69,7 @@ public final class Staleness {
                     : load.missing(history)
                             .map(shortfall -> Verdict.unknown(null, shortfall))
                             .orElse(Verdict.OK)
-                            .asStaleReadVerdict();
+                            .withStaleReadsFlag();
         }
         Verdict.Counts counts = writesVerdict.counts();
         return verdict.withCounts(new Verdict.Counts(
@@ -86,16 +86,16 @@ public final class Staleness {
     }
 
     private Verdict checkKey(List<Operation> operations) {
-        if (operations.stream().anyMatch(op -> op.isDone() && op.version() == Operation.NOT_TOLD)) {
+        if (operations.stream().anyMatch(op -> op.hasCompletedWithResult() && op.version() == Operation.NOT_TOLD)) {
             return Verdict.unknown(key, "stale reads can't be checked, because the responses have no versions");
         }
-        Verdict valuesVerdict = VersionOrderChecker.checkValuesExisted(key, operations);
+        Verdict valuesVerdict = VersionOrderChecker.checkReadValuesEverExisted(key, operations);
         if (valuesVerdict.kind() != Verdict.Kind.OK) {
             return valuesVerdict;
         }
         for (Operation op : operations) {
             boolean isDelete = op.kind() == Operation.Kind.DELETE;
-            hasIndeterminateDelete |= isDelete && !op.isDone();
+            hasIndeterminateDelete |= isDelete && !op.hasCompletedWithResult();
             if (op.effective()) {
                 writes.put(op.version(), op);
             }
@@ -111,35 +111,38 @@ public final class Staleness {
      * the writes in acknowledgement order.
      */
     private Verdict checkBoundAndSessionGuarantees(List<Operation> operations) {
-        List<Operation> calls =
-                operations.stream().filter(Operation::isDone).sorted(BY_START).toList();
+        List<Operation> calls = operations.stream()
+                .filter(Operation::hasCompletedWithResult)
+                .sorted(BY_START)
+                .toList();
         List<Operation> acknowledged = writes.values().stream().sorted(BY_END).toList();
         // For each process, the operation with the newest version that it has read or written.
         Map<Integer, Operation> newestByProcess = new HashMap<>();
         Operation requiredWrite = null; // The newest write that the staleness bound requires a read to reflect.
         int next = 0;
         for (Operation op : calls) {
-            while (next < acknowledged.size() && mustBeVisibleTo(acknowledged.get(next), op)) {
-                requiredWrite = pickNewerVersion(requiredWrite, acknowledged.get(next++));
+            while (next < acknowledged.size() && isWriteOlderThanStalenessBound(acknowledged.get(next), op)) {
+                requiredWrite = operationWithNewerVersion(requiredWrite, acknowledged.get(next++));
             }
             Operation sessionNewest = newestByProcess.get(op.process());
             if (op.isWrite()) {
-                newestByProcess.put(op.process(), pickNewerVersion(sessionNewest, op));
+                newestByProcess.put(op.process(), operationWithNewerVersion(sessionNewest, op));
                 continue;
             }
-            if (findObservedVersion(op, requiredWrite) == null) {
+            if (findOperationObservedByRead(op, requiredWrite) == null) {
                 return violationVerdict(
                         "a read missed a write that is older than the staleness limit", requiredWrite, op);
             }
-            if (findObservedVersion(op, sessionNewest) == null) {
+            if (findOperationObservedByRead(op, sessionNewest) == null) {
                 return violationVerdict("a client read an older version after a newer one", sessionNewest, op);
             }
-            Operation observed = findObservedVersion(op, pickNewerVersion(sessionNewest, requiredWrite));
+            Operation observed =
+                    findOperationObservedByRead(op, operationWithNewerVersion(sessionNewest, requiredWrite));
             Operation sourceWrite = writes.get(observed.version());
             if (sourceWrite != null && sourceWrite.startNs() > op.endNs()) {
                 return violationVerdict("the value was read before it was written", sourceWrite, op);
             }
-            newestByProcess.put(op.process(), pickNewerVersion(sessionNewest, observed));
+            newestByProcess.put(op.process(), operationWithNewerVersion(sessionNewest, observed));
         }
         return Verdict.OK;
     }
@@ -148,11 +151,11 @@ public final class Staleness {
      * Returns whether a write was acknowledged more than the staleness bound before a read was invoked, using the times
      * that the clients observed.
      */
-    private boolean mustBeVisibleTo(Operation write, Operation read) {
+    private boolean isWriteOlderThanStalenessBound(Operation write, Operation read) {
         return maxAgeNs > 0 && write.endNs() < read.startNs() - maxAgeNs;
     }
 
-    private static Operation pickNewerVersion(@Nullable Operation one, @Nullable Operation other) {
+    private static Operation operationWithNewerVersion(@Nullable Operation one, @Nullable Operation other) {
         return one == null || other != null && other.version() > one.version() ? other : one;
     }
 
@@ -161,7 +164,7 @@ public final class Staleness {
      * of {@code minimum}. A read of a missing key is attributed to the first delete at or after the minimum version. If
      * there is no minimum, it may also have observed the initial state.
      */
-    private @Nullable Operation findObservedVersion(Operation read, @Nullable Operation minimum) {
+    private @Nullable Operation findOperationObservedByRead(Operation read, @Nullable Operation minimum) {
         long version = minimum == null ? 0 : minimum.version();
         if (version == 0 || read.value() != null) {
             return read.version() >= version ? read : null;

@@ -47,7 +47,7 @@ final class TableHistoryReader {
 
     record Row(String text, int line, int column, int source) {
         /** Returns whether the row contains only printable ASCII characters and tabs. */
-        boolean isAscii() {
+        boolean isPrintableAscii() {
             for (int i = 0; i < text.length(); i++) {
                 char c = text.charAt(i);
                 if (c > '~' || c < ' ' && c != '\t') {
@@ -68,9 +68,9 @@ final class TableHistoryReader {
                 String row = text.readLine(MAX_LINE_CHARS);
                 Matcher log = row.contains(JEPSEN_LOGGER_NAME) ? JEPSEN_LOG_PREFIX.matcher(row) : null;
                 if (log != null && log.find()) {
-                    logRows.add(new Row(row.substring(log.end()), line, column + log.end(), text.source()));
+                    logRows.add(new Row(row.substring(log.end()), line, column + log.end(), text.fileIndex()));
                 } else if (!row.isBlank() && !row.startsWith("#") && !row.startsWith("```")) {
-                    rows.add(new Row(row, line, column, text.source()));
+                    rows.add(new Row(row, line, column, text.fileIndex()));
                 }
             }
         }
@@ -123,10 +123,10 @@ final class TableHistoryReader {
     private boolean detectLayout(Row row) throws HistoryFormatException {
         separator = ' ';
         // In a space-separated row, a value may contain commas.
-        boolean isSpaced = hasEventType(TableTokenizer.split(row.text, separator));
+        boolean isSpaced = hasEventTypeCell(TableTokenizer.split(row.text, separator));
         for (char candidate : new char[] {';', ',', '\t'}) {
             List<String> cells = TableTokenizer.split(row.text, candidate);
-            separator = cells.size() >= MIN_CELLS && (!isSpaced || hasEventType(cells)) ? candidate : separator;
+            separator = cells.size() >= MIN_CELLS && (!isSpaced || hasEventTypeCell(cells)) ? candidate : separator;
         }
         List<String> names = parseColumnNames(row);
         hasHeader = isHeader(names);
@@ -156,7 +156,7 @@ final class TableHistoryReader {
         return names.contains("process") && names.contains("type");
     }
 
-    private static boolean hasEventType(List<String> cells) {
+    private static boolean hasEventTypeCell(List<String> cells) {
         return cells.size() >= MIN_CELLS
                 && EventHistoryBuilder.EVENT_TYPES.contains(
                         HistoryEvent.normalizeKeyword(TableTokenizer.unquote(cells.get(1))));
@@ -165,9 +165,9 @@ final class TableHistoryReader {
     private HistoryEvent parseEvent(Row row) throws IOException {
         List<String> cells = TableTokenizer.split(row.text, separator);
         if (separator == ' ' && FREE_TEXT_COLUMNS.contains(columns.get(columns.size() - 1))) {
-            cells = TableTokenizer.limitCells(columns.size(), row.text, cells);
+            cells = TableTokenizer.mergeExcessCellsIntoLast(columns.size(), row.text, cells);
         }
-        if (!row.isAscii()) {
+        if (!row.isPrintableAscii()) {
             rejectConfusableChars(row, cells);
         }
         cells = TableTokenizer.unquoteIfAllQuoted(cells);
@@ -181,7 +181,8 @@ final class TableHistoryReader {
         boolean tooMany = cells.size() > cellCount
                 && !String.join("", cells.subList(cellCount, cells.size())).isEmpty();
         if (tooMany || isInvocation && !hasHeader && event.getField("error") != null) {
-            throw event.error("there are more columns than process, type, operation and value:" + HEADER_HINT);
+            throw event.createFormatException(
+                    "there are more columns than process, type, operation and value:" + HEADER_HINT);
         }
         return event;
     }

@@ -66,7 +66,7 @@ final class TableTokenizer {
      * Limits a row to {@code count} cells. The last cell receives the rest of the row verbatim, including any
      * separators.
      */
-    static List<String> limitCells(int count, String row, List<String> cells) {
+    static List<String> mergeExcessCellsIntoLast(int count, String row, List<String> cells) {
         if (cells.size() <= count) {
             return cells;
         }

@@ -39,8 +39,8 @@ public final class TxnCheck {
         List<Finding> findings = tags.entrySet().stream()
                 .map(tag -> new TxnLinearizationSearch(tag.getKey(), tag.getValue(), history.clocks()).run(budget))
                 .toList();
-        List<Finding> violated = filterByKind(findings, Verdict.Kind.VIOLATED);
-        List<Finding> undecided = filterByKind(findings, Verdict.Kind.UNKNOWN);
+        List<Finding> violated = filterByVerdictKind(findings, Verdict.Kind.VIOLATED);
+        List<Finding> undecided = filterByVerdictKind(findings, Verdict.Kind.UNKNOWN);
         Finding worst = violated.isEmpty()
                 ? undecided.isEmpty() ? checkMinimumLoad(history, load) : undecided.get(0)
                 : violated.get(0);
@@ -59,7 +59,7 @@ public final class TxnCheck {
         return new Finding(worst.verdict().withCounts(counts), worst.seen());
     }
 
-    private static List<Finding> filterByKind(List<Finding> findings, Verdict.Kind kind) {
+    private static List<Finding> filterByVerdictKind(List<Finding> findings, Verdict.Kind kind) {
         return findings.stream().filter(each -> each.verdict().kind() == kind).toList();
     }
 

@@ -35,14 +35,14 @@ public record TxnHistory(List<TxnOperation> operations, Clocks clocks) {
                     remainingMs -= jump.gainMs();
                 }
             }
-            return startNs + minElapsedNs(Math.max(0, remainingMs));
+            return startNs + minRealDurationNs(Math.max(0, remainingMs));
         }
 
         /**
          * Returns the shortest real time, in nanoseconds, in which the clock of a node can advance by {@code ms}
          * milliseconds.
          */
-        long minElapsedNs(long ms) {
+        long minRealDurationNs(long ms) {
             return toCappedNanos(ms) / (100 + fastPercent) * 100;
         }
 

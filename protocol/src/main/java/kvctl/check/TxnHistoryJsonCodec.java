@@ -34,7 +34,8 @@ final class TxnHistoryJsonCodec {
         fields = new JsonReader(text).readObject();
         for (String name : fields.keySet()) {
             if (!allowed.contains(name)) {
-                throw error("unknown field '" + name + "'; allowed fields are " + String.join(", ", allowed));
+                throw createFormatException(
+                        "unknown field '" + name + "'; allowed fields are " + String.join(", ", allowed));
             }
         }
     }
@@ -55,7 +56,7 @@ final class TxnHistoryJsonCodec {
 
     private TxnHistory.Clocks parseClockBounds() throws HistoryFormatException {
         if (requireNonNegativeInt("txnHistory") != 1) {
-            throw error("this history was written by a newer release of kvctl");
+            throw createFormatException("this history was written by a newer release of kvctl");
         }
         List<TxnHistory.Jump> jumps = new ArrayList<>();
         for (List<?> jump : parseTuples("jumps", List.of(Long.class, Long.class, Long.class))) {
@@ -65,20 +66,17 @@ final class TxnHistoryJsonCodec {
     }
 
     private TxnOperation parseOperation() throws HistoryFormatException {
-        Outcome outcome = parseEnum(Outcome.values(), requireFieldOfType("outcome", String.class, null));
-        long startNs = requireFieldOfType("startNs", Long.class, null);
-        long endNs = outcome == Outcome.UNKNOWN ? Operation.OPEN : requireFieldOfType("endNs", Long.class, null);
+        Outcome outcome = parseEnum(Outcome.values(), getTypedField("outcome", String.class, null));
+        long startNs = getTypedField("startNs", Long.class, null);
+        long endNs = outcome == Outcome.UNKNOWN ? Operation.OPEN : getTypedField("endNs", Long.class, null);
         if (endNs < startNs) {
-            throw error("the operation ends before it starts");
+            throw createFormatException("the operation ends before it starts");
         }
-        String key = fields.containsKey("get") ? requireFieldOfType("get", String.class, null) : null;
+        String key = fields.containsKey("get") ? getTypedField("get", String.class, null) : null;
         Txn txn = key == null ? parseTxn() : null;
-        String value = fields.containsKey("value") ? requireFieldOfType("value", String.class, null) : null;
+        String value = fields.containsKey("value") ? getTypedField("value", String.class, null) : null;
         Answer answer = new Answer(
-                outcome,
-                value,
-                requireFieldOfType("version", Long.class, 0L),
-                requireFieldOfType("number", Long.class, 0L));
+                outcome, value, getTypedField("version", Long.class, 0L), getTypedField("number", Long.class, 0L));
         boolean isConsistent = switch (outcome) {
             case READ -> txn == null && answer.number() >= 0;
             case COMMITTED, REFUSED -> txn != null;
@@ -89,12 +87,13 @@ final class TxnHistoryJsonCodec {
             case FAILED, UNKNOWN -> true;
         };
         if (!isConsistent) {
-            throw error("the outcome '" + lowerCaseName(outcome) + "' does not fit this operation or its 'number'");
+            throw createFormatException(
+                    "the outcome '" + lowerCaseName(outcome) + "' does not fit this operation or its 'number'");
         }
         TxnOperation operation =
                 new TxnOperation((int) requireNonNegativeInt("process"), key, txn, startNs, endNs, answer);
         if (operation.keys().stream().map(TxnOperation::tagOf).distinct().count() > 1) {
-            throw error("the keys of a transaction must have the same {tag}");
+            throw createFormatException("the keys of a transaction must have the same {tag}");
         }
         return operation;
     }
@@ -104,22 +103,23 @@ final class TxnHistoryJsonCodec {
         List<Txn.Condition> conditions = new ArrayList<>();
         for (List<?> row : parseTuples("if", stepTypes)) {
             Txn.Test test = parseEnum(Txn.Test.values(), row.get(0));
-            conditions.add(new Txn.Condition(test, toBytes(row.get(1)), (Long) row.get(3), toBytes(row.get(2))));
+            conditions.add(
+                    new Txn.Condition(test, toLatin1Bytes(row.get(1)), (Long) row.get(3), toLatin1Bytes(row.get(2))));
         }
         List<Txn.Write> writes = new ArrayList<>();
         for (List<?> row : parseTuples("then", stepTypes)) {
             Txn.Action action = parseEnum(Txn.Action.values(), row.get(0));
-            writes.add(new Txn.Write(action, toBytes(row.get(1)), toBytes(row.get(2)), (Long) row.get(3)));
+            writes.add(new Txn.Write(action, toLatin1Bytes(row.get(1)), toLatin1Bytes(row.get(2)), (Long) row.get(3)));
         }
         Txn txn = new Txn(conditions, writes);
         if (txn.problem() != null) {
-            throw error(txn.problem());
+            throw createFormatException(txn.problem());
         }
         return txn;
     }
 
-    private static byte[] toBytes(Object text) {
-        return TxnOperation.toBytes((String) text);
+    private static byte[] toLatin1Bytes(Object text) {
+        return TxnOperation.toLatin1Bytes((String) text);
     }
 
     /**
@@ -128,13 +128,13 @@ final class TxnHistoryJsonCodec {
      */
     private List<List<?>> parseTuples(String name, List<Class<?>> types) throws HistoryFormatException {
         List<List<?>> rows = new ArrayList<>();
-        for (Object item : requireFieldOfType(name, List.class, List.of())) {
+        for (Object item : getTypedField(name, List.class, List.of())) {
             List<?> row = item instanceof List<?> list ? list : List.of();
             if (!row.stream()
                     .map(each -> each == null ? null : each.getClass())
                     .toList()
                     .equals(types)) {
-                throw error("each item of '" + name + "' must be an array of "
+                throw createFormatException("each item of '" + name + "' must be an array of "
                         + (types.get(0) == Long.class ? "three integers" : "three strings and an integer"));
             }
             rows.add(row);
@@ -143,9 +143,9 @@ final class TxnHistoryJsonCodec {
     }
 
     private long requireNonNegativeInt(String name) throws HistoryFormatException {
-        long value = requireFieldOfType(name, Long.class, null);
+        long value = getTypedField(name, Long.class, null);
         if (value < 0 || value > Integer.MAX_VALUE) {
-            throw error("'" + name + "' must be a number from 0 to " + Integer.MAX_VALUE);
+            throw createFormatException("'" + name + "' must be a number from 0 to " + Integer.MAX_VALUE);
         }
         return value;
     }
@@ -155,12 +155,12 @@ final class TxnHistoryJsonCodec {
      *
      * @param defaultValue the value to use if the field is absent, or null if the field is required
      */
-    private <T> T requireFieldOfType(String name, Class<T> type, @Nullable T defaultValue)
-            throws HistoryFormatException {
+    private <T> T getTypedField(String name, Class<T> type, @Nullable T defaultValue) throws HistoryFormatException {
         Object value = fields.containsKey(name) ? fields.get(name).value() : defaultValue;
         if (!type.isInstance(value)) {
             String expectedType = type == Long.class ? "an integer" : type == String.class ? "a string" : "an array";
-            throw error("the field '" + name + "' " + (value == null ? "is missing" : "must be " + expectedType));
+            throw createFormatException(
+                    "the field '" + name + "' " + (value == null ? "is missing" : "must be " + expectedType));
         }
         return type.cast(value);
     }
@@ -171,10 +171,11 @@ final class TxnHistoryJsonCodec {
                 return value;
             }
         }
-        throw error("'" + name + "' is not one of " + formatArray(List.of(values), TxnHistoryJsonCodec::lowerCaseName));
+        throw createFormatException(
+                "'" + name + "' is not one of " + formatArray(List.of(values), TxnHistoryJsonCodec::lowerCaseName));
     }
 
-    private HistoryFormatException error(String message) {
+    private HistoryFormatException createFormatException(String message) {
         return new HistoryFormatException(line, column, message);
     }
 

@@ -115,7 +115,7 @@ final class TxnLinearizationSearch {
                 String reason = "gave up on '" + tag + "' after " + steps + " steps";
                 return new TxnCheck.Finding(Verdict.unknown(tag, reason), List.of());
             }
-            if (markVisited(prefix)) {
+            if (markVisitedIfNew(prefix)) {
                 longest = prefix.length > longest.length ? prefix : longest;
                 List<PartialLinearization> successors = successors(prefix);
                 for (int i = successors.size() - 1; i >= 0; i--) {
@@ -123,10 +123,10 @@ final class TxnLinearizationSearch {
                 }
             }
         }
-        return reportViolation();
+        return buildViolationFinding();
     }
 
-    private boolean markVisited(PartialLinearization prefix) {
+    private boolean markVisitedIfNew(PartialLinearization prefix) {
         List<BitSet> known = visited.computeIfAbsent(prefix.searchState, searchState -> new ArrayList<>(1));
         for (BitSet used : known) {
             if (used.stream().allMatch(prefix.appliedUnknowns::get)) {
@@ -140,7 +140,7 @@ final class TxnLinearizationSearch {
      * Returns the ids of the completed operations that may be linearized next, because no other remaining operation
      * ended before they were invoked.
      */
-    private List<Integer> findCandidates(PartialLinearization prefix) {
+    private List<Integer> findNextOperationCandidates(PartialLinearization prefix) {
         List<Integer> ids = new ArrayList<>();
         long untilNs = Long.MAX_VALUE;
         for (int id = prefix.firstRemainingId;
@@ -156,7 +156,7 @@ final class TxnLinearizationSearch {
 
     /** Returns the partial linearizations that extend the given one by a single step, most likely first. */
     private List<PartialLinearization> successors(PartialLinearization prefix) {
-        List<Integer> ids = findCandidates(prefix);
+        List<Integer> ids = findNextOperationCandidates(prefix);
         long untilNs = Long.MAX_VALUE;
         long lowestVersion = Long.MAX_VALUE;
         for (int id : ids) {
@@ -214,9 +214,10 @@ final class TxnLinearizationSearch {
         }
     }
 
-    private TxnCheck.Finding reportViolation() {
-        List<TxnOperation> next =
-                findCandidates(longest).stream().map(completed::get).toList();
+    private TxnCheck.Finding buildViolationFinding() {
+        List<TxnOperation> next = findNextOperationCandidates(longest).stream()
+                .map(completed::get)
+                .toList();
         TxnOperation blocked = findOperationToBlame(next);
         Set<TxnOperation> counterexample = new LinkedHashSet<>(next);
         Set<String> unexplained = new LinkedHashSet<>(blocked.keys());

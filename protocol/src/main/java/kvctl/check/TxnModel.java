@@ -67,7 +67,7 @@ record TxnModel(Map<String, KeyState> keyStates, long version) {
         boolean ttlMatches = answer.number() == 0
                 ? keyState.earliestExpiryNs == NEVER
                 : keyState.earliestExpiryNs != NEVER
-                        && op.endNs() + clocks.minElapsedNs(answer.number()) >= keyState.earliestExpiryNs;
+                        && op.endNs() + clocks.minRealDurationNs(answer.number()) >= keyState.earliestExpiryNs;
         return ttlMatches && keyState.value.equals(answer.value()) && matchesVersion(keyState, answer.version());
     }
 
@@ -119,7 +119,7 @@ record TxnModel(Map<String, KeyState> keyStates, long version) {
             }
             long expiryNs = write.number() > 0 ? clocks.earliestEndNs(op.startNs(), write.number()) : NEVER;
             KeyState keyState = applyWrite(write, old, sum, commitVersion, expiryNs);
-            changed |= requiresNewVersion(write, old, expiryNs);
+            changed |= writeRequiresNewVersion(write, old, expiryNs);
             after.compute(key, (same, before) -> keyState);
         }
         if (answer.outcome() == Outcome.UNKNOWN) {
@@ -146,7 +146,7 @@ record TxnModel(Map<String, KeyState> keyStates, long version) {
                 if (old == null || expiryNs == NEVER && oldExpiryNs == NEVER) {
                     yield old;
                 }
-                boolean isVersionKnown = requiresNewVersion(write, old, expiryNs) || old.version == version;
+                boolean isVersionKnown = writeRequiresNewVersion(write, old, expiryNs) || old.version == version;
                 yield new KeyState(old.value, isVersionKnown ? version : Operation.NOT_TOLD, expiryNs);
             }
             case DELETE -> null;
@@ -158,7 +158,7 @@ record TxnModel(Map<String, KeyState> keyStates, long version) {
      * Returns whether a write definitely changes its key and so needs a new version. Replacing one TTL with another may
      * yield the same expiry millisecond, which is not a change.
      */
-    private static boolean requiresNewVersion(Txn.Write write, @Nullable KeyState old, long expiryNs) {
+    private static boolean writeRequiresNewVersion(Txn.Write write, @Nullable KeyState old, long expiryNs) {
         return switch (write.action()) {
             case PUT, APPEND, INCR, PUBLISH -> true;
             case DELETE -> old != null;
@@ -171,7 +171,7 @@ record TxnModel(Map<String, KeyState> keyStates, long version) {
      * overflows.
      */
     private static @Nullable Long tryIncrement(@Nullable KeyState keyState, long delta) {
-        Long number = keyState == null ? Long.valueOf(0) : Txn.integer(TxnOperation.toBytes(keyState.value));
+        Long number = keyState == null ? Long.valueOf(0) : Txn.integer(TxnOperation.toLatin1Bytes(keyState.value));
         try {
             return number == null ? null : Math.addExact(number, delta);
         } catch (ArithmeticException overflow) {

@@ -79,7 +79,7 @@ public record TxnOperation(
         return new String(bytes, StandardCharsets.ISO_8859_1);
     }
 
-    static byte[] toBytes(String text) {
+    static byte[] toLatin1Bytes(String text) {
         return text.getBytes(StandardCharsets.ISO_8859_1);
     }
 

@@ -92,7 +92,7 @@ public final class TxnWorkload {
      */
     public CompletableFuture<TxnOperation> write(KvClient client, int process, RandomGenerator random) {
         int tagIndex = random.nextInt(unknownWrites.length);
-        TxnRequestGenerator generator = newGenerator(tagIndex, random);
+        TxnRequestGenerator generator = newRequestGenerator(tagIndex, random);
         CompletableFuture<TxnOperation> sent;
         if (random.nextInt(8) == 0) {
             sent = sendNonTransactionalWrite(client, process, generator);
@@ -118,10 +118,10 @@ public final class TxnWorkload {
      * @param client a client that performs linearizable reads
      */
     public CompletableFuture<TxnOperation> get(KvClient client, int process, String key) {
-        return sendAndRecord(process, key, null, () -> client.getAsync(TxnOperation.toBytes(key)));
+        return sendAndRecord(process, key, null, () -> client.getAsync(TxnOperation.toLatin1Bytes(key)));
     }
 
-    private synchronized TxnRequestGenerator newGenerator(int tagIndex, RandomGenerator random) {
+    private synchronized TxnRequestGenerator newRequestGenerator(int tagIndex, RandomGenerator random) {
         return new TxnRequestGenerator(currentHashTag(tagIndex), "x" + ++valueCounter, random);
     }
 
@@ -144,7 +144,7 @@ public final class TxnWorkload {
      */
     private CompletableFuture<TxnOperation> sendNonTransactionalWrite(
             KvClient client, int process, TxnRequestGenerator generator) {
-        byte[] key = generator.keyWithHashTag("s");
+        byte[] key = generator.prefixWithHashTag("s");
         byte[] value = generator.value;
         long version = lastObservedKeyState(key).version();
         return switch (generator.random.nextInt(4)) {
@@ -173,12 +173,12 @@ public final class TxnWorkload {
 
         TxnRequestGenerator(String tag, String value, RandomGenerator random) {
             this.tag = tag;
-            this.value = TxnOperation.toBytes(value);
+            this.value = TxnOperation.toLatin1Bytes(value);
             this.random = random;
         }
 
-        byte[] keyWithHashTag(String name) {
-            return TxnOperation.toBytes(tag + name);
+        byte[] prefixWithHashTag(String name) {
+            return TxnOperation.toLatin1Bytes(tag + name);
         }
 
         long randomTtlMs() {
@@ -187,7 +187,7 @@ public final class TxnWorkload {
 
         Condition valueUnchangedCondition(byte[] key) {
             return Condition.value(
-                    key, TxnOperation.toBytes(lastObservedKeyState(key).value()));
+                    key, TxnOperation.toLatin1Bytes(lastObservedKeyState(key).value()));
         }
 
         Condition versionUnchangedCondition(byte[] key) {
@@ -196,10 +196,10 @@ public final class TxnWorkload {
 
         Txn randomTxn() {
             return switch (random.nextInt(4)) {
-                case 0 -> randomLockTxn(keyWithHashTag(LOCK));
-                case 1 -> randomKeyPairTxn(keyWithHashTag("a"), keyWithHashTag("b"));
-                case 2 -> randomCounterTxn(keyWithHashTag("n"));
-                default -> randomSessionKeyTxn(keyWithHashTag("s"));
+                case 0 -> randomLockTxn(prefixWithHashTag(LOCK));
+                case 1 -> randomTwoKeyTxn(prefixWithHashTag("a"), prefixWithHashTag("b"));
+                case 2 -> randomCounterTxn(prefixWithHashTag("n"));
+                default -> randomTtlKeyTxn(prefixWithHashTag("s"));
             };
         }
 
@@ -213,7 +213,7 @@ public final class TxnWorkload {
             };
         }
 
-        Txn randomKeyPairTxn(byte[] a, byte[] b) {
+        Txn randomTwoKeyTxn(byte[] a, byte[] b) {
             Txn unchanged = Txn.when(versionUnchangedCondition(a), valueUnchangedCondition(b));
             return switch (random.nextInt(6)) {
                 case 0 -> unchanged;
@@ -221,7 +221,7 @@ public final class TxnWorkload {
                 // rejected after its first write.
                 case 1 -> Txn.of(Write.put(a, value), Write.incr(b, 1));
                 case 2 ->
-                    Txn.of(Write.put(a, value), Write.put(b, value), Write.publish(keyWithHashTag("news"), value));
+                    Txn.of(Write.put(a, value), Write.put(b, value), Write.publish(prefixWithHashTag("news"), value));
                 case 3 -> {
                     long ttlMs = randomTtlMs();
                     yield Txn.of(Write.put(a, value, ttlMs), Write.put(b, value, ttlMs));
@@ -237,10 +237,10 @@ public final class TxnWorkload {
         }
 
         Write randomCounterIncrement() {
-            return Write.incr(keyWithHashTag("n"), 1 + random.nextInt(9));
+            return Write.incr(prefixWithHashTag("n"), 1 + random.nextInt(9));
         }
 
-        Txn randomSessionKeyTxn(byte[] session) {
+        Txn randomTtlKeyTxn(byte[] session) {
             return switch (random.nextInt(8)) {
                 case 0 -> Txn.of(Write.put(session, value, Txn.KEEP_TTL));
                 case 1 -> Txn.of(Write.append(session, value));
@@ -258,7 +258,7 @@ public final class TxnWorkload {
             int process, @Nullable String key, @Nullable Txn txn, Supplier<CompletableFuture<Result>> send) {
         int index = recordInvocation(process, key, txn);
         return send.get().handle((result, thrown) -> {
-            Answer answer = thrown == null ? toResponse(txn, result) : Answer.of(classifyFailure(thrown));
+            Answer answer = thrown == null ? toRecordedResponse(txn, result) : Answer.of(classifyFailure(thrown));
             TxnOperation operation = recordCompletion(index, answer);
             if (thrown != null && answer.outcome() != Outcome.REFUSED) {
                 throw new CompletionException(KvClient.failure(thrown));
@@ -291,7 +291,7 @@ public final class TxnWorkload {
         return operations.get(index);
     }
 
-    private static Answer toResponse(@Nullable Txn txn, Result result) {
+    private static Answer toRecordedResponse(@Nullable Txn txn, Result result) {
         if (txn == null) {
             String value = result.value() == null ? null : TxnOperation.text(result.value());
             return new Answer(Outcome.READ, value, result.version(), result.ttlMs());

@@ -80,7 +80,7 @@ public record Verdict(
         return new Verdict(kind, key, reason, operations, window, anyStart, newCounts, stale);
     }
 
-    Verdict asStaleReadVerdict() {
+    Verdict withStaleReadsFlag() {
         return new Verdict(kind, key, reason, operations, window, anyStart, counts, true);
     }
 

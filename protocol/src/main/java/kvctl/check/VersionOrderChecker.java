@@ -47,14 +47,14 @@ final class VersionOrderChecker {
     /** Checks the operations of one key by version order. Returns null if the check is inconclusive. */
     static @Nullable Verdict check(String key, List<Operation> operations) {
         for (Operation op : operations) {
-            if (op.isDone() && op.version() == Operation.NOT_TOLD) {
+            if (op.hasCompletedWithResult() && op.version() == Operation.NOT_TOLD) {
                 return null;
             }
         }
         VersionOrderChecker checker = new VersionOrderChecker(key);
         Verdict verdict = checker.groupByVersion(operations);
         if (verdict.equals(Verdict.OK)) {
-            verdict = checker.checkReadsAgree();
+            verdict = checker.checkReadsOfSameVersionAgree();
         }
         if (verdict.equals(Verdict.OK)) {
             verdict = checker.checkRealTimeOrder(false);
@@ -79,11 +79,11 @@ final class VersionOrderChecker {
     }
 
     /** Checks that the key held each observed value at some time, however long ago. Real-time order is ignored. */
-    static Verdict checkValuesExisted(String key, List<Operation> operations) {
+    static Verdict checkReadValuesEverExisted(String key, List<Operation> operations) {
         VersionOrderChecker checker = new VersionOrderChecker(key);
         Verdict verdict = checker.groupByVersion(operations);
         if (verdict.equals(Verdict.OK)) {
-            verdict = checker.checkReadsAgree();
+            verdict = checker.checkReadsOfSameVersionAgree();
         }
         if (!verdict.equals(Verdict.OK)) {
             return verdict;
@@ -114,7 +114,7 @@ final class VersionOrderChecker {
     private Verdict groupByVersion(List<Operation> operations) {
         versions.put(0L, new VersionEntry());
         for (Operation op : operations) {
-            if (!op.isDone()) {
+            if (!op.hasCompletedWithResult()) {
                 indeterminate.add(op);
             } else if (op.effective()) {
                 VersionEntry versionEntry = versions.computeIfAbsent(op.version(), version -> new VersionEntry());
@@ -160,7 +160,7 @@ final class VersionOrderChecker {
                     return violationVerdict("nobody wrote version " + entry.getKey(), versionEntry.readers.get(0));
                 }
             }
-            if (!canTakeEffect(versionEntry.write, previous, version)) {
+            if (!canWriteCreateVersion(versionEntry.write, previous, version)) {
                 return violationVerdict(
                         "the write found version " + version + " and should not have succeeded", versionEntry.write);
             }
@@ -183,7 +183,7 @@ final class VersionOrderChecker {
      * Checks that the responses for each version agree with each other and with its write. These violations hold
      * regardless of the indeterminate writes.
      */
-    private Verdict checkReadsAgree() {
+    private Verdict checkReadsOfSameVersionAgree() {
         for (VersionEntry versionEntry : versions.values()) {
             String value = versionEntry.write == null || versionEntry.write.kind() == Operation.Kind.APPEND
                     ? null
@@ -226,9 +226,9 @@ final class VersionOrderChecker {
             if (isKeyAbsent && !absent.containsKey(versionEntry.earliestNs)) {
                 absent.put(versionEntry.earliestNs, firstCompleted);
             }
-            firstCompleted = pickFirstCompleted(firstCompleted, versionEntry.write);
+            firstCompleted = earlierCompletedOperation(firstCompleted, versionEntry.write);
             for (Operation reader : versionEntry.readers) {
-                firstCompleted = pickFirstCompleted(firstCompleted, reader);
+                firstCompleted = earlierCompletedOperation(firstCompleted, reader);
             }
         }
         for (Operation op : missingKeyReads) {
@@ -243,7 +243,7 @@ final class VersionOrderChecker {
         return Verdict.OK;
     }
 
-    private static Operation pickFirstCompleted(@Nullable Operation one, @Nullable Operation other) {
+    private static Operation earlierCompletedOperation(@Nullable Operation one, @Nullable Operation other) {
         return one == null || other != null && other.endNs() < one.endNs() ? other : one;
     }
 
@@ -255,19 +255,19 @@ final class VersionOrderChecker {
         return switch (reader.kind()) {
             case GET -> value != null && value.equals(reader.value());
             case CAS ->
-                reader.expectsValue()
+                reader.isValueBasedCas()
                         ? value == null || !value.equals(reader.call().expectedValue())
                         : reader.call().expectedVersion() != reader.version();
             default -> false;
         };
     }
 
-    private static boolean canTakeEffect(Operation write, VersionEntry previous, long version) {
+    private static boolean canWriteCreateVersion(Operation write, VersionEntry previous, long version) {
         return switch (write.kind()) {
             case PUT, APPEND -> true;
             case DELETE -> previous.value != null;
             case CAS ->
-                write.expectsValue()
+                write.isValueBasedCas()
                         ? write.call().expectedValue().equals(previous.value)
                         : write.call().expectedVersion() == (previous.value == null ? 0 : version);
             case GET -> false;
@@ -294,7 +294,7 @@ final class VersionOrderChecker {
         Operation match = null;
         for (Operation write : indeterminate) {
             if (observedValue != null
-                    && canTakeEffect(write, previous, version)
+                    && canWriteCreateVersion(write, previous, version)
                     && observedValue.equals(valueAfterWrite(write, previous))) {
                 if (match != null) {
                     return null;
@@ -316,12 +316,12 @@ final class VersionOrderChecker {
         long lowerBoundNs = Long.MIN_VALUE;
         Operation cause = null;
         for (VersionEntry versionEntry : versions.values()) {
-            if (versionEntry.write != null && (includeInferredWrites || versionEntry.write.isDone())) {
+            if (versionEntry.write != null && (includeInferredWrites || versionEntry.write.hasCompletedWithResult())) {
                 if (versionEntry.write.startNs() > lowerBoundNs) {
                     lowerBoundNs = versionEntry.write.startNs();
                     cause = versionEntry.write;
                 }
-                if (versionEntry.write.isDone() && versionEntry.write.endNs() < lowerBoundNs) {
+                if (versionEntry.write.hasCompletedWithResult() && versionEntry.write.endNs() < lowerBoundNs) {
                     return violationVerdict(
                             "the later version was written before the earlier one was requested",
                             cause,

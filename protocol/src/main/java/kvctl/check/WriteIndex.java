@@ -21,7 +21,7 @@ final class WriteIndex {
 
     WriteIndex(List<Operation> operations) {
         operations.stream()
-                .filter(op -> op.effective() || !op.isDone())
+                .filter(op -> op.effective() || !op.hasCompletedWithResult())
                 .sorted(Comparator.comparingLong(Operation::startNs))
                 .forEach(this::add);
     }
@@ -39,7 +39,7 @@ final class WriteIndex {
      * Returns all writes that can have been the last one to produce {@code value}, as lists that are each sorted by
      * invocation time.
      */
-    List<List<Operation>> findCandidates(@Nullable String value) {
+    List<List<Operation>> findCandidateWriters(@Nullable String value) {
         List<List<Operation>> found = new ArrayList<>(1);
         if (overwritesByValue.containsKey(value)) {
             found.add(overwritesByValue.get(value));
@@ -56,7 +56,7 @@ final class WriteIndex {
     /** Returns the only write that can have produced {@code value}, or null if there is none or more than one. */
     @Nullable
     Operation findUniqueWriter(String value) {
-        List<List<Operation>> found = findCandidates(value);
+        List<List<Operation>> found = findCandidateWriters(value);
         return found.size() == 1 && found.get(0).size() == 1 ? found.get(0).get(0) : null;
     }
 }

@@ -198,15 +198,13 @@ final class Call implements Runnable {
         return txn.writes().size() == 1 ? txn.writes().get(0).action().name().toLowerCase(Locale.ROOT) : "txn";
     }
 
-    static String operationName(Change isConfigChange) {
-        if (isConfigChange instanceof Change.Place || isConfigChange instanceof Change.Spread) {
+    static String operationName(Change change) {
+        if (change instanceof Change.Place || change instanceof Change.Spread) {
             return "replica change";
-        } else if (isConfigChange instanceof Change.AddNode || isConfigChange instanceof Change.RemoveNode) {
+        } else if (change instanceof Change.AddNode || change instanceof Change.RemoveNode) {
             return "node change";
         }
-        return isConfigChange instanceof Change.Join
-                ? "join"
-                : isConfigChange instanceof Change.Leave ? "leave" : "move";
+        return change instanceof Change.Join ? "join" : change instanceof Change.Leave ? "leave" : "move";
     }
 
     /** Submits this call to the dispatcher. Runs on the transport's event loop. */
@@ -219,7 +217,7 @@ final class Call implements Runnable {
      * Builds the protocol request and records the newest state of the shard that the client has seen so far. A write
      * must already have its request id.
      */
-    void buildRequest(Seen currentWatermark) {
+    void buildProtocolRequest(Seen currentWatermark) {
         watermark = currentWatermark;
         request = requestFactory.apply(tag);
         if (reads != null) {
@@ -250,7 +248,7 @@ final class Call implements Runnable {
      * Returns whether this call is awaiting a response from the node for the group that the call is currently routed
      * to.
      */
-    boolean hasPendingAttemptAt(NodeLink node) {
+    boolean hasPendingAttemptOnNode(NodeLink node) {
         for (int i = 0; i < pendingAttempts.size(); i++) {
             if (pendingAttempts.get(i).node == node && pendingAttempts.get(i).groupId == groupId) {
                 return true;

@@ -92,9 +92,9 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener {
         if (call.pinnedAddress != null) {
             sendWhenConnected(call, connections.linkByAddress(call.pinnedAddress), nowMs);
         } else if (connections.shardMap() == null) {
-            transitionTo(call, Call.State.AWAITING_MAP, call.deadlineMs);
+            transitionToWaitState(call, Call.State.AWAITING_MAP, call.deadlineMs);
             connections.connectToNextEndpoint(nowMs);
-            scheduleTimerNoLaterThan(nowMs + config.nextEndpointDelayMs());
+            scheduleTimerNoLaterThan(nowMs + config.endpointStaggerDelayMs());
         } else {
             String routingError = router.resolveShardAndGroup(call);
             NodeLink target =
@@ -104,7 +104,7 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener {
             } else if (target != null) {
                 sendWhenConnected(call, target, nowMs);
             } else {
-                refreshMapForShard(call, nowMs);
+                refreshMapIfCallTargetsShard(call, nowMs);
                 backOff(call, nowMs);
             }
         }
@@ -119,7 +119,7 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener {
             connections.connect(node, nowMs);
             scheduleTimerNoLaterThan(nowMs + config.requestTimeoutMs());
         }
-        transitionTo(
+        transitionToWaitState(
                 call,
                 Call.State.AWAITING_CONNECTION,
                 call.isPinnedToNode() ? call.deadlineMs : nowMs + config.failoverTimeoutMs());
@@ -130,14 +130,14 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener {
     private void send(Call call, NodeLink node) {
         long nowMs = transport.nowMs();
         if (call.sharedDeadline.isExpiredOrCancelled(nowMs)) {
-            finishCall(call, null, ClientErrors.deadlinePassedError(call));
+            finishCall(call, null, ClientErrors.sharedDeadlineError(call));
             return;
         }
         if (call.isWrite && call.tag == null && !tryAssignRequestId(call)) {
             return;
         }
         if (call.request == null) {
-            call.buildRequest(connections.sessionWatermark(call.shardId));
+            call.buildProtocolRequest(connections.sessionWatermark(call.shardId));
         }
         if (call.request.leastVersion() > node.protocolVersion) {
             String message = node.name + " runs an older release of kvctl, which can't do this.";
@@ -154,7 +154,7 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener {
         call.pendingAttempts.add(attempt);
         call.attempts++;
         call.inDoubtAttempts += call.isWrite || call.isConfigChange ? 1 : 0;
-        transitionTo(
+        transitionToWaitState(
                 call, Call.State.SENT, call.isPinnedToNode() ? call.deadlineMs : nowMs + config.failoverTimeoutMs());
     }
 
@@ -171,11 +171,11 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener {
         }
         if (!session.hasWindowCapacity()) {
             session.waitingWrites.add(call);
-            transitionTo(call, Call.State.AWAITING_WINDOW, call.deadlineMs);
+            transitionToWaitState(call, Call.State.AWAITING_WINDOW, call.deadlineMs);
             return false;
         }
         call.session = session;
-        call.tag = session.nextRequestTag();
+        call.tag = session.allocateRequestId();
         return true;
     }
 
@@ -183,7 +183,7 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener {
      * Puts a call into a waiting state until {@code untilMs} at the latest, and stops it waiting for a connection.
      * Every state transition except the one to DONE goes through this method.
      */
-    private void transitionTo(Call call, Call.State state, long untilMs) {
+    private void transitionToWaitState(Call call, Call.State state, long untilMs) {
         call.stopAwaitingConnection();
         call.state = state;
         call.nextCheckMs = Math.min(untilMs, call.deadlineMs);
@@ -194,7 +194,7 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener {
         int doublings = Math.min(call.backoffs++ / 2, 10);
         long waitMs = Math.min(ClientConfig.MAX_BACKOFF_MS, ClientConfig.INITIAL_BACKOFF_MS << doublings);
         if (call.wrongGroupCount > 0) {
-            router.toggleMigrationSourceAndTarget(call);
+            router.switchToOtherMigrationGroup(call);
         }
         // Wait 0.5 to 1.5 times the delay, so that calls that failed together do not retry together (HAZARDS A4).
         scheduleRetry(call, nowMs + waitMs / 2 + transport.random().nextLong(waitMs + 1));
@@ -202,7 +202,7 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener {
 
     private void scheduleRetry(Call call, long untilMs) {
         call.immediateRetries = 0;
-        transitionTo(call, Call.State.BACKOFF, untilMs);
+        transitionToWaitState(call, Call.State.BACKOFF, untilMs);
     }
 
     @Override
@@ -215,7 +215,7 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener {
         }
         NodeLink node = attempt.node;
         Result result = Result.fromResponse(response, call, node);
-        if (result.isStale() && call.watermark.isNewerThanReadResult(result)) {
+        if (result.isStale() && call.watermark.isWatermarkNewerThanRead(result)) {
             onRejected(
                     attempt,
                     new Response.Refused(
@@ -229,7 +229,7 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener {
         if (response instanceof Response.MapReply reply) {
             result = Result.fromResponse(connections.updateShardMap(reply), call, node);
         } else if (groupId != Call.NO_GROUP && !result.isStale() && !call.allowsAnyReplica()) {
-            connections.setLeader(groupId, node.nodeId);
+            connections.updateCachedLeader(groupId, node.nodeId);
         }
         finishCall(call, result, null);
     }
@@ -266,7 +266,7 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener {
             case WRONG_GROUP -> onWrongGroup(call, node, nowMs);
             case TOO_OLD -> onReplicaTooStale(call, node, nowMs);
             case LOST_LEADERSHIP, STOPPING -> {
-                connections.invalidateLeader(call.groupId, node);
+                connections.invalidateCachedLeader(call.groupId, node);
                 backOff(call, nowMs);
             }
             default -> backOff(call, nowMs);
@@ -279,11 +279,11 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener {
      */
     private void onWrongGroup(Call call, NodeLink node, long nowMs) {
         refreshShardMap(nowMs);
-        if (!connections.isMember(call.groupId, node.nodeId)) {
-            connections.invalidateLeader(call.groupId, node);
+        if (!connections.isNodeInGroup(call.groupId, node.nodeId)) {
+            connections.invalidateCachedLeader(call.groupId, node);
         }
         boolean first = call.wrongGroupCount++ == 0;
-        if (router.toggleMigrationSourceAndTarget(call) && first) {
+        if (router.switchToOtherMigrationGroup(call) && first) {
             route(call);
             return;
         }
@@ -303,25 +303,26 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener {
             route(call);
         } else {
             call.staleReplicaCount = 0;
-            connections.invalidateLeader(call.groupId, node);
+            connections.invalidateCachedLeader(call.groupId, node);
             backOff(call, nowMs);
         }
     }
 
     private void onNotLeader(Call call, NodeLink node, int hint, long nowMs) {
-        connections.invalidateLeader(call.groupId, node);
+        connections.invalidateCachedLeader(call.groupId, node);
         // The leader hint may name a node of a different group, which the responding node believes to own the shard.
-        boolean hintIsMember = call.groupId == Call.NO_GROUP || connections.isMember(call.groupId, hint);
+        boolean hintIsMember = call.groupId == Call.NO_GROUP || connections.isNodeInGroup(call.groupId, hint);
         if (hint != 0 && !hintIsMember) {
             refreshShardMap(nowMs);
         }
         NodeLink hinted = hint == node.nodeId || !hintIsMember ? null : connections.linkById(hint);
-        boolean hintIsHealthy = CallRouter.isHealthy(hinted, nowMs);
-        boolean leaderIsHealthy = CallRouter.isHealthy(connections.linkById(connections.leaderId(call.groupId)), nowMs);
+        boolean hintIsHealthy = CallRouter.isNodeHealthy(hinted, nowMs);
+        boolean leaderIsHealthy =
+                CallRouter.isNodeHealthy(connections.linkById(connections.cachedLeaderId(call.groupId)), nowMs);
         // Ignore the hint while the cached leader is healthy. That leader is kept until it reports that it no longer
         // leads.
-        boolean leaderChanged = hintIsHealthy && !leaderIsHealthy && connections.setLeader(call.groupId, hint);
-        NodeLink leader = connections.linkById(connections.leaderId(call.groupId));
+        boolean leaderChanged = hintIsHealthy && !leaderIsHealthy && connections.updateCachedLeader(call.groupId, hint);
+        NodeLink leader = connections.linkById(connections.cachedLeaderId(call.groupId));
         if ((hintIsHealthy || leaderIsHealthy)
                 && call.immediateRetries < 3
                 && CallRouter.canSendTo(call, leader, nowMs)) {
@@ -331,12 +332,12 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener {
             backOff(call, nowMs);
         }
         if (leaderChanged) {
-            retryCallsForGroup(call.groupId, nowMs);
+            retryCallsOnNewLeader(call.groupId, nowMs);
         }
     }
 
     /** Immediately resends a group's calls that are backing off, because the group has a new leader. */
-    private void retryCallsForGroup(int groupId, long nowMs) {
+    private void retryCallsOnNewLeader(int groupId, long nowMs) {
         Long lastMs = lastLeaderRetryMs.get(groupId);
         if (lastMs != null && nowMs < lastMs + MIN_LEADER_RETRY_INTERVAL_MS) {
             return;
@@ -378,7 +379,7 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener {
      * Refreshes the shard map when a shard's group cannot be reached. The group may have been removed, and its shards
      * moved, since the cached map was received.
      */
-    private void refreshMapForShard(Call call, long nowMs) {
+    private void refreshMapIfCallTargetsShard(Call call, long nowMs) {
         if (call.shardId >= 0) {
             refreshShardMap(nowMs);
         }
@@ -449,7 +450,7 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener {
 
     @Override
     public void onDisconnected(NodeLink node, List<Call> unsentCalls, List<Call.Attempt> pendingAttempts) {
-        connections.invalidateLeader(node);
+        connections.invalidateCachedLeader(node);
         for (Call call : unsentCalls) {
             call.awaitedLink = null;
             retryAfterDisconnect(call);
@@ -470,7 +471,7 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener {
     private void retryAfterDisconnect(Call call) {
         long nowMs = transport.nowMs();
         if (call.isPinnedToNode()) {
-            finishCall(call, null, ClientErrors.timeoutError(call, connections, nowMs));
+            finishCall(call, null, ClientErrors.timeoutOrUnavailableError(call, connections, nowMs));
         } else if (call.immediateRetries < 3) {
             call.immediateRetries++;
             route(call);
@@ -486,7 +487,7 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener {
     private void failCallsIfBootstrapFailed() {
         for (Call call : List.copyOf(active)) {
             if (call.state == Call.State.AWAITING_MAP && connections.allEndpointsFailedPermanently(call.startedMs)) {
-                finishCall(call, null, ClientErrors.timeoutError(call, connections, transport.nowMs()));
+                finishCall(call, null, ClientErrors.timeoutOrUnavailableError(call, connections, transport.nowMs()));
             }
         }
     }
@@ -526,7 +527,7 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener {
         }
         if (connections.shardMap() == null && !active.isEmpty()) {
             connections.connectToNextEndpoint(nowMs);
-            scheduleTimerNoLaterThan(nowMs + config.nextEndpointDelayMs());
+            scheduleTimerNoLaterThan(nowMs + config.endpointStaggerDelayMs());
         }
         active.forEach(call -> scheduleTimerNoLaterThan(call.nextCheckMs));
         queued.forEach(call -> scheduleTimerNoLaterThan(call.deadlineMs));
@@ -535,7 +536,7 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener {
     private void processDueCall(Call call, long nowMs) {
         if (call.deadlineMs <= nowMs) {
             List<Call.Attempt> pendingAttempts = List.copyOf(call.pendingAttempts);
-            finishCall(call, null, ClientErrors.timeoutError(call, connections, nowMs));
+            finishCall(call, null, ClientErrors.timeoutOrUnavailableError(call, connections, nowMs));
             for (Call.Attempt attempt : pendingAttempts) {
                 NodeLink node = attempt.node;
                 if (node.state == NodeLink.State.OPEN && node.lastResponseMs + config.requestTimeoutMs() <= nowMs) {
@@ -555,12 +556,12 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener {
             }
         }
         if (unresponsive) {
-            refreshMapForShard(call, nowMs);
+            refreshMapIfCallTargetsShard(call, nowMs);
         }
         if (call.wrongGroupCount > 0 && call.state != Call.State.BACKOFF) {
             // The call's current group is unresponsive. If the shard is migrating, the other group involved may be
             // serving it.
-            router.toggleMigrationSourceAndTarget(call);
+            router.switchToOtherMigrationGroup(call);
         }
         route(call);
     }

@@ -72,7 +72,7 @@ final class CallRouter {
      * Switches a call between the source and target groups of its shard's migration. Returns false if the shard is not
      * migrating.
      */
-    boolean toggleMigrationSourceAndTarget(Call call) {
+    boolean switchToOtherMigrationGroup(Call call) {
         if (call.shardId < 0 || groupIdOrNoOwner(connections.shardMap().movingTo()[call.shardId]) == Call.NO_OWNER) {
             return false;
         }
@@ -91,7 +91,7 @@ final class CallRouter {
         if (call.pinnedNodeId != 0) {
             return connections.linkById(call.pinnedNodeId);
         }
-        NodeLink leader = connections.linkById(connections.leaderId(call.groupId));
+        NodeLink leader = connections.linkById(connections.cachedLeaderId(call.groupId));
         boolean useAnyNode = call.groupId == Call.NO_GROUP || call.allowsAnyReplica() && !areAllReplicasTooStale(call);
         if (!useAnyNode && leader != null && canSendTo(call, leader, nowMs)) {
             return leader;
@@ -107,10 +107,10 @@ final class CallRouter {
         NodeLink fallback = null;
         for (int i = 0; i < candidates.size(); i++) {
             NodeLink candidate = candidates.get((call.roundRobinIndex + i) % candidates.size());
-            if (candidate == null || call.hasPendingAttemptAt(candidate) || candidate.hasFailedRecently(nowMs)) {
+            if (candidate == null || call.hasPendingAttemptOnNode(candidate) || candidate.hasFailedRecently(nowMs)) {
                 continue;
             }
-            if (!candidate.isSuspect(nowMs)) {
+            if (!candidate.wasRecentlyUnresponsive(nowMs)) {
                 call.roundRobinIndex += i + 1;
                 return candidate;
             }
@@ -134,10 +134,10 @@ final class CallRouter {
     }
 
     static boolean canSendTo(Call call, NodeLink node, long nowMs) {
-        return !call.hasPendingAttemptAt(node) && isHealthy(node, nowMs);
+        return !call.hasPendingAttemptOnNode(node) && isNodeHealthy(node, nowMs);
     }
 
-    static boolean isHealthy(@Nullable NodeLink node, long nowMs) {
-        return node != null && !node.isSuspect(nowMs) && !node.hasFailedRecently(nowMs);
+    static boolean isNodeHealthy(@Nullable NodeLink node, long nowMs) {
+        return node != null && !node.wasRecentlyUnresponsive(nowMs) && !node.hasFailedRecently(nowMs);
     }
 }

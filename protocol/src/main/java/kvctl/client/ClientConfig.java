@@ -54,12 +54,12 @@ record ClientConfig(
     ClientConfig {
         for (String endpoint : endpoints) {
             if (!isValidAddress(endpoint)) {
-                throw KvException.notApplied(
+                throw KvException.notAppliedError(
                         KvException.Code.BAD_REQUEST, "Endpoint '" + endpoint + "' is not host:port.");
             }
         }
         if (endpoints.isEmpty()) {
-            throw KvException.notApplied(KvException.Code.BAD_REQUEST, "A client needs at least one endpoint.");
+            throw KvException.notAppliedError(KvException.Code.BAD_REQUEST, "A client needs at least one endpoint.");
         }
     }
 
@@ -78,7 +78,7 @@ record ClientConfig(
      * no shard map. Connections are staggered because concurrent handshakes are slow, and would be slower still if
      * every client connected to all nodes at once.
      */
-    long nextEndpointDelayMs() {
+    long endpointStaggerDelayMs() {
         return credentials.folder() == null ? 100 : 500;
     }
 }

@@ -54,7 +54,7 @@ final class ClientErrors {
         if (call.isConfigChange && call.inDoubtAttempts > 0) {
             return configChangeOutcomeUnknownError(call, stripFinalPeriod(message));
         }
-        return KvException.notApplied(code, message);
+        return KvException.notAppliedError(code, message);
     }
 
     private static String credentialsHint(String problem) {
@@ -73,7 +73,7 @@ final class ClientErrors {
         if (call.hasCallerRequestId && (code == KvException.Code.BAD_REQUEST || isCleanConflict)) {
             // Any earlier attempt with this request id was rejected in the same way, so the write was definitely not
             // applied.
-            return KvException.notApplied(code, refused.message());
+            return KvException.notAppliedError(code, refused.message());
         }
         boolean isClusterWide = code == KvException.Code.BAD_REQUEST || code == KvException.Code.CONFLICT;
         return createCallError(call, code, isClusterWide ? refused.message() : node.name + ": " + refused.message());
@@ -121,7 +121,7 @@ final class ClientErrors {
      * Returns the error for a call that was not sent because its shared deadline had passed or its caller had cancelled
      * it.
      */
-    static KvException deadlinePassedError(Call call) {
+    static KvException sharedDeadlineError(Call call) {
         return createCallError(
                 call,
                 KvException.Code.TIMED_OUT,
@@ -129,7 +129,7 @@ final class ClientErrors {
     }
 
     /** Returns the error for a call that has timed out, or that cannot reach any node that could serve it. */
-    static KvException timeoutError(Call call, ConnectionManager connections, long nowMs) {
+    static KvException timeoutOrUnavailableError(Call call, ConnectionManager connections, long nowMs) {
         if (call.isWrite && call.inDoubtAttempts > 0) {
             return writeOutcomeUnknownError(
                     call,
@@ -156,7 +156,7 @@ final class ClientErrors {
             return bootstrapError(call, connections, nowMs);
         }
         if (call.groupId == Call.NO_GROUP) {
-            return KvException.notApplied(
+            return KvException.notAppliedError(
                     KvException.Code.UNREACHABLE,
                     "No node responded" + (call.key == null ? "" : " to " + describeCall(call)) + ". "
                             + formatWaitTime(call, nowMs));
@@ -195,7 +195,7 @@ final class ClientErrors {
      */
     private static KvException shardHasNoOwnerError(Call call, ConnectionManager connections, long nowMs) {
         if (call.shardId < 0) {
-            return KvException.notApplied(
+            return KvException.notAppliedError(
                     KvException.Code.BAD_REQUEST, describeShardOrGroup(call) + " no longer exists.");
         }
         boolean hasNoGroups = connections.shardMap().dataGroups().isEmpty();
@@ -275,7 +275,7 @@ final class ClientErrors {
     }
 
     private static KvException bootstrapError(Call call, ConnectionManager connections, long nowMs) {
-        List<NodeLink> endpoints = connections.endpoints();
+        List<NodeLink> endpoints = connections.bootstrapEndpoints();
         KvException.Code code = KvException.Code.UNREACHABLE;
         for (NodeLink endpoint : endpoints) {
             code = endpoint.problemKind != null && endpoint.problemKind.isPermanent() ? errorCodeOf(endpoint) : code;
@@ -283,7 +283,7 @@ final class ClientErrors {
         if (endpoints.size() == 1 || code == KvException.Code.FORBIDDEN) {
             return nodeUnavailableError(endpoints.get(0), call, nowMs);
         }
-        return KvException.notApplied(
+        return KvException.notAppliedError(
                 code,
                 "None of the " + endpoints.size() + " nodes responds: " + describeNodeProblems(endpoints) + ". "
                         + formatWaitTime(call, nowMs));
@@ -324,7 +324,8 @@ final class ClientErrors {
             if (node == null) {
                 continue;
             }
-            boolean unresponsive = call.hasPendingAttemptAt(node) && node.lastResponseMs < nowMs - call.timeoutMs / 2;
+            boolean unresponsive =
+                    call.hasPendingAttemptOnNode(node) && node.lastResponseMs < nowMs - call.timeoutMs / 2;
             if (node.state == NodeLink.State.OPEN && node.lastResponseMs >= call.startedMs && !unresponsive) {
                 responding.add(node);
             } else if (node.problem != null || node.state == NodeLink.State.CONNECTING || unresponsive) {
@@ -337,32 +338,32 @@ final class ClientErrors {
         if (down.size() == replicas.size() && (allUnreachable || call.lastRejectionCode == null)) {
             // Not reported as unreachable if a node rejected this call earlier and has since timed out, because that
             // node is only busy.
-            return KvException.notApplied(
+            return KvException.notAppliedError(
                     KvException.Code.UNREACHABLE,
                     subject + " can't be reached: " + describeNodeProblems(down) + ". " + waited);
         }
         if (replicas.size() - down.size() < group.majority()) {
             String up = responding.isEmpty() ? "" : joinNodeNames(responding) + " up; ";
-            return KvException.notApplied(
+            return KvException.notAppliedError(
                     KvException.Code.NO_QUORUM,
                     subject + " has no quorum: " + (replicas.size() - down.size()) + " of " + replicas.size()
                             + " replicas respond (" + up + describeNodeProblems(down) + "). " + waited);
         }
         if (call.lastRejectionCode == Response.Code.BUSY) {
-            return KvException.notApplied(
+            return KvException.notAppliedError(
                     KvException.Code.BUSY,
                     subject + " is too busy to accept requests (" + call.lastRejection.replaceAll("\\.$", "") + "). "
                             + waited);
         }
         if (!call.pendingAttempts.isEmpty()) {
             String name = call.pendingAttempts.get(0).node.name;
-            return KvException.notApplied(
+            return KvException.notAppliedError(
                     KvException.Code.TIMED_OUT,
                     describeCall(call) + " timed out after " + formatSeconds(nowMs - call.startedMs) + ": " + name
                             + " did not respond.");
         }
         String last = call.lastRejection == null ? "" : " (last response: " + call.lastRejection + ")";
-        return KvException.notApplied(
+        return KvException.notAppliedError(
                 KvException.Code.NO_LEADER,
                 subject + " has no leader: " + responding.size() + " of " + replicas.size() + " replicas respond" + last
                         + ". " + waited);

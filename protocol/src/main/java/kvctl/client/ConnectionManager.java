@@ -88,7 +88,7 @@ final class ConnectionManager {
         return map;
     }
 
-    List<NodeLink> endpoints() {
+    List<NodeLink> bootstrapEndpoints() {
         return endpoints;
     }
 
@@ -118,34 +118,34 @@ final class ConnectionManager {
     void advanceSessionWatermark(Result result) {
         if (result.shardId() >= 0) {
             watermarks = watermarks == null ? new Seen[map.shardGroups().length] : watermarks;
-            watermarks[result.shardId()] = sessionWatermark(result.shardId()).advancePastResult(result);
+            watermarks[result.shardId()] = sessionWatermark(result.shardId()).advanceWatermark(result);
         }
     }
 
-    boolean isMember(int groupId, int nodeId) {
+    boolean isNodeInGroup(int groupId, int nodeId) {
         ShardMap.Group group = groups.get(groupId);
         return group != null && group.nodeIds().contains(nodeId);
     }
 
     /** Returns the node id of the group's last known leader, or 0 if it is unknown. */
-    int leaderId(int groupId) {
+    int cachedLeaderId(int groupId) {
         return leaders.getOrDefault(groupId, 0);
     }
 
     /** Records the leader of a group, and returns true if it is a node other than the previously known leader. */
-    boolean setLeader(int groupId, int nodeId) {
+    boolean updateCachedLeader(int groupId, int nodeId) {
         Integer previous = leaders.put(groupId, nodeId);
         return nodeId != 0 && (previous == null || previous != nodeId);
     }
 
-    void invalidateLeader(int groupId, NodeLink node) {
+    void invalidateCachedLeader(int groupId, NodeLink node) {
         if (node.nodeId != 0) {
             leaders.replace(groupId, node.nodeId, 0);
         }
     }
 
     /** Clears the cached leader of every group that this node was believed to lead. */
-    void invalidateLeader(NodeLink node) {
+    void invalidateCachedLeader(NodeLink node) {
         leaders.replaceAll((groupId, leaderId) -> leaderId == node.nodeId ? 0 : leaderId);
     }
 
@@ -178,11 +178,11 @@ final class ConnectionManager {
             }
             leaders.keySet().retainAll(groups.keySet());
             for (ShardMap.Node node : received.nodes()) {
-                linksById.put(node.nodeId(), resolveLink(node));
+                linksById.put(node.nodeId(), resolveLinkForNode(node));
             }
         }
         for (ShardMap.Group group : received.groups()) {
-            if (leaderId(group.groupId()) == 0 && group.leaderId() != 0) {
+            if (cachedLeaderId(group.groupId()) == 0 && group.leaderId() != 0) {
                 leaders.put(group.groupId(), group.leaderId());
             }
         }
@@ -212,11 +212,11 @@ final class ConnectionManager {
      * Returns the link for the node's address in the shard map. If that link is idle and a connection to the node is
      * already open under another address, returns the open link instead.
      */
-    private NodeLink resolveLink(ShardMap.Node node) {
+    private NodeLink resolveLinkForNode(ShardMap.Node node) {
         NodeLink link = linkByAddress(node.host() + ":" + node.port());
         link.nodeId = node.nodeId();
         link.name = node.name();
-        link.forwardedAddress = forwardedAddressOf(node);
+        link.forwardedAddress = portForwardedAddressOf(node);
         if (link.state == NodeLink.State.IDLE) {
             for (NodeLink other : linksByAddress.values()) {
                 if (other.nodeId == node.nodeId() && other.state == NodeLink.State.OPEN) {
@@ -232,7 +232,7 @@ final class ConnectionManager {
      * several nodes in the shard map use the port that is known to be forwarded, only the node already reached through
      * it gets that address.
      */
-    private @Nullable String forwardedAddressOf(ShardMap.Node node) {
+    private @Nullable String portForwardedAddressOf(ShardMap.Node node) {
         boolean isRemote = forwardedEndpoint != null && !isLoopbackHost(node.host());
         if (!isRemote || forwardedEndpoint.endsWith(":" + node.port()) && node.nodeId() != forwardedNodeId) {
             return null;
@@ -263,7 +263,7 @@ final class ConnectionManager {
     void connectToNextEndpoint(long nowMs) {
         for (NodeLink endpoint : endpoints) {
             if (endpoint.state == NodeLink.State.CONNECTING
-                    && nowMs < endpoint.connectStartedMs + config.nextEndpointDelayMs()) {
+                    && nowMs < endpoint.connectStartedMs + config.endpointStaggerDelayMs()) {
                 return;
             }
         }
@@ -355,15 +355,16 @@ final class ConnectionManager {
 
     private void onConnected(NodeLink node, HelloReply.Accepted hello) {
         if (!clusterId.isEmpty() && !clusterId.equals(hello.clusterId())) {
-            rejectConnection(node, "belongs to cluster '" + hello.clusterId() + "', not '" + clusterId + "'");
+            closeIncompatibleConnection(
+                    node, "belongs to cluster '" + hello.clusterId() + "', not '" + clusterId + "'");
             return;
         }
         if (node.nodeId != 0 && node.nodeId != hello.nodeId()) {
-            rejectConnection(node, "identifies itself as " + hello.name());
+            closeIncompatibleConnection(node, "identifies itself as " + hello.name());
             return;
         }
         if (hello.map() == null && map == null) {
-            rejectConnection(node, "sent no shard map");
+            closeIncompatibleConnection(node, "sent no shard map");
             return;
         }
         clusterId = hello.clusterId();
@@ -383,7 +384,7 @@ final class ConnectionManager {
         listener.onConnected(node);
     }
 
-    private void rejectConnection(NodeLink node, String reason) {
+    private void closeIncompatibleConnection(NodeLink node, String reason) {
         node.link.close();
         onConnectionFailed(node, Transport.Closed.UNWANTED, reason);
     }

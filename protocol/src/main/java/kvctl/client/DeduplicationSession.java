@@ -33,7 +33,7 @@ final class DeduplicationSession {
         return nextSeq - completedBelow < Limits.MAX_SESSION_IN_FLIGHT;
     }
 
-    Request.Tag nextRequestTag() {
+    Request.Tag allocateRequestId() {
         completed[(int) (nextSeq % Limits.MAX_SESSION_IN_FLIGHT)] = false;
         return new Request.Tag(sessionMs, sessionRandom, nextSeq++, completedBelow);
     }

@@ -239,7 +239,7 @@ public final class KvClient implements AutoCloseable {
     /** Writes a key with a TTL. The key expires once {@code ttl} has elapsed, and never earlier. */
     public Result put(String key, String value, Duration ttl) {
         if (ttl.toMillis() < 1) {
-            throw KvException.notApplied(KvException.Code.BAD_REQUEST, "The TTL must be at least 1 ms.");
+            throw KvException.notAppliedError(KvException.Code.BAD_REQUEST, "The TTL must be at least 1 ms.");
         }
         return await(startTxn(Txn.of(Txn.Write.put(utf8(key), utf8(value), ttl.toMillis())), null));
     }
@@ -541,7 +541,8 @@ public final class KvClient implements AutoCloseable {
     private CompletableFuture<Result> startCallIfValid(@Nullable String validationError, Call.Builder builder) {
         return validationError == null
                 ? startCall(builder)
-                : CompletableFuture.failedFuture(KvException.notApplied(KvException.Code.BAD_REQUEST, validationError));
+                : CompletableFuture.failedFuture(
+                        KvException.notAppliedError(KvException.Code.BAD_REQUEST, validationError));
     }
 
     CompletableFuture<Result> startCall(Call.Builder builder) {

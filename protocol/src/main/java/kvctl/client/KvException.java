@@ -83,7 +83,7 @@ public final class KvException extends RuntimeException {
         this.requestId = requestId;
     }
 
-    static KvException notApplied(Code code, String message) {
+    static KvException notAppliedError(Code code, String message) {
         return new KvException(code, Outcome.NOT_APPLIED, message, null, null);
     }
 

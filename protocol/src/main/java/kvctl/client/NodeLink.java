@@ -72,7 +72,7 @@ final class NodeLink {
         return state == State.IDLE && problem != null && nowMs < lastFailureMs + ClientConfig.RECONNECT_DELAY_MS;
     }
 
-    boolean isSuspect(long nowMs) {
+    boolean wasRecentlyUnresponsive(long nowMs) {
         return nowMs < suspectUntilMs;
     }
 

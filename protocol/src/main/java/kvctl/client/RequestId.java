@@ -44,7 +44,7 @@ public record RequestId(long sessionMs, long sessionRandom, long seq) {
         } catch (NumberFormatException notANumber) {
             // Ignore the parse error here; the code below throws the exception for an invalid request id.
         }
-        throw KvException.notApplied(
+        throw KvException.notAppliedError(
                 KvException.Code.BAD_REQUEST,
                 "Request id '" + text
                         + "' is invalid; use one that kvctl printed, such as 19a2b3c4d5e-7c1e9a0b12345678-1.");

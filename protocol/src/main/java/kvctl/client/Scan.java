@@ -53,9 +53,9 @@ public final class Scan {
      * Completes when the requests of the latest read have finished. An abandoned read may still have requests in
      * flight, and the next read waits for them.
      */
-    private CompletableFuture<?> fetching = completedFuture();
+    private CompletableFuture<?> fetching = completedVoidFuture();
 
-    private @Nullable CursorFuture<?> reader;
+    private @Nullable CursorReadFuture<?> reader;
     private boolean readerCounts;
 
     Scan(KvClient client, byte[] prefix, byte[] from, long limit) {
@@ -100,7 +100,7 @@ public final class Scan {
     /** Returns the next batch of rows. The batch is empty only if the scan is exhausted or has reached its limit. */
     public CompletableFuture<List<Response.Row>> next() {
         return startRead(
-                false, () -> (merged.isEmpty() ? mergeNextRows() : completedFuture()).thenApply(ignored -> merged));
+                false, () -> (merged.isEmpty() ? mergeNextRows() : completedVoidFuture()).thenApply(ignored -> merged));
     }
 
     /**
@@ -108,16 +108,16 @@ public final class Scan {
      * it.
      */
     private <T> CompletableFuture<T> startRead(boolean counts, Supplier<CompletableFuture<T>> fetch) {
-        if (reader != null && reader.finishRead()) {
+        if (reader != null && reader.finishAndCheckReceived()) {
             merged = new ArrayList<>();
             total = null;
             remainingLimit = readerCounts ? 0 : remainingLimit;
         }
-        CursorFuture<T> next = new CursorFuture<>(() -> {});
+        CursorReadFuture<T> next = new CursorReadFuture<>(() -> {});
         reader = next;
         readerCounts = counts;
         CompletableFuture<T> result =
-                (fetching.isDone() ? completedFuture() : fetching).thenCompose(ignored -> fetch.get());
+                (fetching.isDone() ? completedVoidFuture() : fetching).thenCompose(ignored -> fetch.get());
         fetching = result;
         result.whenComplete((value, failure) -> {
             if (failure == null) {
@@ -136,7 +136,7 @@ public final class Scan {
     private CompletableFuture<Boolean> mergeNextRows() {
         return remainingLimit <= 0
                 ? CompletableFuture.completedFuture(false)
-                : ensureInitialized()
+                : ensureShardCursorsCreated()
                         .thenCompose(ignored -> fillBuffers())
                         .thenApply(ignored -> merged.addAll(drainInKeyOrder()));
     }
@@ -153,7 +153,7 @@ public final class Scan {
         if (remainingLimit <= 0) {
             return CompletableFuture.completedFuture((long) merged.size());
         }
-        return ensureInitialized().thenCompose(ignored -> {
+        return ensureShardCursorsCreated().thenCompose(ignored -> {
             AtomicLong counted = new AtomicLong();
             CompletableFuture<?>[] all = new CompletableFuture<?>[cursors.size()];
             for (int i = 0; i < all.length; i++) {
@@ -170,7 +170,7 @@ public final class Scan {
     /** Counts a shard's rows chunk by chunk, until the shard is exhausted or the scan's limit is reached. */
     private CompletableFuture<Void> countShardRows(ShardCursor cursor, AtomicLong counted) {
         if (!cursor.hasMore || counted.get() >= remainingLimit) {
-            return completedFuture();
+            return completedVoidFuture();
         }
         return (cursor.countInClient ? countRowsInClient(cursor) : countRowsOnServer(cursor)).thenCompose(rows -> {
             counted.addAndGet(rows);
@@ -199,7 +199,7 @@ public final class Scan {
 
     private CompletableFuture<Long> countRowsInClient(ShardCursor cursor) {
         return client.pageAsync(cursor.shardId, prefix, cursor.from, pageRows).thenApply(page -> {
-            appendPage(cursor, page);
+            appendPageToCursor(cursor, page);
             long rows = cursor.rows.size();
             cursor.rows.clear();
             return rows;
@@ -216,8 +216,8 @@ public final class Scan {
                 .thenCompose(found -> found ? mergeRemainingRows() : CompletableFuture.completedFuture(merged));
     }
 
-    private CompletableFuture<Void> ensureInitialized() {
-        return cursors == null ? client.mapAsync().thenAccept(this::createShardCursors) : completedFuture();
+    private CompletableFuture<Void> ensureShardCursorsCreated() {
+        return cursors == null ? client.mapAsync().thenAccept(this::createShardCursors) : completedVoidFuture();
     }
 
     private void createShardCursors(kvctl.protocol.ShardMap map) {
@@ -247,21 +247,21 @@ public final class Scan {
     private CompletableFuture<Void> refetchEvictedRows() {
         ShardCursor evicted = cursorWithLowestEvictedKey();
         return evicted == null || cursors.stream().anyMatch(cursor -> hasRowBeforeEvictedKey(cursor, evicted))
-                ? completedFuture()
+                ? completedVoidFuture()
                 : fetchPage(evicted).thenCompose(ignored -> refetchEvictedRows());
     }
 
     private CompletableFuture<Void> fetchPage(ShardCursor cursor) {
         return client.pageAsync(cursor.shardId, prefix, cursor.from, (int) Math.min(remainingLimit, pageRows))
-                .thenAccept(page -> bufferPage(cursor, page));
+                .thenAccept(page -> bufferPageAndEvictExcess(cursor, page));
     }
 
     /**
      * Buffers a page, and evicts the highest keys if the buffer is then over its limit. Synchronized because pages
      * arrive on the client's thread, or on the caller's if their future is already complete.
      */
-    private synchronized void bufferPage(ShardCursor cursor, Result page) {
-        appendPage(cursor, page);
+    private synchronized void bufferPageAndEvictExcess(ShardCursor cursor, Result page) {
+        appendPageToCursor(cursor, page);
         cursor.hasEvicted = false;
         cursor.rows.forEach(row -> bufferedBytes += rowSizeBytes(row));
         while (bufferedBytes > MAX_BUFFERED_BYTES) {
@@ -310,11 +310,11 @@ public final class Scan {
         }
     }
 
-    private void appendPage(ShardCursor cursor, Result result) {
+    private void appendPageToCursor(ShardCursor cursor, Result result) {
         trackStalestResult(result);
         Response.Page page = (Response.Page) result.response();
         if (page.more() && page.rows().isEmpty()) {
-            throw KvException.notApplied(
+            throw KvException.notAppliedError(
                     KvException.Code.INTERNAL,
                     "Node " + result.node() + " returned an empty page but reported more rows.");
         }
@@ -360,7 +360,7 @@ public final class Scan {
         return taken;
     }
 
-    private static CompletableFuture<Void> completedFuture() {
+    private static CompletableFuture<Void> completedVoidFuture() {
         return CompletableFuture.completedFuture(null);
     }
 }

@@ -13,24 +13,27 @@ import org.jspecify.annotations.Nullable;
 public record Seen(long version, Response.@Nullable Accepted accepted) {
     static final Seen INITIAL = new Seen(0, null);
 
-    Seen advancePastResult(Result result) {
+    Seen advanceWatermark(Result result) {
         return result.response() instanceof Response.Accepted write
                 ? new Seen(
                         version,
-                        precedesLeaderAckedWrite(write.groupId(), write.term(), write.index()) ? accepted : write)
+                        isPositionBeforeLeaderAckedWrite(write.groupId(), write.term(), write.index())
+                                ? accepted
+                                : write)
                 : new Seen(Math.max(version, result.shardVersion()), accepted);
     }
 
-    boolean isNewerThanReadResult(Result stale) {
+    boolean isWatermarkNewerThanRead(Result stale) {
         return stale.shardVersion() < version
-                || precedesLeaderAckedWrite(stale.groupId(), stale.relaxed().term(), stale.index());
+                || isPositionBeforeLeaderAckedWrite(
+                        stale.groupId(), stale.relaxed().term(), stale.index());
     }
 
     /**
      * Returns whether a Raft log position precedes the client's latest write that was acknowledged by the leader alone.
      * A position in a later term never does: either it follows that write, or the write was lost.
      */
-    private boolean precedesLeaderAckedWrite(int groupId, long term, long index) {
+    private boolean isPositionBeforeLeaderAckedWrite(int groupId, long term, long index) {
         return accepted != null && accepted.groupId() == groupId && accepted.term() >= term && accepted.index() > index;
     }
 }

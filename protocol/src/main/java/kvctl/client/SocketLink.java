@@ -13,7 +13,7 @@ import java.util.function.Supplier;
 import javax.net.ssl.SSLException;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Frame;
-import kvctl.protocol.Frames;
+import kvctl.protocol.FrameCodec;
 import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
 import kvctl.protocol.Limits;
@@ -68,7 +68,7 @@ final class SocketLink implements Transport.Link {
             if (transport.tlsContext() != null) {
                 long startNs = System.nanoTime();
                 tlsChannel = new TlsChannel(channel, transport.tlsContext().dialling(host, port));
-                transport.recordHandshakeTime(startNs);
+                transport.excludeHandshakeTimeFromClock(startNs);
             }
             if (channel.connect(new InetSocketAddress(host, port))) {
                 transport.execute(this::onConnected);
@@ -86,12 +86,12 @@ final class SocketLink implements Transport.Link {
         }
         int before = out.size();
         try {
-            Frames.write(out, request);
+            FrameCodec.write(out, request);
         } catch (IllegalArgumentException tooLong) {
             out.truncate(before);
             return false;
         }
-        markDirty();
+        scheduleFlush();
         return true;
     }
 
@@ -116,7 +116,7 @@ final class SocketLink implements Transport.Link {
     }
 
     /** Handles the connect, read and write events that the selector has reported for this connection. */
-    void onSelected() {
+    void handleSelectorEvents() {
         if (closed) {
             return;
         }
@@ -128,7 +128,7 @@ final class SocketLink implements Transport.Link {
                 read();
             }
             if (!closed && key.isWritable()) {
-                markDirty();
+                scheduleFlush();
             }
         } catch (IOException e) {
             onFailure(e);
@@ -138,13 +138,13 @@ final class SocketLink implements Transport.Link {
     private void onConnected() {
         if (!closed && !connected) {
             connected = true;
-            Frames.write(out, hello.get());
+            FrameCodec.write(out, hello.get());
             key.interestOps(SelectionKey.OP_READ);
-            markDirty();
+            scheduleFlush();
         }
     }
 
-    private void markDirty() {
+    private void scheduleFlush() {
         if (!dirty) {
             dirty = true;
             transport.flushLater(this);
@@ -189,7 +189,7 @@ final class SocketLink implements Transport.Link {
         long startNs = helloAccepted ? 0 : System.nanoTime();
         int count = isWrite ? tlsChannel.write(buffer) : tlsChannel.read(buffer);
         if (!helloAccepted) {
-            transport.recordHandshakeTime(startNs);
+            transport.excludeHandshakeTimeFromClock(startNs);
         }
         return count;
     }
@@ -220,7 +220,7 @@ final class SocketLink implements Transport.Link {
         buffer.clear();
         int count = tlsChannel == null ? channel.read(buffer) : readOrWriteWithTls(buffer, false);
         if (tlsChannel != null && written < out.size()) {
-            markDirty(); // Output may have been waiting for the TLS handshake, which may now be complete.
+            scheduleFlush(); // Output may have been waiting for the TLS handshake, which may now be complete.
         }
         if (count < 0) {
             closeAndNotify(Transport.Closed.LOST, "closed the connection");
@@ -241,14 +241,14 @@ final class SocketLink implements Transport.Link {
 
     private void parseFrames() throws ProtocolException {
         int offset = 0;
-        while (!closed && inSize - offset >= Frames.HEADER_BYTES) {
+        while (!closed && inSize - offset >= FrameCodec.HEADER_BYTES) {
             int max = helloAccepted ? Limits.MAX_FRAME_BYTES : Limits.MAX_HELLO_FRAME_BYTES;
-            int length = Frames.readBodyLength(in, offset, max);
-            if (inSize - offset - Frames.HEADER_BYTES < length) {
+            int length = FrameCodec.readBodyLength(in, offset, max);
+            if (inSize - offset - FrameCodec.HEADER_BYTES < length) {
                 break;
             }
-            Frame frame = Frames.read(in, offset + Frames.HEADER_BYTES, length);
-            offset += Frames.HEADER_BYTES + length;
+            Frame frame = FrameCodec.read(in, offset + FrameCodec.HEADER_BYTES, length);
+            offset += FrameCodec.HEADER_BYTES + length;
             handleFrame(frame);
         }
         System.arraycopy(in, offset, in, 0, inSize - offset);

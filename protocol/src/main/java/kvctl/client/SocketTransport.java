@@ -80,7 +80,7 @@ final class SocketTransport implements Transport {
      * clock. The first handshake in a process takes most of a second, and far longer on a busy machine. That delay is
      * not the node's fault, so it must not count towards any timeout.
      */
-    void recordHandshakeTime(long startNs) {
+    void excludeHandshakeTimeFromClock(long startNs) {
         handshakeNs.addAndGet(System.nanoTime() - startNs);
     }
 
@@ -207,7 +207,7 @@ final class SocketTransport implements Transport {
         }
         selecting.set(false);
         for (SelectionKey key : selector.selectedKeys()) {
-            ((SocketLink) key.attachment()).onSelected();
+            ((SocketLink) key.attachment()).handleSelectorEvents();
         }
         selector.selectedKeys().clear();
         if (nowMs() >= wakeAtMs) {

@@ -42,7 +42,7 @@ public final class Watch implements AutoCloseable {
     private final KeyEvent.Scope scope;
     private final byte[] watched;
     private final CompletableFuture<Void> established = new CompletableFuture<>();
-    private final ArrayDeque<BufferedResponse> responses = new ArrayDeque<>();
+    private final ArrayDeque<BufferedPollResponse> responses = new ArrayDeque<>();
 
     /** The id of the only watched shard, or 0 if all shards are watched. */
     private int firstShard;
@@ -67,7 +67,7 @@ public final class Watch implements AutoCloseable {
     private @Nullable KvException terminalError;
 
     /** The future of the latest {@link #nextAsync}. */
-    private @Nullable CursorFuture<List<KeyEvent>> reader;
+    private @Nullable CursorReadFuture<List<KeyEvent>> reader;
 
     /**
      * The events with which the pending read ({@link #reader}) was completed. They are kept until the caller is known
@@ -84,7 +84,7 @@ public final class Watch implements AutoCloseable {
     private record EventBatch(int shardIndex, List<KeyEvent> events, long previousVersion) {}
 
     /** The buffered events of one poll response. Once they are consumed, the shard's position is {@code version}. */
-    private record BufferedResponse(
+    private record BufferedPollResponse(
             int shardIndex, ArrayDeque<KeyEvent> events, long version, long estimateSizeBytes) {}
 
     Watch(KvClient client, LongSupplier nowMs, long pollTimeoutMs, KeyEvent.Scope scope, byte[] watched) {
@@ -98,13 +98,13 @@ public final class Watch implements AutoCloseable {
     Watch start(String after) {
         String problem = scope == KeyEvent.Scope.KEY || watched.length > 0 ? Limits.validateKey(watched) : null;
         if (problem != null) {
-            terminate(KvException.notApplied(KvException.Code.BAD_REQUEST, problem));
+            terminateWithError(KvException.notAppliedError(KvException.Code.BAD_REQUEST, problem));
             return this;
         }
         client.mapAsync()
                 .thenAccept(map -> startPolling(map.shardGroups().length, after))
                 .exceptionally(thrown -> {
-                    terminate(KvClient.failure(thrown));
+                    terminateWithError(KvClient.failure(thrown));
                     return null;
                 });
         return this;
@@ -114,14 +114,14 @@ public final class Watch implements AutoCloseable {
         int onlyShardId =
                 scope == KeyEvent.Scope.KEY ? Shards.forKey(watched, shards) : Shards.forPrefix(watched, shards);
         firstShard = Math.max(0, onlyShardId);
-        versions = parsePosition(after, onlyShardId < 0 ? shards : 1);
+        versions = parseResumePosition(after, onlyShardId < 0 ? shards : 1);
         awaitingFirstResponse.set(0, versions.length);
         for (int shardIndex = 0; shardIndex < versions.length; shardIndex++) {
             pollShard(shardIndex);
         }
     }
 
-    private static long[] parsePosition(@Nullable String position, int shards) {
+    private static long[] parseResumePosition(@Nullable String position, int shards) {
         long[] versions = new long[shards];
         if (position == null || position.equals("0")) {
             Arrays.fill(versions, position == null ? Request.Watch.NOW : 0);
@@ -133,7 +133,7 @@ public final class Watch implements AutoCloseable {
                     ? "the version to start after, such as 17"
                     : "a version for each of its " + shards
                             + " shards, joined by dots, as reported by an earlier watch";
-            throw KvException.notApplied(
+            throw KvException.notAppliedError(
                     KvException.Code.BAD_REQUEST,
                     "'" + position + "' is not a valid position for this watch: give " + expected + ".");
         }
@@ -146,7 +146,7 @@ public final class Watch implements AutoCloseable {
      * order, and keeps the equal event that it returns. An application with many watches can use this to share event
      * objects and to account for their memory.
      */
-    public synchronized void internEvents(UnaryOperator<KeyEvent> function) {
+    public synchronized void setEventInterner(UnaryOperator<KeyEvent> function) {
         interner = function;
     }
 
@@ -178,10 +178,10 @@ public final class Watch implements AutoCloseable {
      * @return a future that fails with a {@link KvException} once the watch has failed or been closed
      */
     public synchronized CompletableFuture<List<KeyEvent>> nextAsync() {
-        if (reader != null && reader.finishRead()) {
+        if (reader != null && reader.finishAndCheckReceived()) {
             batch = null;
         }
-        CursorFuture<List<KeyEvent>> next = new CursorFuture<>(this::releaseConsumedBatch);
+        CursorReadFuture<List<KeyEvent>> next = new CursorReadFuture<>(this::releaseConsumedBatch);
         reader = next;
         deliverToPendingRead();
         return next;
@@ -218,7 +218,7 @@ public final class Watch implements AutoCloseable {
      * Returns the latest failure while a watched shard is unavailable, and nothing while all shards answer. A shard counts as
      * unavailable once a request to it has timed out. The watch keeps retrying.
      */
-    public synchronized Optional<KvException> outage() {
+    public synchronized Optional<KvException> currentOutageError() {
         return unavailable.isEmpty() ? Optional.empty() : Optional.of(lastFailure);
     }
 
@@ -247,8 +247,8 @@ public final class Watch implements AutoCloseable {
     private synchronized void onPollResponse(int shardIndex, Response.Events response) {
         awaitingFirstResponse.clear(shardIndex);
         unavailable.clear(shardIndex);
-        boolean wasResumed = clearRepolledShard(shardIndex);
-        long bytes = estimateSizeBytes(response);
+        boolean wasResumed = clearRepollInProgress(shardIndex);
+        long bytes = estimateResponseBytes(response);
         if (response.events().isEmpty()) {
             versions[shardIndex] = response.shardVersion();
             pollShard(shardIndex);
@@ -256,10 +256,11 @@ public final class Watch implements AutoCloseable {
             postponed.add(shardIndex);
         } else if (terminalError == null) {
             List<KeyEvent> events = response.events().stream().map(interner).toList();
-            responses.add(new BufferedResponse(shardIndex, new ArrayDeque<>(events), response.shardVersion(), bytes));
+            responses.add(
+                    new BufferedPollResponse(shardIndex, new ArrayDeque<>(events), response.shardVersion(), bytes));
             bufferedBytes += bytes;
         }
-        repollPostponedShard();
+        repollShardWithDroppedResponse();
         if (awaitingFirstResponse.isEmpty()) {
             established.complete(null);
         }
@@ -270,7 +271,7 @@ public final class Watch implements AutoCloseable {
      * If the buffer has space, polls again one of the shards whose response was dropped because the buffer was full.
      * Only one is polled at a time, because all but one of several large responses would be dropped again.
      */
-    private void repollPostponedShard() {
+    private void repollShardWithDroppedResponse() {
         if (resumedShard == NO_SHARD && bufferedBytes <= MAX_BUFFERED_BYTES && !postponed.isEmpty()) {
             resumedShard = postponed.remove();
             pollShard(resumedShard);
@@ -281,13 +282,13 @@ public final class Watch implements AutoCloseable {
      * Clears the record of the shard that is being polled again after a dropped response ({@link #resumedShard}) if it
      * is the given shard, and returns whether it was.
      */
-    private boolean clearRepolledShard(int shardIndex) {
+    private boolean clearRepollInProgress(int shardIndex) {
         boolean wasResumed = resumedShard == shardIndex;
         resumedShard = wasResumed ? NO_SHARD : resumedShard;
         return wasResumed;
     }
 
-    private static long estimateSizeBytes(Response.Events response) {
+    private static long estimateResponseBytes(Response.Events response) {
         return response.events().stream()
                 .mapToLong(event -> EVENT_OVERHEAD_BYTES + event.key().length + event.value().length)
                 .sum();
@@ -304,11 +305,11 @@ public final class Watch implements AutoCloseable {
             lastFailure = failure;
             // Let another shard whose response was dropped be polled again now, so that it does not have to wait for
             // this unavailable shard to recover.
-            clearRepolledShard(shardIndex);
-            repollPostponedShard();
+            clearRepollInProgress(shardIndex);
+            repollShardWithDroppedResponse();
             pollShard(shardIndex);
         } else {
-            terminate(failure);
+            terminateWithError(failure);
         }
     }
 
@@ -317,7 +318,7 @@ public final class Watch implements AutoCloseable {
             return;
         }
         if (batch == null && !responses.isEmpty() && awaitingFirstResponse.isEmpty()) {
-            takeBatch(responses.peek());
+            dequeueEventBatch(responses.peek());
         }
         if (reader == null || reader.isDone()) {
             // Check the pending read again, because it may have completed meanwhile: takeBatch() sends a poll, and if
@@ -337,13 +338,13 @@ public final class Watch implements AutoCloseable {
      * in memory while a slow caller processes them.
      */
     private synchronized void releaseConsumedBatch() {
-        if (reader != null && reader.isResultConsumed()) {
+        if (reader != null && reader.isResultIrrevocablyReceived()) {
             reader = null;
             batch = null;
         }
     }
 
-    private void takeBatch(BufferedResponse response) {
+    private void dequeueEventBatch(BufferedPollResponse response) {
         List<KeyEvent> taken = new ArrayList<>();
         long version = response.events().element().version();
         while (!response.events().isEmpty() && response.events().element().version() == version) {
@@ -353,12 +354,12 @@ public final class Watch implements AutoCloseable {
         versions[response.shardIndex()] = response.events().isEmpty() ? response.version() : version;
         if (response.events().isEmpty()) {
             bufferedBytes -= responses.remove().estimateSizeBytes();
-            repollPostponedShard();
+            repollShardWithDroppedResponse();
             pollShard(response.shardIndex());
         }
     }
 
-    private synchronized void terminate(KvException cause) {
+    private synchronized void terminateWithError(KvException cause) {
         terminalError = terminalError == null ? cause : terminalError;
         established.completeExceptionally(terminalError);
         deliverToPendingRead();
@@ -368,6 +369,6 @@ public final class Watch implements AutoCloseable {
     @Override
     public synchronized void close() {
         responses.clear();
-        terminate(KvException.notApplied(KvException.Code.CLOSED, "The watch was closed."));
+        terminateWithError(KvException.notAppliedError(KvException.Code.CLOSED, "The watch was closed."));
     }
 }

@@ -115,11 +115,11 @@ public final class CertificateGenerator {
     public List<String> createMissingCertificates(Map<String, List<String>> hostsByName) throws IOException {
         Map<String, List<String>> missing = new LinkedHashMap<>(hostsByName);
         missing.keySet().removeIf(name -> Files.exists(certificateFile(name)));
-        return renew(missing);
+        return renewCertificates(missing);
     }
 
     /** Creates certificates like {@link #createMissingCertificates}, but also replaces those that already exist. */
-    public List<String> renew(Map<String, List<String>> hostsByName) throws IOException {
+    public List<String> renewCertificates(Map<String, List<String>> hostsByName) throws IOException {
         Files.createDirectories(directory);
         List<String> created = new ArrayList<>();
         return withTempKeyStore(store -> {
@@ -130,7 +130,7 @@ public final class CertificateGenerator {
                 created.add(CA_NAME);
             }
             if (!hostsByName.isEmpty()) {
-                issueCertificates(store, readSigningAuthority(), hostsByName);
+                issueCertificates(store, readSigningCa(), hostsByName);
             }
             created.addAll(hostsByName.keySet());
             return created;
@@ -141,33 +141,32 @@ public final class CertificateGenerator {
      * Returns the expiry times of the CAs in {@code ca.pem} in epoch milliseconds, starting with the signing CA.
      * Returns an empty list if the file does not exist.
      */
-    public List<Long> authorityExpiryTimesMs() throws IOException {
+    public List<Long> caExpiryTimesMs() throws IOException {
         return Files.exists(certificateFile(CA_NAME))
-                ? readAuthorities().stream().map(Tls::expiryMs).toList()
+                ? readCaCertificates().stream().map(Tls::certificateExpiryMs).toList()
                 : List.of();
     }
 
     /** Returns whether a new CA has been added for a rotation but does not sign certificates yet. */
-    public boolean hasPendingAuthority() throws IOException {
-        return readPendingAuthority() != null;
+    public boolean hasPendingCa() throws IOException {
+        return readPendingCa() != null;
     }
 
     /**
      * Starts a CA rotation by adding a new CA to {@code ca.pem}, after the signing CA. Repeating the call does not add
      * another one.
      */
-    public void addPendingAuthority() throws IOException {
-        KeyAndCertificate pending = readPendingAuthority();
+    public void addPendingCa() throws IOException {
+        KeyAndCertificate pending = readPendingCa();
         if (pending == null) {
             // TLS implementations select a CA by its subject name, so each CA needs a unique one.
             String name = CA_NAME + "-" + Long.toHexString(new SecureRandom().nextLong());
             pending = withTempKeyStore(store ->
                     generateWithKeytool(store, name, validityDays + CA_EXTRA_VALIDITY_DAYS, CA_EXTENSION_ARGS));
-            String keyFileContent =
-                    readSigningAuthority().keyPem() + pending.keyPem() + toPem(List.of(pending.certificate()));
+            String keyFileContent = readSigningCa().keyPem() + pending.keyPem() + toPem(List.of(pending.certificate()));
             replaceAtomically(keyFile(CA_NAME), keyFileContent, true);
         }
-        Set<X509Certificate> all = new LinkedHashSet<>(readAuthorities());
+        Set<X509Certificate> all = new LinkedHashSet<>(readCaCertificates());
         all.add(pending.certificate());
         replaceAtomically(certificateFile(CA_NAME), toPem(all), false);
     }
@@ -176,18 +175,18 @@ public final class CertificateGenerator {
      * Reissues all certificates with the pending CA and makes it the signing CA. The call can safely be repeated if it
      * was interrupted.
      */
-    public void activatePendingAuthority(Map<String, List<String>> hostsByName) throws IOException {
-        KeyAndCertificate pending = Objects.requireNonNull(readPendingAuthority());
+    public void activatePendingCa(Map<String, List<String>> hostsByName) throws IOException {
+        KeyAndCertificate pending = Objects.requireNonNull(readPendingCa());
         withTempKeyStore(store -> issueCertificates(store, pending, hostsByName));
         Set<X509Certificate> all = new LinkedHashSet<>(List.of(pending.certificate()));
-        all.addAll(readAuthorities());
+        all.addAll(readCaCertificates());
         replaceAtomically(certificateFile(CA_NAME), toPem(all), false);
         replaceAtomically(keyFile(CA_NAME), pending.keyPem(), true);
     }
 
     /** Returns the names of the certificates in the directory that were issued by an older CA than the signing one. */
-    public List<String> listCertificatesFromOldCas() throws IOException {
-        X500Principal signer = readAuthorities().get(0).getSubjectX500Principal();
+    public List<String> listCertificatesSignedByOldCa() throws IOException {
+        X500Principal signer = readCaCertificates().get(0).getSubjectX500Principal();
         Set<String> names = new TreeSet<>();
         try (DirectoryStream<Path> files = Files.newDirectoryStream(directory, "*.pem")) {
             for (Path file : files) {
@@ -205,8 +204,8 @@ public final class CertificateGenerator {
     }
 
     /** Removes all CAs except the signing one from {@code ca.pem}. */
-    public void removeOldAuthorities() throws IOException {
-        replaceAtomically(certificateFile(CA_NAME), toPem(readAuthorities().subList(0, 1)), false);
+    public void removeOldCaCertificates() throws IOException {
+        replaceAtomically(certificateFile(CA_NAME), toPem(readCaCertificates().subList(0, 1)), false);
     }
 
     private Path certificateFile(String name) {
@@ -217,7 +216,7 @@ public final class CertificateGenerator {
         return directory.resolve(name + "-key.pem");
     }
 
-    private List<X509Certificate> readAuthorities() throws IOException {
+    private List<X509Certificate> readCaCertificates() throws IOException {
         return readCertificates(certificateFile(CA_NAME));
     }
 
@@ -229,20 +228,20 @@ public final class CertificateGenerator {
         }
     }
 
-    private String readAuthorityKeys() throws IOException {
+    private String readCaPrivateKeys() throws IOException {
         if (!Files.exists(keyFile(CA_NAME))) {
             throw new MissingCaKeyException(keyFile(CA_NAME));
         }
         return Files.readString(keyFile(CA_NAME));
     }
 
-    private KeyAndCertificate readSigningAuthority() throws IOException {
-        return parseAuthorityKey(readAuthorityKeys(), readAuthorities().get(0));
+    private KeyAndCertificate readSigningCa() throws IOException {
+        return parseCaPrivateKey(readCaPrivateKeys(), readCaCertificates().get(0));
     }
 
     /** Returns the CA that was added for a rotation but does not sign yet, or null if there is none. */
-    private @Nullable KeyAndCertificate readPendingAuthority() throws IOException {
-        String keys = readAuthorityKeys();
+    private @Nullable KeyAndCertificate readPendingCa() throws IOException {
+        String keys = readCaPrivateKeys();
         int keyStart = keys.lastIndexOf(PEM_KEY_HEADER);
         int certificateStart = keys.indexOf(PEM_CERTIFICATE_HEADER, keyStart);
         if (keyStart == keys.indexOf(PEM_KEY_HEADER) || certificateStart < 0) {
@@ -251,14 +250,14 @@ public final class CertificateGenerator {
         try {
             InputStream in =
                     new ByteArrayInputStream(keys.substring(certificateStart).getBytes(StandardCharsets.UTF_8));
-            return parseAuthorityKey(keys.substring(keyStart), (X509Certificate)
+            return parseCaPrivateKey(keys.substring(keyStart), (X509Certificate)
                     CertificateFactory.getInstance("X.509").generateCertificate(in));
         } catch (GeneralSecurityException e) {
             throw new IOException(keyFile(CA_NAME) + " can't be used: " + e.getMessage(), e);
         }
     }
 
-    private KeyAndCertificate parseAuthorityKey(String key, X509Certificate certificate) throws IOException {
+    private KeyAndCertificate parseCaPrivateKey(String key, X509Certificate certificate) throws IOException {
         return new KeyAndCertificate(
                 Tls.parsePrivateKey(
                         key, keyFile(CA_NAME), certificate.getPublicKey().getAlgorithm()),
@@ -297,7 +296,8 @@ public final class CertificateGenerator {
         for (Map.Entry<String, List<String>> each : hostsByName.entrySet()) {
             created.put(
                     each.getKey(),
-                    generateWithKeytool(store, each.getKey(), validityDays, leafCertificateArgs(each.getValue())));
+                    generateWithKeytool(
+                            store, each.getKey(), validityDays, keytoolArgsForLeafCertificate(each.getValue())));
         }
         for (Map.Entry<String, KeyAndCertificate> each : created.entrySet()) {
             writePemFiles(each.getKey(), each.getValue());
@@ -305,7 +305,7 @@ public final class CertificateGenerator {
         return created;
     }
 
-    private static List<String> leafCertificateArgs(List<String> hosts) {
+    private static List<String> keytoolArgsForLeafCertificate(List<String> hosts) {
         List<String> args = new ArrayList<>(List.of("-signer", CA_NAME, "-ext", "ku:c=digitalSignature"));
         args.addAll(List.of("-ext", hosts.isEmpty() ? "eku=clientAuth" : "eku=serverAuth,clientAuth"));
         if (!hosts.isEmpty()) {

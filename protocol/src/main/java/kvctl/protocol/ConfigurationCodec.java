@@ -28,7 +28,7 @@ public final class ConfigurationCodec {
         for (Configuration.Group group : configuration.groups()) {
             out.varint(group.groupId());
             out.string(group.name());
-            writeIds(out, group.nodeIds());
+            writeNodeIds(out, group.nodeIds());
             out.varint(group.weight());
         }
     }
@@ -50,7 +50,7 @@ public final class ConfigurationCodec {
                 in.readList(
                         4,
                         each -> new Configuration.Group(
-                                each.varintAsInt(), each.string(), readIds(each), each.varintAsInt())));
+                                each.varintAsInt(), each.string(), readNodeIds(each), each.varintAsInt())));
     }
 
     public static void writeChange(BytesWriter out, Change change) {
@@ -59,7 +59,7 @@ public final class ConfigurationCodec {
             out.varint(join.groups().size());
             for (Change.NewGroup group : join.groups()) {
                 out.string(group.name());
-                writeIds(out, group.nodeIds());
+                writeNodeIds(out, group.nodeIds());
                 out.varint(group.weight());
             }
         } else if (change instanceof Change.Leave leave) {
@@ -74,11 +74,11 @@ public final class ConfigurationCodec {
             out.varint(place.groups().size());
             for (Change.Placed group : place.groups()) {
                 out.string(group.group());
-                writeIds(out, group.nodeIds());
+                writeNodeIds(out, group.nodeIds());
             }
         } else if (change instanceof Change.Spread spread) {
             out.u8(SPREAD);
-            writeIds(out, spread.without());
+            writeNodeIds(out, spread.without());
         } else if (change instanceof Change.AddNode add) {
             out.u8(ADD_NODE);
             out.string(add.name());
@@ -101,12 +101,12 @@ public final class ConfigurationCodec {
         int kind = in.u8();
         return switch (kind) {
             case JOIN ->
-                new Change.Join(
-                        in.readList(3, each -> new Change.NewGroup(each.string(), readIds(each), each.varintAsInt())));
+                new Change.Join(in.readList(
+                        3, each -> new Change.NewGroup(each.string(), readNodeIds(each), each.varintAsInt())));
             case LEAVE -> new Change.Leave(in.readList(1, BytesReader::string));
             case MOVE -> new Change.Move(in.varintAsInt(), in.string());
-            case PLACE -> new Change.Place(in.readList(2, each -> new Change.Placed(each.string(), readIds(each))));
-            case SPREAD -> new Change.Spread(readIds(in));
+            case PLACE -> new Change.Place(in.readList(2, each -> new Change.Placed(each.string(), readNodeIds(each))));
+            case SPREAD -> new Change.Spread(readNodeIds(in));
             case ADD_NODE -> new Change.AddNode(in.string(), in.string(), in.varint(65535));
             case REMOVE_NODE -> new Change.RemoveNode(in.varintAsInt());
             default -> throw new ProtocolException("unknown kind of change: " + kind);
@@ -121,14 +121,14 @@ public final class ConfigurationCodec {
         return shards;
     }
 
-    static void writeIds(BytesWriter out, List<Integer> ids) {
+    static void writeNodeIds(BytesWriter out, List<Integer> ids) {
         out.varint(ids.size());
         for (int id : ids) {
             out.varint(id);
         }
     }
 
-    static List<Integer> readIds(BytesReader in) throws ProtocolException {
+    static List<Integer> readNodeIds(BytesReader in) throws ProtocolException {
         int count = in.count(1);
         List<Integer> ids = new ArrayList<>(count);
         for (int i = 0; i < count; i++) {

@@ -11,7 +11,7 @@ final class DiagnosticsCodec {
         out.varint(diagnostics.nodeId());
         out.varint(diagnostics.nowMs());
         out.writeList(diagnostics.replicas(), DiagnosticsCodec::writeReplicaDiagnostics);
-        out.writeList(diagnostics.events(), DiagnosticsCodec::writeEvent);
+        out.writeList(diagnostics.events(), DiagnosticsCodec::writeDiagnosticEvent);
     }
 
     static NodeSight read(BytesReader in) throws ProtocolException {
@@ -19,7 +19,7 @@ final class DiagnosticsCodec {
                 in.varintAsInt(),
                 in.varint(),
                 in.readList(15, DiagnosticsCodec::readReplicaDiagnostics),
-                in.readList(8, DiagnosticsCodec::readEvent));
+                in.readList(8, DiagnosticsCodec::readDiagnosticEvent));
     }
 
     private static void writeReplicaDiagnostics(BytesWriter out, NodeSight.Replica replica) {
@@ -70,7 +70,7 @@ final class DiagnosticsCodec {
                         4, each -> new NodeSight.Peer(each.varintAsInt(), each.varint(), each.varint(), each.bool())));
     }
 
-    private static void writeEvent(BytesWriter out, NodeSight.Event event) {
+    private static void writeDiagnosticEvent(BytesWriter out, NodeSight.Event event) {
         out.varint(event.number());
         out.varint(event.atMs());
         out.string(event.kind());
@@ -81,7 +81,7 @@ final class DiagnosticsCodec {
         out.string(event.text());
     }
 
-    private static NodeSight.Event readEvent(BytesReader in) throws ProtocolException {
+    private static NodeSight.Event readDiagnosticEvent(BytesReader in) throws ProtocolException {
         return new NodeSight.Event(
                 in.varint(),
                 in.varint(),
@@ -93,14 +93,14 @@ final class DiagnosticsCodec {
                 in.string());
     }
 
-    static void writeEntrySummary(BytesWriter out, EntryText entry) {
+    static void writeLogEntrySummary(BytesWriter out, EntryText entry) {
         out.varint(entry.groupId());
         out.varint(entry.index());
         out.varint(entry.term());
         out.string(entry.text());
     }
 
-    static EntryText readEntrySummary(BytesReader in) throws ProtocolException {
+    static EntryText readLogEntrySummary(BytesReader in) throws ProtocolException {
         return new EntryText(in.varintAsInt(), in.varint(), in.varint(), in.string());
     }
 
@@ -116,7 +116,7 @@ final class DiagnosticsCodec {
         }
     }
 
-    static Way readTrace(BytesReader in) throws ProtocolException {
+    static Way readRequestTrace(BytesReader in) throws ProtocolException {
         return new Way(
                 in.varintAsInt(),
                 in.varint(),

@@ -71,7 +71,7 @@ final class FaultCodec {
                         each -> new FaultStatus.Rule(readRule(each), each.varint(), each.varint())));
     }
 
-    static void writeProbesReply(BytesWriter out, Response.ProbesReply reply) {
+    static void writeConnectivityProbesReply(BytesWriter out, Response.ProbesReply reply) {
         out.varint(reply.probes().size());
         for (Response.Probe probe : reply.probes()) {
             out.varint(probe.fromNodeId());
@@ -80,7 +80,7 @@ final class FaultCodec {
         }
     }
 
-    static Response.ProbesReply readProbesReply(BytesReader in) throws ProtocolException {
+    static Response.ProbesReply readConnectivityProbesReply(BytesReader in) throws ProtocolException {
         return new Response.ProbesReply(in.readList(
                 3,
                 Limits.MAX_RETAINED_PROBES,

@@ -26,7 +26,7 @@ public record FileFlaw(boolean isOpen, String path, String owner, String user) {
      */
     public static List<FileFlaw> ofData(Path directory) {
         List<FileFlaw> flaws = new ArrayList<>();
-        findInaccessiblePath(directory).ifPresent(path -> flaws.add(createForPath(false, path)));
+        findInaccessiblePath(directory).ifPresent(path -> flaws.add(describePermissionProblem(false, path)));
         flaws.addAll(ofSecret(directory));
         return flaws;
     }
@@ -42,7 +42,7 @@ public record FileFlaw(boolean isOpen, String path, String owner, String user) {
             for (Path ancestor = real.getParent(); isOpen && ancestor != null; ancestor = ancestor.getParent()) {
                 isOpen = Files.getPosixFilePermissions(ancestor).contains(PosixFilePermission.OTHERS_EXECUTE);
             }
-            return isOpen ? List.of(createForPath(true, real)) : List.of();
+            return isOpen ? List.of(describePermissionProblem(true, real)) : List.of();
         } catch (IOException | UnsupportedOperationException e) {
             return List.of(); // The file does not exist, or the file system has no POSIX permissions.
         }
@@ -72,7 +72,7 @@ public record FileFlaw(boolean isOpen, String path, String owner, String user) {
         return Files.isReadable(path) && isWritable || Files.notExists(path);
     }
 
-    private static FileFlaw createForPath(boolean isOpen, Path path) {
+    private static FileFlaw describePermissionProblem(boolean isOpen, Path path) {
         String owner;
         try {
             owner = Files.getOwner(path).getName();

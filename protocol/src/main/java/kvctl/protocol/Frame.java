@@ -1,6 +1,6 @@
 package kvctl.protocol;
 
-/** The decoded content of one frame of the wire protocol. {@link Frames} defines the binary encoding. */
+/** The decoded content of one frame of the wire protocol. {@link FrameCodec} defines the binary encoding. */
 public sealed interface Frame permits Hello, HelloReply, Frame.Ask, Frame.Answer, Frame.Peer, Frame.Failure {
     /**
      * A request frame, sent by a client.

@@ -35,7 +35,7 @@ public final class FrameDecoder extends LengthFieldBasedFrameDecoder {
     public FrameDecoder(long helloTimeoutMs) {
         // The frame size limit of LengthFieldBasedFrameDecoder cannot change, so pass the maximum here. The lower limit
         // before the handshake is checked in getUnadjustedFrameLength.
-        super(Limits.MAX_FRAME_BYTES + Frames.HEADER_BYTES, 0, 4, 4, 0);
+        super(Limits.MAX_FRAME_BYTES + FrameCodec.HEADER_BYTES, 0, 4, 4, 0);
         this.helloTimeoutMs = helloTimeoutMs;
     }
 
@@ -95,7 +95,7 @@ public final class FrameDecoder extends LengthFieldBasedFrameDecoder {
     @Override
     protected long getUnadjustedFrameLength(ByteBuf in, int offset, int length, ByteOrder order) {
         try {
-            return Frames.checkLength(in.getInt(offset), maxFrameBytes);
+            return FrameCodec.decodeLengthField(in.getInt(offset), maxFrameBytes);
         } catch (ProtocolException e) {
             throw new DecoderException(e.getMessage(), e);
         }
@@ -114,7 +114,7 @@ public final class FrameDecoder extends LengthFieldBasedFrameDecoder {
         try {
             byte[] bytes = new byte[frame.readableBytes()];
             frame.readBytes(bytes);
-            return Frames.read(bytes, Frames.HEADER_BYTES, bytes.length - Frames.HEADER_BYTES);
+            return FrameCodec.read(bytes, FrameCodec.HEADER_BYTES, bytes.length - FrameCodec.HEADER_BYTES);
         } finally {
             frame.release();
         }

@@ -31,7 +31,7 @@ public final class FrameEncoder extends ChannelOutboundHandlerAdapter {
     private ByteBuf encode(ChannelHandlerContext ctx, Frame frame) {
         scratch.truncate(0);
         try {
-            Frames.write(scratch, frame);
+            FrameCodec.write(scratch, frame);
         } catch (IllegalArgumentException e) {
             throw new EncoderException(e.getMessage(), e);
         }

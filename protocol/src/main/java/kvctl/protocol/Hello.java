@@ -38,7 +38,7 @@ public record Hello(
 
     /**
      * The first protocol version in which nodes accept frames whose length field includes a check value, which detects
-     * a corrupt length (see {@link Frames#addLengthChecks}).
+     * a corrupt length (see {@link FrameCodec#addLengthChecksums}).
      */
     public static final int SEALS = 3;
 

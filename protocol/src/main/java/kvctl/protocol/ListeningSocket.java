@@ -50,7 +50,7 @@ public record ListeningSocket(String address, long userId, String inode) {
         for (Path table : List.of(TCP4_TABLE, TCP6_TABLE)) {
             try {
                 for (String line : Files.readAllLines(table, StandardCharsets.US_ASCII)) {
-                    ListeningSocket socket = parseListener(line, suffix);
+                    ListeningSocket socket = parseSocketTableLine(line, suffix);
                     if (socket != null) {
                         all.add(socket);
                     }
@@ -66,13 +66,15 @@ public record ListeningSocket(String address, long userId, String inode) {
      * Returns the listening ports that other hosts can reach, keyed by socket inode. Returns an empty map if the
      * operating system does not provide this information.
      */
-    public static Map<String, Integer> findExposedPorts() {
+    public static Map<String, Integer> findNonLoopbackPorts() {
         Map<String, Integer> ports = new HashMap<>();
         for (Path table : List.of(TCP4_TABLE, TCP6_TABLE)) {
             try (InputStream in = new BufferedInputStream(new FileInputStream(table.toFile()), READ_BUFFER_BYTES)) {
-                readLine(in); // Skip the header line of the socket table.
-                for (String line = readLine(in); line.contains(" " + STATE_LISTEN + " "); line = readLine(in)) {
-                    ListeningSocket socket = parseListener(line, "");
+                readSocketTableLine(in); // Skip the header line of the socket table.
+                for (String line = readSocketTableLine(in);
+                        line.contains(" " + STATE_LISTEN + " ");
+                        line = readSocketTableLine(in)) {
+                    ListeningSocket socket = parseSocketTableLine(line, "");
                     String[] addressAndPort = socket.address.split(":", 2);
                     if (!addressAndPort[0].matches(LOOPBACK_REGEX)) {
                         ports.put(socket.inode, Integer.parseInt(addressAndPort[1], 16));
@@ -89,7 +91,7 @@ public record ListeningSocket(String address, long userId, String inode) {
      * Parses one line of a socket table. Returns null unless the socket is listening and its local address field ends
      * with {@code suffix}, which selects the port.
      */
-    private static @Nullable ListeningSocket parseListener(String line, String suffix) {
+    private static @Nullable ListeningSocket parseSocketTableLine(String line, String suffix) {
         String[] fields = line.strip().split("\\s+");
         return fields.length > 9 && fields[1].endsWith(suffix) && fields[3].equals(STATE_LISTEN)
                 ? new ListeningSocket(
@@ -108,9 +110,11 @@ public record ListeningSocket(String address, long userId, String inode) {
         String suffix = String.format(Locale.ROOT, ":%04X", port);
         for (Path table : List.of(TCP6_TABLE, TCP4_TABLE)) {
             try (InputStream in = new BufferedInputStream(new FileInputStream(table.toFile()), READ_BUFFER_BYTES)) {
-                readLine(in); // Skip the header line of the socket table.
-                for (String line = readLine(in); line.contains(" " + STATE_LISTEN + " "); line = readLine(in)) {
-                    ListeningSocket socket = parseListener(line, suffix);
+                readSocketTableLine(in); // Skip the header line of the socket table.
+                for (String line = readSocketTableLine(in);
+                        line.contains(" " + STATE_LISTEN + " ");
+                        line = readSocketTableLine(in)) {
+                    ListeningSocket socket = parseSocketTableLine(line, suffix);
                     if (socket != null && socket.address.endsWith(hexAddress)) {
                         return socket;
                     }
@@ -123,7 +127,7 @@ public record ListeningSocket(String address, long userId, String inode) {
     }
 
     /** Reads the next line, or returns an empty string at the end of the stream. */
-    private static String readLine(InputStream in) throws IOException {
+    private static String readSocketTableLine(InputStream in) throws IOException {
         StringBuilder line = new StringBuilder();
         for (int next = in.read(); next >= 0 && next != '\n'; next = in.read()) {
             line.append((char) next);

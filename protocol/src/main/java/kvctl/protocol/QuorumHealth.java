@@ -35,7 +35,7 @@ public record QuorumHealth(int leaderId, int connectedVoters, int memberCount, i
                         && Role.of(replicas.get(id).role()).votes())
                 .toList();
         int connectedVoters = leader == null
-                ? maxConnectedNodes(faults, voters)
+                ? maxReachableNodeCount(faults, voters)
                 : (int) voters.stream()
                         .filter(id -> replicas.get(id).leaderId() == leader && !arePartitioned(faults, leader, id))
                         .count();
@@ -55,7 +55,7 @@ public record QuorumHealth(int leaderId, int connectedVoters, int memberCount, i
      * Returns the largest number of the given nodes that any one of them can reach despite the fault rules, including
      * itself.
      */
-    public static int maxConnectedNodes(Collection<Fault> rules, Collection<Integer> nodeIds) {
+    public static int maxReachableNodeCount(Collection<Fault> rules, Collection<Integer> nodeIds) {
         return nodeIds.stream()
                 .mapToInt(a -> (int) nodeIds.stream()
                         .filter(b -> !arePartitioned(rules, a, b))

@@ -90,7 +90,7 @@ final class RequestCodec {
             writeRequestId(out, transact.tag());
             transact.txn().write(out);
         } else if (request instanceof Request.Watch watch) {
-            writeWatch(out, watch);
+            writeWatchRequest(out, watch);
         } else if (request instanceof Request.OfFaults faults) {
             writeFaultRequest(out, faults);
         } else if (request instanceof Request.OfMachine) {
@@ -102,7 +102,7 @@ final class RequestCodec {
         }
     }
 
-    private static void writeWatch(BytesWriter out, Request.Watch watch) {
+    private static void writeWatchRequest(BytesWriter out, Request.Watch watch) {
         out.u8(WATCH);
         out.varint(watch.shardId());
         out.u8(watch.scope().ordinal());
@@ -111,7 +111,7 @@ final class RequestCodec {
         out.varint(watch.waitMs());
     }
 
-    private static Request.Watch readWatch(BytesReader in) throws ProtocolException {
+    private static Request.Watch readWatchRequest(BytesReader in) throws ProtocolException {
         int shardId = in.varint(Limits.MAX_SHARDS - 1);
         KeyEvent.Scope[] scopes = KeyEvent.Scope.values();
         return new Request.Watch(
@@ -220,7 +220,7 @@ final class RequestCodec {
     private static Request read(int kind, BytesReader in) throws ProtocolException {
         Op op = Op.fromWireCode(kind);
         if (op == null) {
-            return readRequestOfOtherKind(kind, in);
+            return readTxnWatchOrAdminRequest(kind, in);
         } else if (op.writes()) {
             return readMutation(op, in);
         }
@@ -236,11 +236,11 @@ final class RequestCodec {
         return Request.Write.of(op, tag, key, expectedVersion, op.hasValue() ? in.bytes() : null);
     }
 
-    private static Request readRequestOfOtherKind(int kind, BytesReader in) throws ProtocolException {
+    private static Request readTxnWatchOrAdminRequest(int kind, BytesReader in) throws ProtocolException {
         return switch (kind) {
             case READ_SNAPSHOT -> new Request.ReadView(in.varint(Limits.MAX_SHARDS - 1), in.u64(), in.bytes());
             case TRANSACT -> new Request.Transact(readRequestId(in), Txn.read(in));
-            case WATCH -> readWatch(in);
+            case WATCH -> readWatchRequest(in);
             case RESTORE, RESTORE_WITH_TTLS ->
                 new Request.Restore(
                         readRequestId(in),
@@ -254,7 +254,7 @@ final class RequestCodec {
                 new Request.Reconfigure(
                         in.varint(), in.u64(), in.varint(), in.bool(), ConfigurationCodec.readChange(in));
             case GET_CONFIGURATION -> new Request.GetConfiguration(in.varint());
-            case CONTROL_MIGRATIONS -> new Request.SteerMoves(readPauseSetting(in), in.varint() - 1);
+            case CONTROL_MIGRATIONS -> new Request.SteerMoves(readMigrationPauseSetting(in), in.varint() - 1);
             case GET_SHARDS -> new Request.GetShards();
             case GET_VERSION -> new Request.GetVersion();
             case GET_DIAGNOSTICS -> new Request.GetSight(in.varint());
@@ -308,7 +308,7 @@ final class RequestCodec {
         return new Request.Explain(traceId, read(kind, in));
     }
 
-    private static @Nullable Boolean readPauseSetting(BytesReader in) throws ProtocolException {
+    private static @Nullable Boolean readMigrationPauseSetting(BytesReader in) throws ProtocolException {
         int code = in.u8();
         return switch (code) {
             case KEEP_PAUSE_STATE -> null;

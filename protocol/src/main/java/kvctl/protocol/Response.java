@@ -185,7 +185,7 @@ public sealed interface Response {
     /** A request trace, in response to {@link Request.GetWay}. */
     record WayReply(Way way) implements Response {}
 
-    /** The build that a node is running, in the format of {@link Build#name}. */
+    /** The build that a node is running, in the format of {@link BuildInfo#versionWithCommit}. */
     record VersionReply(String version) implements Response {}
 
     /**

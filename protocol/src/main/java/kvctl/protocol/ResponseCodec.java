@@ -51,7 +51,7 @@ final class ResponseCodec {
 
     static void write(BytesWriter out, Response response) {
         if (response instanceof Response.Value value) {
-            writeValue(out, value);
+            writeValueResponse(out, value);
         } else if (response instanceof Response.NotFound notFound) {
             out.u8(NOT_FOUND);
             writeVarintAndLogPosition(out, notFound.shardVersion(), notFound.groupId(), notFound.index());
@@ -72,23 +72,23 @@ final class ResponseCodec {
             writeVarintAndLogPosition(out, accepted.term(), accepted.groupId(), accepted.index());
         } else if (response instanceof Response.Page page) {
             out.u8(Response.Row.anyEnds(page.rows()) ? PAGE_WITH_TTLS : PAGE);
-            writePage(out, page);
+            writeScanPage(out, page);
         } else if (response instanceof Response.ViewPage view) {
             out.u8(Response.Row.anyEnds(view.page().rows()) ? SNAPSHOT_PAGE_WITH_TTLS : SNAPSHOT_PAGE);
             out.u64(view.viewId());
-            writePage(out, view.page());
+            writeScanPage(out, view.page());
         } else if (response instanceof Response.Counted counted) {
-            writeRowCount(out, counted);
+            writeRowCountResponse(out, counted);
         } else if (response instanceof Response.Ok) {
             out.u8(OK);
         } else if (response instanceof Response.Refused refused) {
             writeErrorResponse(out, refused);
         } else {
-            writeTxnOrOtherResponse(out, response);
+            writeTxnWatchOrAdminResponse(out, response);
         }
     }
 
-    private static void writeValue(BytesWriter out, Response.Value value) {
+    private static void writeValueResponse(BytesWriter out, Response.Value value) {
         out.u8(value.ttlMs() == 0 ? VALUE : VALUE_WITH_TTL);
         out.bytes(value.value());
         writeVarintAndLogPosition(out, value.version(), value.groupId(), value.index());
@@ -97,7 +97,7 @@ final class ResponseCodec {
         }
     }
 
-    private static void writeTxnOrOtherResponse(BytesWriter out, Response response) {
+    private static void writeTxnWatchOrAdminResponse(BytesWriter out, Response response) {
         if (response instanceof Response.Committed committed) {
             out.u8(COMMITTED);
             out.varint(committed.version());
@@ -131,7 +131,7 @@ final class ResponseCodec {
             DiagnosticsCodec.write(out, reply.sight());
         } else if (response instanceof Response.EntryTextsReply reply) {
             out.u8(ENTRY_SUMMARIES);
-            out.writeList(reply.entries(), DiagnosticsCodec::writeEntrySummary);
+            out.writeList(reply.entries(), DiagnosticsCodec::writeLogEntrySummary);
         } else if (response instanceof Response.WayReply reply) {
             out.u8(TRACE);
             DiagnosticsCodec.write(out, reply.way());
@@ -146,7 +146,7 @@ final class ResponseCodec {
             out.varint(reply.movesLeft());
         } else if (response instanceof Response.VitalsReply reply) {
             out.u8(HOST_HEALTH);
-            reply.vitals().write(out);
+            reply.vitals().encode(out);
         } else if (response instanceof Response.ShardsReply reply) {
             writeShardStatuses(out, reply);
         } else if (response instanceof Response.FaultsReply reply) {
@@ -154,7 +154,7 @@ final class ResponseCodec {
             FaultCodec.writeFaultsReply(out, reply);
         } else if (response instanceof Response.ProbesReply reply) {
             out.u8(PROBES);
-            FaultCodec.writeProbesReply(out, reply);
+            FaultCodec.writeConnectivityProbesReply(out, reply);
         } else {
             throw new IllegalArgumentException("no codec for " + response);
         }
@@ -195,24 +195,24 @@ final class ResponseCodec {
             case EVENTS ->
                 new Response.Events(
                         in.readList(4, MAX_DECODED_ROWS, KeyEvent::read), in.varint(), in.varintAsInt(), in.varint());
-            case PAGE, PAGE_WITH_TTLS -> readPage(in, kind == PAGE_WITH_TTLS);
+            case PAGE, PAGE_WITH_TTLS -> readScanPage(in, kind == PAGE_WITH_TTLS);
             case SNAPSHOT_PAGE, SNAPSHOT_PAGE_WITH_TTLS ->
-                new Response.ViewPage(in.u64(), readPage(in, kind == SNAPSHOT_PAGE_WITH_TTLS));
+                new Response.ViewPage(in.u64(), readScanPage(in, kind == SNAPSHOT_PAGE_WITH_TTLS));
             case SHARD_MAP -> new Response.MapReply(ShardMapCodec.read(in));
             case STATUS -> new Response.StatusReply(readNodeStatus(in));
             case VERSION -> new Response.VersionReply(in.string());
             case DIAGNOSTICS -> new Response.SightReply(DiagnosticsCodec.read(in));
-            case ENTRY_SUMMARIES -> new Response.EntryTextsReply(in.readList(4, DiagnosticsCodec::readEntrySummary));
-            case TRACE -> new Response.WayReply(DiagnosticsCodec.readTrace(in));
+            case ENTRY_SUMMARIES -> new Response.EntryTextsReply(in.readList(4, DiagnosticsCodec::readLogEntrySummary));
+            case TRACE -> new Response.WayReply(DiagnosticsCodec.readRequestTrace(in));
             case OK -> new Response.Ok();
             case RECONFIGURED ->
                 new Response.Reconfigured(ConfigurationCodec.read(in), ConfigurationCodec.read(in), in.string());
             case CONFIGURATION ->
                 new Response.ConfigurationReply(ConfigurationCodec.read(in), in.varint(Limits.MAX_SHARDS));
             case SHARDS -> new Response.ShardsReply(in.readList(12, ResponseCodec::readShardStatus));
-            case HOST_HEALTH -> new Response.VitalsReply(Vitals.read(in));
+            case HOST_HEALTH -> new Response.VitalsReply(Vitals.decode(in));
             case FAULTS -> FaultCodec.readFaultsReply(in);
-            case PROBES -> FaultCodec.readProbesReply(in);
+            case PROBES -> FaultCodec.readConnectivityProbesReply(in);
             case RELAXED_READ -> readRelaxedReadResponse(in);
             case COUNTED -> new Response.Counted(in.varint(), in.bytes(), in.varint(), in.varintAsInt(), in.varint());
             case ACCEPTED -> new Response.Accepted(in.varint(), in.varintAsInt(), in.varint());
@@ -240,13 +240,13 @@ final class ResponseCodec {
         out.varint(index);
     }
 
-    private static void writePage(BytesWriter out, Response.Page page) {
+    private static void writeScanPage(BytesWriter out, Response.Page page) {
         writeRows(out, page.rows(), Response.Row.anyEnds(page.rows()));
         out.bool(page.more());
         writeVarintAndLogPosition(out, page.shardVersion(), page.groupId(), page.index());
     }
 
-    private static Response.Page readPage(BytesReader in, boolean withTtls) throws ProtocolException {
+    private static Response.Page readScanPage(BytesReader in, boolean withTtls) throws ProtocolException {
         return new Response.Page(readRows(in, withTtls), in.bool(), in.varint(), in.varintAsInt(), in.varint());
     }
 
@@ -270,7 +270,7 @@ final class ResponseCodec {
         return ttlMs;
     }
 
-    private static void writeRowCount(BytesWriter out, Response.Counted counted) {
+    private static void writeRowCountResponse(BytesWriter out, Response.Counted counted) {
         out.u8(COUNTED);
         out.varint(counted.rows());
         out.bytes(counted.next());

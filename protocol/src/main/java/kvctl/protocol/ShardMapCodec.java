@@ -22,7 +22,7 @@ public final class ShardMapCodec {
         for (ShardMap.Group group : map.groups()) {
             out.varint(group.groupId());
             out.string(group.name());
-            ConfigurationCodec.writeIds(out, group.nodeIds());
+            ConfigurationCodec.writeNodeIds(out, group.nodeIds());
             out.varint(group.leaderId());
         }
         out.varint(map.nodes().size());
@@ -56,7 +56,7 @@ public final class ShardMapCodec {
         List<ShardMap.Group> groups = new ArrayList<>(groupCount);
         for (int i = 0; i < groupCount; i++) {
             groups.add(new ShardMap.Group(
-                    in.varintAsInt(), in.string(), ConfigurationCodec.readIds(in), in.varintAsInt()));
+                    in.varintAsInt(), in.string(), ConfigurationCodec.readNodeIds(in), in.varintAsInt()));
         }
         int nodeCount = in.count(4);
         List<ShardMap.Node> nodes = new ArrayList<>(nodeCount);

@@ -44,9 +44,9 @@ public final class Shards {
     public static int hashSlot(byte[] key) {
         int from = 0;
         int to = key.length;
-        int open = indexOf(key, '{', 0);
+        int open = indexOfByte(key, '{', 0);
         if (open >= 0) {
-            int close = indexOf(key, '}', open + 1);
+            int close = indexOfByte(key, '}', open + 1);
             if (close > open + 1) {
                 from = open + 1;
                 to = close;
@@ -72,12 +72,12 @@ public final class Shards {
         if (shardCount == 1) {
             return 0;
         }
-        int open = indexOf(prefix, '{', 0);
-        int close = open < 0 ? -1 : indexOf(prefix, '}', open + 1);
+        int open = indexOfByte(prefix, '{', 0);
+        int close = open < 0 ? -1 : indexOfByte(prefix, '}', open + 1);
         return close > open + 1 ? forKey(prefix, shardCount) : -1;
     }
 
-    private static int indexOf(byte[] bytes, char target, int from) {
+    private static int indexOfByte(byte[] bytes, char target, int from) {
         for (int i = from; i < bytes.length; i++) {
             if (bytes[i] == target) {
                 return i;

@@ -106,20 +106,20 @@ public final class Tls {
     private static Ends computeCertificateExpiry(List<X509Certificate> chain, List<X509Certificate> authorities) {
         long chainExpiryMs = Long.MAX_VALUE;
         for (X509Certificate each : chain) {
-            chainExpiryMs = Math.min(chainExpiryMs, expiryMs(each));
+            chainExpiryMs = Math.min(chainExpiryMs, certificateExpiryMs(each));
         }
         X500Principal issuer = chain.get(chain.size() - 1).getIssuerX500Principal();
         long issuerExpiryMs = 0;
         long latestCaExpiryMs = 0;
         for (X509Certificate each : authorities) {
-            latestCaExpiryMs = Math.max(latestCaExpiryMs, expiryMs(each));
-            issuerExpiryMs =
-                    Math.max(issuerExpiryMs, each.getSubjectX500Principal().equals(issuer) ? expiryMs(each) : 0);
+            latestCaExpiryMs = Math.max(latestCaExpiryMs, certificateExpiryMs(each));
+            issuerExpiryMs = Math.max(
+                    issuerExpiryMs, each.getSubjectX500Principal().equals(issuer) ? certificateExpiryMs(each) : 0);
         }
         return new Ends(chainExpiryMs, issuerExpiryMs == 0 ? latestCaExpiryMs : issuerExpiryMs);
     }
 
-    static long expiryMs(X509Certificate certificate) {
+    static long certificateExpiryMs(X509Certificate certificate) {
         return certificate.getNotAfter().toInstant().toEpochMilli();
     }
 
@@ -130,7 +130,7 @@ public final class Tls {
      * @throws IOException if one of these files does not contain a valid certificate or key
      */
     public static Tls ofNode(Path directory, String name) throws IOException {
-        return load(directory, name);
+        return loadFromPemFiles(directory, name);
     }
 
     /**
@@ -161,13 +161,13 @@ public final class Tls {
     public static Tls ofClient(Path directory) throws IOException {
         Path certificateFile = directory.resolve(CLIENT + ".pem");
         if (!Files.exists(certificateFile)) {
-            return load(directory, null);
+            return loadFromPemFiles(directory, null);
         }
         try {
             // Check the client certificate's expiry locally, because nodes would reject an expired certificate without
             // giving a reason.
             readCertificates(certificateFile).get(0).checkValidity();
-            return load(directory, CLIENT);
+            return loadFromPemFiles(directory, CLIENT);
         } catch (CertificateExpiredException e) {
             throw new IOException(certificateFile + " has expired", e);
         } catch (GeneralSecurityException e) {
@@ -175,7 +175,7 @@ public final class Tls {
         }
     }
 
-    private static Tls load(Path directory, @Nullable String name) throws IOException {
+    private static Tls loadFromPemFiles(Path directory, @Nullable String name) throws IOException {
         try {
             KeyStore trustStore = KeyStore.getInstance("PKCS12");
             trustStore.load(null, NO_PASSWORD);

@@ -31,7 +31,7 @@ public record Vitals(
      */
     public record Link(String peer, boolean isUp, String refusal) {}
 
-    void write(BytesWriter out) {
+    void encode(BytesWriter out) {
         out.varint(nowMs);
         out.varint(openFiles);
         out.varint(mostFiles);
@@ -54,7 +54,7 @@ public record Vitals(
         });
     }
 
-    static Vitals read(BytesReader in) throws ProtocolException {
+    static Vitals decode(BytesReader in) throws ProtocolException {
         return new Vitals(
                 in.varint(),
                 in.varint(),

@@ -15,8 +15,8 @@ public final class AccessTokenParser {
      * Returns the first access token in the token file, which is the one to present when connecting, or an empty string
      * if there is none.
      */
-    public static String parseFirst(String text) {
-        List<String> tokens = parseAll(text);
+    public static String parseFirstToken(String text) {
+        List<String> tokens = parseAllTokens(text);
         return tokens.isEmpty() ? "" : tokens.get(0);
     }
 
@@ -24,7 +24,7 @@ public final class AccessTokenParser {
      * Returns all access tokens in the token file, each of which is accepted. Avoids streams to keep startup fast,
      * because every one-shot command calls this method.
      */
-    public static List<String> parseAll(String text) {
+    public static List<String> parseAllTokens(String text) {
         String[] lines = text.strip().split("\n", -1);
         List<String> tokens = new ArrayList<>();
         for (String line : lines) {

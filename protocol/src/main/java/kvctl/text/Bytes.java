@@ -16,7 +16,7 @@ public final class Bytes {
      * Encodes text as UTF-8. A lone surrogate U+DC80..U+DCFF is an escape for the raw byte 0x80..0xFF, as in
      * command-line arguments.
      */
-    public static byte[] of(String text) {
+    public static byte[] fromText(String text) {
         boolean hasNoSurrogates = true;
         for (int i = 0; i < text.length() && hasNoSurrogates; i++) {
             hasNoSurrogates = !Character.isSurrogate(text.charAt(i));
@@ -40,7 +40,7 @@ public final class Bytes {
     }
 
     /**
-     * Decodes UTF-8 losslessly, as the inverse of {@link #of}. Each byte that is not valid UTF-8 becomes a lone
+     * Decodes UTF-8 losslessly, as the inverse of {@link #fromText}. Each byte that is not valid UTF-8 becomes a lone
      * surrogate.
      */
     public static String toText(byte[] bytes) {
@@ -89,7 +89,7 @@ public final class Bytes {
             int c = length == 0 ? -1 : new String(bytes, offset, length, StandardCharsets.UTF_8).codePointAt(0);
             boolean isPrintable = c >= 0
                     && (!Character.isISOControl(c) || multiline && (c == '\n' || c == '\t'))
-                    && !isLayoutControl(c);
+                    && !isBidiOrLayoutControl(c);
             int consumed = Math.max(1, length);
             if (isPrintable) {
                 out.appendCodePoint(c);
@@ -107,7 +107,7 @@ public final class Bytes {
      * Returns whether the code point is a bidirectional control, a Unicode line or paragraph separator, or a byte order
      * mark. These are escaped so that a stored value cannot change how a terminal displays the surrounding text.
      */
-    private static boolean isLayoutControl(int c) {
+    private static boolean isBidiOrLayoutControl(int c) {
         return c == 0x2028 || c == 0x2029 || c >= 0x202a && c <= 0x202e || c >= 0x2066 && c <= 0x2069 || c == 0xfeff;
     }
 

@@ -42,7 +42,7 @@ public class SourceReader implements Closeable {
     }
 
     /** Returns whether reading from the underlying input has started. */
-    public final boolean hasStarted() {
+    public final boolean hasStartedReading() {
         return hasStarted;
     }
 
@@ -55,7 +55,7 @@ public class SourceReader implements Closeable {
      * ends before it. The buffer grows as needed, so callers must limit their lookahead.
      */
     public final int peek(int offset) throws IOException {
-        while (!isBuffered(offset)) {
+        while (!isLookaheadBuffered(offset)) {
             System.arraycopy(buffer, from, buffer, 0, to - from);
             to -= from;
             from = 0;
@@ -71,7 +71,7 @@ public class SourceReader implements Closeable {
     }
 
     /** Returns whether the character {@code offset} positions ahead is available without reading more input. */
-    protected final boolean isBuffered(int offset) {
+    protected final boolean isLookaheadBuffered(int offset) {
         return from + offset < to;
     }
 

@@ -107,7 +107,7 @@ public final class TextDecoder extends Reader {
             isAtStart = false;
             chars.position(chars.get(0) == BYTE_ORDER_MARK ? 1 : 0);
         }
-        advancePosition();
+        advanceLineAndColumn();
         if (chars.hasRemaining()) {
             // Return the decoded characters first. A decoding error that follows them is reported once they have been
             // read.
@@ -158,7 +158,7 @@ public final class TextDecoder extends Reader {
     }
 
     /** Advances the line and column past the newly decoded characters. CR, LF and CRLF each count as one line break. */
-    private void advancePosition() {
+    private void advanceLineAndColumn() {
         for (int i = chars.position(); i < chars.limit(); i++) {
             char c = chars.get(i);
             if (c == '\r' || c == '\n' && !isAfterCarriageReturn) {

@@ -75,7 +75,7 @@ final class BruteForceChecker {
         long currentVersion = state.value == null ? 0 : state.version;
         boolean hasVersion = op.version() != Operation.NOT_TOLD;
         boolean completed = op.outcome() == Operation.Outcome.DONE;
-        boolean effective = takesEffect(op, state.value, currentVersion);
+        boolean effective = changesRegister(op, state.value, currentVersion);
         if (completed && effective != op.effective()) {
             return false;
         }
@@ -95,7 +95,7 @@ final class BruteForceChecker {
                         version > state.version && isLinearizableFrom(new State(linearized, value, version)));
     }
 
-    private static boolean takesEffect(Operation op, String value, long currentVersion) {
+    private static boolean changesRegister(Operation op, String value, long currentVersion) {
         return switch (op.kind()) {
             case GET -> false;
             case PUT, APPEND -> true;

@@ -72,7 +72,7 @@ class CheckerAlgorithmsTest {
         for (int i = 0; i < seed % 3; i++) {
             history = generator.mutateHistory(history);
         }
-        return new ArrayList<>(new History(history).partitionByKey().getOrDefault("k", List.of()));
+        return new ArrayList<>(new History(history).prepareOperationsByKey().getOrDefault("k", List.of()));
     }
 
     @ParameterizedTest
@@ -134,7 +134,7 @@ class CheckerAlgorithmsTest {
     }
 
     @Test
-    void versionCheckAcceptsIndeterminateWriteObservedLater() {
+    void versionOrderCheckAcceptsIndeterminateWriteObservedLater() {
         List<Operation> history = List.of(
                 Call.put(1, "k", "a", 0).unknown(),
                 Call.append(2, "k", "b", 10).written(20, 5),
@@ -147,16 +147,16 @@ class CheckerAlgorithmsTest {
     void violationIndependentOfIndeterminateWritesNeedsNoSearch() {
         Operation a = Call.put(1, "k", "a", 0).written(10, 3);
         Operation b = Call.put(1, "k", "b", 20).written(30, 4);
-        assertViolationFoundByVersions(a, b, Call.get(2, "k", 40).read(50, "a", 3));
-        assertViolationFoundByVersions(a, b, Call.get(2, "k", 40).read(50, "z", 4));
-        assertViolationFoundByVersions(a, b, Call.get(2, "k", 40).read(50, null, 0));
-        assertViolationFoundByVersions(
+        assertViolationFoundByVersionOrder(a, b, Call.get(2, "k", 40).read(50, "a", 3));
+        assertViolationFoundByVersionOrder(a, b, Call.get(2, "k", 40).read(50, "z", 4));
+        assertViolationFoundByVersionOrder(a, b, Call.get(2, "k", 40).read(50, null, 0));
+        assertViolationFoundByVersionOrder(
                 Call.append(1, "k", "a", 0).written(10, 3),
                 Call.get(2, "k", 20).read(30, "xa", 3),
                 Call.get(2, "k", 40).read(50, "ya", 3));
     }
 
-    private static void assertViolationFoundByVersions(Operation... operations) {
+    private static void assertViolationFoundByVersionOrder(Operation... operations) {
         List<Operation> history = new ArrayList<>(List.of(operations));
         for (int i = 0; i < 40; i++) {
             history.add(Call.append(10 + i, "k", "x" + i, 0).unknown());

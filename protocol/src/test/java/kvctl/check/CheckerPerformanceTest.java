@@ -33,9 +33,9 @@ class CheckerPerformanceTest {
     }
 
     @Test
-    void checksOneMinuteOfLoadByVersionsWithinTenSeconds() {
+    void versionOrderCheckOfOneMinuteHistoryTakesUnderTenSeconds() {
         Map<String, List<Operation>> keys =
-                generateHistory(0, ResponseMetadata.VERSIONS, 0).partitionByKey();
+                generateHistory(0, ResponseMetadata.VERSIONS, 0).prepareOperationsByKey();
         long startNs = System.nanoTime();
         for (Map.Entry<String, List<Operation>> entry : keys.entrySet()) {
             Verdict verdict = VersionOrderChecker.check(entry.getKey(), entry.getValue());
@@ -45,12 +45,12 @@ class CheckerPerformanceTest {
     }
 
     @Test
-    void checksOneMinuteOfLoadBySearchWithinOneMinute() {
+    void searchOfOneMinuteHistoryTakesUnderOneMinute() {
         for (ResponseMetadata form :
                 List.of(ResponseMetadata.VERSIONS, ResponseMetadata.PLAIN, ResponseMetadata.FOREIGN)) {
             for (int valueCount : new int[] {0, 5}) {
                 Map<String, List<Operation>> keys =
-                        generateHistory(valueCount, form, 1).partitionByKey();
+                        generateHistory(valueCount, form, 1).prepareOperationsByKey();
                 long startNs = System.nanoTime();
                 keys.forEach((key, operations) -> {
                     Verdict verdict = Linearizability.checkBySearch(key, operations, Budget.USUAL);
@@ -64,7 +64,7 @@ class CheckerPerformanceTest {
     }
 
     @Test
-    void checksOneMinuteOfLoadWithUnknownOutcomesWithinTenSeconds() {
+    void oneMinuteHistoryWithUnknownOutcomesIsCheckedInTenSeconds() {
         History history = generateHistory(0, ResponseMetadata.ALL, 1);
         long startNs = System.nanoTime();
         Verdict verdict = Linearizability.check(history);

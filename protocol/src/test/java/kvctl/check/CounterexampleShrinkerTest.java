@@ -22,28 +22,28 @@ class CounterexampleShrinkerTest {
             List<Operation> history =
                     new HistoryGenerator(seed, seed % 3, form).generateLinearizable("k", 14, 500, seed % 2 * 20);
             List<Operation> relevant = ObservedWriteFinder.inferEndTimes(
-                    new History(history).partitionByKey().getOrDefault("k", List.of()));
+                    new History(history).prepareOperationsByKey().getOrDefault("k", List.of()));
             long toNs = 1_000_000L + random.nextInt(1500);
             List<Operation> prefix = CounterexampleShrinker.historyUpTo(relevant, toNs);
-            assertThat(searchVerdictKind(prefix, RegisterModel.INITIAL))
+            assertThat(searchAndGetVerdictKind(prefix, RegisterModel.INITIAL))
                     .as("seed %d until %d: %s", seed, toNs, prefix)
                     .isNotEqualTo(Verdict.Kind.VIOLATED);
             long fromNs = 1_000_000L + random.nextInt(1000) - 100;
             List<Operation> suffix = CounterexampleShrinker.historyFrom(prefix, fromNs);
-            assertThat(searchVerdictKind(suffix, RegisterModel.UNCONSTRAINED))
+            assertThat(searchAndGetVerdictKind(suffix, RegisterModel.UNCONSTRAINED))
                     .as("seed %d from %d: %s", seed, fromNs, suffix)
                     .isNotEqualTo(Verdict.Kind.VIOLATED);
             List<Operation> reduced = new ArrayList<>(suffix);
-            reduced.removeIf(op -> op.isDone() && !op.effective() && random.nextBoolean());
+            reduced.removeIf(op -> op.hasCompletedWithResult() && !op.effective() && random.nextBoolean());
             List<Operation> simplified =
                     new CounterexampleShrinker("k", relevant, BUDGET).dropUnobservedWrites(reduced);
-            assertThat(searchVerdictKind(simplified, RegisterModel.UNCONSTRAINED))
+            assertThat(searchAndGetVerdictKind(simplified, RegisterModel.UNCONSTRAINED))
                     .as("seed %d, fewer: %s", seed, simplified)
                     .isNotEqualTo(Verdict.Kind.VIOLATED);
         }
     }
 
-    private static Verdict.Kind searchVerdictKind(List<Operation> operations, RegisterModel initialState) {
+    private static Verdict.Kind searchAndGetVerdictKind(List<Operation> operations, RegisterModel initialState) {
         return new LinearizationSearch("k", operations, BUDGET)
                 .run(initialState)
                 .kind();
@@ -80,7 +80,7 @@ class CounterexampleShrinkerTest {
             List<Operation> history = new ArrayList<>(
                     new HistoryGenerator(seed, 0, ResponseMetadata.VERSIONS).generateLinearizable("k", 600, 800, 1));
             long lastNs = history.stream()
-                    .filter(Operation::isDone)
+                    .filter(Operation::hasCompletedWithResult)
                     .mapToLong(Operation::endNs)
                     .max()
                     .orElseThrow();
@@ -88,7 +88,7 @@ class CounterexampleShrinkerTest {
             Operation read = Call.get(1000, "k", lastNs + 30).read(lastNs + 40, null, 0);
             history.add(put);
             history.add(read);
-            history.removeIf(op -> op.kind() == Operation.Kind.DELETE && !op.isDone());
+            history.removeIf(op -> op.kind() == Operation.Kind.DELETE && !op.hasCompletedWithResult());
             history.addAll(
                     new HistoryGenerator(seed, 0, ResponseMetadata.VERSIONS).generateLinearizable("j", 600, 800, 1));
             Verdict verdict = Linearizability.check(new History(history));

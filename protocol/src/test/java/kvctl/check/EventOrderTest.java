@@ -17,13 +17,13 @@ import org.junit.jupiter.params.provider.ValueSource;
 class EventOrderTest {
     private static final String SORTED_WARNING_SUFFIX = ": the events were sorted by time.";
 
-    private static HistoryFormat.Reading read(String... files) throws IOException {
+    private static HistoryFormat.Reading parseHistoryFiles(String... files) throws IOException {
         return HistoryFormat.readAll(Arrays.stream(files)
                 .map(file -> new ByteArrayInputStream(file.getBytes(StandardCharsets.UTF_8)))
                 .toList());
     }
 
-    private static Verdict.Kind verdictKind(HistoryFormat.Reading reading) {
+    private static Verdict.Kind checkAndGetVerdictKind(HistoryFormat.Reading reading) {
         return Linearizability.check(reading.history()).kind();
     }
 
@@ -46,13 +46,14 @@ class EventOrderTest {
         String correct = formatOperationEvents(2, "read", "5", 30, 40) + formatOperationEvents(2, "read", "6", 70, 80);
         String stale = formatOperationEvents(2, "read", "5", 30, 40) + formatOperationEvents(2, "read", "5", 70, 80);
         for (String[] files : List.of(new String[] {correct, WRITER_EVENTS}, new String[] {WRITER_EVENTS, correct})) {
-            HistoryFormat.Reading reading = read(String.join("", files).replace("MS", unitSuffix));
+            HistoryFormat.Reading reading =
+                    parseHistoryFiles(String.join("", files).replace("MS", unitSuffix));
             assertThat(reading.remark()).isEqualTo("The time goes back in line 5" + SORTED_WARNING_SUFFIX);
-            assertThat(verdictKind(reading)).isEqualTo(Verdict.Kind.OK);
+            assertThat(checkAndGetVerdictKind(reading)).isEqualTo(Verdict.Kind.OK);
         }
-        assertThat(verdictKind(read((stale + WRITER_EVENTS).replace("MS", unitSuffix))))
+        assertThat(checkAndGetVerdictKind(parseHistoryFiles((stale + WRITER_EVENTS).replace("MS", unitSuffix))))
                 .isEqualTo(Verdict.Kind.VIOLATED);
-        assertThat(verdictKind(read((WRITER_EVENTS + stale).replace("MS", unitSuffix))))
+        assertThat(checkAndGetVerdictKind(parseHistoryFiles((WRITER_EVENTS + stale).replace("MS", unitSuffix))))
                 .isEqualTo(Verdict.Kind.VIOLATED);
     }
 
@@ -61,9 +62,11 @@ class EventOrderTest {
         String text = "process,type,f,value,time\n"
                 + "b,invoke,read,nil,2026-02-08T11:17:58Z\nb,ok,read,1,2026-02-08T11:17:59.5Z\n"
                 + "a,invoke,write,1,2026-02-08T12:17:56+01:00\na,ok,write,1,2026-02-08T12:17:57.25+01:00\n";
-        assertThat(verdictKind(read(text))).isEqualTo(Verdict.Kind.OK);
+        assertThat(checkAndGetVerdictKind(parseHistoryFiles(text))).isEqualTo(Verdict.Kind.OK);
         String python = text.replace("12:17", "11:17").replaceAll("Z|[+]01:00", "");
-        assertThat(verdictKind(read(python))).as("without a zone").isEqualTo(Verdict.Kind.OK);
+        assertThat(checkAndGetVerdictKind(parseHistoryFiles(python)))
+                .as("without a zone")
+                .isEqualTo(Verdict.Kind.OK);
     }
 
     /**
@@ -74,8 +77,8 @@ class EventOrderTest {
     void lineOrderIsKeptWhenEventIsLoggedMicrosecondsLate() throws IOException {
         String late = formatOperationEvents(1, "write", "5", 10, 20_000)
                 + formatOperationEvents(2, "read", "null", 19_995, 30_000);
-        HistoryFormat.Reading reading = read(late.replace("MS", ""));
-        assertThat(verdictKind(reading)).isEqualTo(Verdict.Kind.VIOLATED);
+        HistoryFormat.Reading reading = parseHistoryFiles(late.replace("MS", ""));
+        assertThat(checkAndGetVerdictKind(reading)).isEqualTo(Verdict.Kind.VIOLATED);
         assertThat(reading.remark())
                 .isEqualTo("Line 3 has a slightly earlier time than the line before; the order of the lines was kept.");
         String readEvents = formatOperationEvents(2, "read", "5", 5, 19_990);
@@ -83,11 +86,12 @@ class EventOrderTest {
                         + formatOperationEvents(1, "write", "6", 20_001, 30_000))
                 .split("(?<=\n)");
         String overtaken = readEvents.replaceFirst("(?s)\n.*", "\n") + lines[0] + lines[1] + lines[2];
-        reading = read((overtaken + readEvents.replaceFirst("(?s).*?\n", "") + lines[3]).replace("MS", ""));
+        reading =
+                parseHistoryFiles((overtaken + readEvents.replaceFirst("(?s).*?\n", "") + lines[3]).replace("MS", ""));
         assertThat(reading.remark())
                 .as("a response and the next invocation are close together")
                 .contains("slightly");
-        assertThat(read(WRITER_EVENTS.replace("MS", "")).remark()).isNull();
+        assertThat(parseHistoryFiles(WRITER_EVENTS.replace("MS", "")).remark()).isNull();
     }
 
     /**
@@ -99,19 +103,23 @@ class EventOrderTest {
     void fileOrderDoesNotAffectVerdict(String unitSuffix) throws IOException {
         String writer = formatOperationEvents(1, "write", "5", 1_000, 4_000).replace("MS", unitSuffix);
         String reader = formatOperationEvents(2, "read", "null", 2_000, 3_000).replace("MS", unitSuffix);
-        assertThat(verdictKind(read(writer, reader))).isEqualTo(Verdict.Kind.OK);
-        assertThat(verdictKind(read(reader, writer))).isEqualTo(Verdict.Kind.OK);
-        assertThat(verdictKind(read(writer + reader))).as("concatenated").isEqualTo(Verdict.Kind.OK);
+        assertThat(checkAndGetVerdictKind(parseHistoryFiles(writer, reader))).isEqualTo(Verdict.Kind.OK);
+        assertThat(checkAndGetVerdictKind(parseHistoryFiles(reader, writer))).isEqualTo(Verdict.Kind.OK);
+        assertThat(checkAndGetVerdictKind(parseHistoryFiles(writer + reader)))
+                .as("concatenated")
+                .isEqualTo(Verdict.Kind.OK);
         String before = formatOperationEvents(1, "write", "5", 1_000, 2_000).replace("MS", unitSuffix);
-        assertThat(verdictKind(read(before, reader))).as("at the same time").isEqualTo(Verdict.Kind.OK);
-        assertThat(verdictKind(read(reader, before))).isEqualTo(Verdict.Kind.OK);
+        assertThat(checkAndGetVerdictKind(parseHistoryFiles(before, reader)))
+                .as("at the same time")
+                .isEqualTo(Verdict.Kind.OK);
+        assertThat(checkAndGetVerdictKind(parseHistoryFiles(reader, before))).isEqualTo(Verdict.Kind.OK);
     }
 
     @Test
     void parseErrorIdentifiesItsFile() {
         for (String invalid : List.of("0 invoke read a b\n", "process\u00a0type f\n", "0\tinvoke\tread\t\u201c1\n")) {
-            assertThatThrownBy(() ->
-                            read(invalid, invalid.charAt(1) == ' ' ? "0 ok read a b\n" : "0\tinvoke\tread\tnil\n"))
+            assertThatThrownBy(() -> parseHistoryFiles(
+                            invalid, invalid.charAt(1) == ' ' ? "0 ok read a b\n" : "0\tinvoke\tread\tnil\n"))
                     .isInstanceOfSatisfying(
                             HistoryFormatException.class,
                             e -> assertThat(e.source()).as(invalid).isZero());
@@ -123,8 +131,8 @@ class EventOrderTest {
         String text = WRITER_EVENTS
                 + formatOperationEvents(1, "write", "7", 15, 16)
                 + formatOperationEvents(2, "read", "7", 30, 40);
-        HistoryFormat.Reading reading = read(text.replace("MS", ""));
-        assertThat(verdictKind(reading)).isEqualTo(Verdict.Kind.OK);
+        HistoryFormat.Reading reading = parseHistoryFiles(text.replace("MS", ""));
+        assertThat(checkAndGetVerdictKind(reading)).isEqualTo(Verdict.Kind.OK);
         assertThat(reading.remark())
                 .contains("have two calls at once, so the order of the lines was kept")
                 .contains("FILE FILE");
@@ -136,17 +144,18 @@ class EventOrderTest {
         String stale = formatOperationEvents(1, "read", "5", 30, 40) + formatOperationEvents(1, "read", "5", 70, 80);
         for (String unitSuffix : List.of("", "000000")) {
             HistoryFormat.Reading reading =
-                    read(correct.replace("MS", unitSuffix), WRITER_EVENTS.replace("MS", unitSuffix));
+                    parseHistoryFiles(correct.replace("MS", unitSuffix), WRITER_EVENTS.replace("MS", unitSuffix));
             assertThat(reading.remark()).isEqualTo("The events were sorted by time.");
-            assertThat(verdictKind(reading)).isEqualTo(Verdict.Kind.OK);
-            assertThat(verdictKind(read(WRITER_EVENTS.replace("MS", unitSuffix), stale.replace("MS", unitSuffix))))
+            assertThat(checkAndGetVerdictKind(reading)).isEqualTo(Verdict.Kind.OK);
+            assertThat(checkAndGetVerdictKind(parseHistoryFiles(
+                            WRITER_EVENTS.replace("MS", unitSuffix), stale.replace("MS", unitSuffix))))
                     .isEqualTo(Verdict.Kind.VIOLATED);
         }
-        assertThatThrownBy(() -> read(
+        assertThatThrownBy(() -> parseHistoryFiles(
                         correct.replace("MS", ""),
                         WRITER_EVENTS.replace("\"time\"", "\"when\"").replace("MS", "")))
                 .hasMessageEndingWith("several files can be checked together only if each event has a time");
-        assertThatThrownBy(() -> read(correct.replace("MS", ""), "{\"process\": x}"))
+        assertThatThrownBy(() -> parseHistoryFiles(correct.replace("MS", ""), "{\"process\": x}"))
                 .isInstanceOfSatisfying(
                         HistoryFormatException.class,
                         e -> assertThat(e.source()).isOne())
@@ -165,7 +174,7 @@ class EventOrderTest {
             """)
     void eventsOfSecondConcatenatedFileAreNotSkipped(String first, String second) throws IOException {
         String lines = (first + "\n" + second + "\n").replace(';', '\n');
-        assertThat(read(lines).history().operations()).hasSize(2);
-        assertThat(verdictKind(read(lines))).isEqualTo(Verdict.Kind.VIOLATED);
+        assertThat(parseHistoryFiles(lines).history().operations()).hasSize(2);
+        assertThat(checkAndGetVerdictKind(parseHistoryFiles(lines))).isEqualTo(Verdict.Kind.VIOLATED);
     }
 }

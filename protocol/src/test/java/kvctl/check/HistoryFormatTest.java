@@ -16,7 +16,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /** Tests reading and writing histories in EDN and JSON, including the errors for malformed input. */
 class HistoryFormatTest {
-    private static History read(String text) throws IOException {
+    private static History parseHistory(String text) throws IOException {
         return HistoryFormat.read(new StringReader(text));
     }
 
@@ -31,7 +31,7 @@ class HistoryFormatTest {
      */
     @Test
     void readsJepsenHistoryWithMultipleKeys() throws IOException {
-        History history = read("""
+        History history = parseHistory("""
                 {:process :nemesis, :type :info, :f :start-partition, :value [:isolated {"n1" #{"n2"}}], :time 1}
                 #jepsen.history.Op{:index 0, :time 10, :type :invoke, :process 0, :f :write, :value [0 3]}
                 {:index 1 :time 15 :type :invoke :process 1 :f :read :value [0 nil]} ; a comment
@@ -55,9 +55,9 @@ class HistoryFormatTest {
     }
 
     @Test
-    void readsSingleRegisterVectorWithoutTimestampsInListedOrder() throws IOException {
+    void readsEdnVectorInListedOrderIfTimestampsAreMissing() throws IOException {
         History history =
-                read("[{:process 0 :type :invoke :f :write :value 1} {:process 0 :type :ok :f :write :value 1}"
+                parseHistory("[{:process 0 :type :invoke :f :write :value 1} {:process 0 :type :ok :f :write :value 1}"
                         + " {:process 1 :type :invoke :f :cas :value [1 2]} {:process 1 :type :ok :f :cas :value [1 2]}"
                         + " {:process 0 :type :invoke :f :read :value nil} {:process 0 :type :ok :f :read :value 1}]");
         assertThat(history.operations())
@@ -70,14 +70,14 @@ class HistoryFormatTest {
 
     @Test
     void keyMayBeGivenInSeparateField() throws IOException {
-        assertThat(read("{:process 0 :type :invoke :f :cas :key :a :value [1 2] :time 1}")
+        assertThat(parseHistory("{:process 0 :type :invoke :f :cas :key :a :value [1 2] :time 1}")
                         .operations())
                 .containsExactly(Call.casValue(0, ":a", "1", "2", 1).unknown());
     }
 
     @Test
     void decreasingTimestampsAreIgnored() throws IOException {
-        History history = read("{:process 0 :type :invoke :f :read :value nil :time 9}"
+        History history = parseHistory("{:process 0 :type :invoke :f :read :value nil :time 9}"
                 + "{:process 0 :type :ok :f :read :value nil :time 8}");
         assertThat(history.operations())
                 .containsExactly(Call.get(0, "register", 0).read(1, null, -1));
@@ -94,7 +94,7 @@ class HistoryFormatTest {
             History history = new History(all);
             String text = serialize(history, HistoryFormat.JSON);
             assertThat(text.lines()).hasSize(all.size());
-            assertThat(read(text)).isEqualTo(history);
+            assertThat(parseHistory(text)).isEqualTo(history);
         }
     }
 
@@ -121,8 +121,8 @@ class HistoryFormatTest {
             history = seed % 2 == 0 ? history : generator.mutateHistory(generator.mutateHistory(history));
             List<Operation> expected = new ArrayList<>();
             history.forEach(op -> expected.add(op.at(Operation.NO_GROUP, Operation.NO_INDEX)));
-            List<Operation> read = new ArrayList<>(
-                    read(serialize(new History(history), HistoryFormat.EDN)).operations());
+            List<Operation> read = new ArrayList<>(parseHistory(serialize(new History(history), HistoryFormat.EDN))
+                    .operations());
             expected.sort(Comparator.comparingInt(Operation::process));
             read.sort(Comparator.comparingInt(Operation::process));
             assertThat(read).isEqualTo(expected);
@@ -145,20 +145,20 @@ class HistoryFormatTest {
                         {:index 4, :time 30, :type :ok, :process 1, :f :read, :value ["k" "a b"], :version 4}
                         {:index 5, :time 30, :type :info, :process 0, :f :append, :value ["k" 7]}
                         """);
-        assertThat(read(text).operations()).hasSize(3);
+        assertThat(parseHistory(text).operations()).hasSize(3);
     }
 
     @Test
     void emptyInputYieldsEmptyHistory() throws IOException {
-        assertThat(read("").operations()).isEmpty();
-        assertThat(read(" \n").operations()).isEmpty();
-        assertThat(read("[]").operations()).isEmpty();
+        assertThat(parseHistory("").operations()).isEmpty();
+        assertThat(parseHistory(" \n").operations()).isEmpty();
+        assertThat(parseHistory("[]").operations()).isEmpty();
     }
 
     @Test
     void errorPositionIsCorrectForInputLongerThanBuffer() throws IOException {
         String text = "{:process 0 :type :invoke :f :write :value \"" + "x".repeat(20_000) + "\"}\n  {:process x";
-        assertThatThrownBy(() -> read(text)).hasMessage("line 2, column 3: this is never closed by '}'");
+        assertThatThrownBy(() -> parseHistory(text)).hasMessage("line 2, column 3: this is never closed by '}'");
     }
 
     @ParameterizedTest
@@ -187,7 +187,7 @@ class HistoryFormatTest {
                     {"kind":"get","key":3,"startNs":1,"process":1}  | line 1, column 1: the field 'key' must be a string
                     """)
     void malformedInputIsRejectedWithLineAndColumn(String text, String message) {
-        assertThatThrownBy(() -> read(text))
+        assertThatThrownBy(() -> parseHistory(text))
                 .isInstanceOf(HistoryFormatException.class)
                 .hasMessage(message);
     }
@@ -196,25 +196,25 @@ class HistoryFormatTest {
     void inconsistentResponsesAreRejected() {
         String put =
                 "{\"process\":1,\"kind\":\"put\",\"key\":\"k\",\"argument\":\"a\",\"startNs\":5,\"outcome\":\"done\",";
-        assertThatThrownBy(() -> read(put + "\"endNs\":4}"))
+        assertThatThrownBy(() -> parseHistory(put + "\"endNs\":4}"))
                 .hasMessage("line 1, column 1: the operation ends before " + "it starts");
-        assertThatThrownBy(() -> read("\n " + put + "\"endNs\":6,\"effective\":false}"))
+        assertThatThrownBy(() -> parseHistory("\n " + put + "\"endNs\":6,\"effective\":false}"))
                 .hasMessage(
                         "line 2, column 2: a put or append that completed always takes effect; otherwise its 'outcome' "
                                 + "must be 'failed'");
-        assertThatThrownBy(() -> read(put + "\"endNs\":6,\"value\":\"x\"}"))
+        assertThatThrownBy(() -> parseHistory(put + "\"endNs\":6,\"value\":\"x\"}"))
                 .hasMessageContaining("only a get can have a 'value'");
     }
 
     @Test
     void overlappingInvocationsOfOneProcessAreRejected() {
         String call = "{:process 3 :type :invoke :f :read :value nil}\n";
-        assertThatThrownBy(() -> read(call + call))
+        assertThatThrownBy(() -> parseHistory(call + call))
                 .hasMessage("line 2, column 1: process 3 starts a new call before its call in line 1 has completed");
     }
 
     @Test
     void ednNestingDepthIsLimited() {
-        assertThatThrownBy(() -> read("[".repeat(100_000))).hasMessageContaining("more than 32 nested");
+        assertThatThrownBy(() -> parseHistory("[".repeat(100_000))).hasMessageContaining("more than 32 nested");
     }
 }

@@ -49,7 +49,8 @@ final class HistoryGenerator {
             long currentVersion = value == null ? 0 : version;
             Call call = randomCall(i, key, currentVersion, value, startNs);
             boolean isIndeterminate = random.nextInt(100) < unknownPercent;
-            boolean effective = (!isIndeterminate || random.nextBoolean()) && takesEffect(call, value, currentVersion);
+            boolean effective =
+                    (!isIndeterminate || random.nextBoolean()) && changesRegister(call, value, currentVersion);
             if (effective) {
                 version += 1 + random.nextInt(3);
                 value = switch (call.kind()) {
@@ -75,7 +76,7 @@ final class HistoryGenerator {
     }
 
     private Call randomCall(int process, String key, long currentVersion, String value, long startNs) {
-        String argument = nextValue(process);
+        String argument = nextValueToWrite(process);
         return switch (random.nextInt(5)) {
             case 0 -> Call.get(process, key, startNs);
             case 1 -> Call.put(process, key, argument, startNs);
@@ -84,7 +85,7 @@ final class HistoryGenerator {
             default -> {
                 boolean shouldMatch = random.nextBoolean();
                 if (metadata == ResponseMetadata.FOREIGN && value != null) {
-                    String expected = shouldMatch ? value : nextValue(random.nextInt(process + 1));
+                    String expected = shouldMatch ? value : nextValueToWrite(random.nextInt(process + 1));
                     yield Call.casValue(process, key, expected, argument, startNs);
                 }
                 yield Call.cas(process, key, shouldMatch ? currentVersion : random.nextInt(4), argument, startNs);
@@ -92,7 +93,7 @@ final class HistoryGenerator {
         };
     }
 
-    private static boolean takesEffect(Call call, String value, long currentVersion) {
+    private static boolean changesRegister(Call call, String value, long currentVersion) {
         return switch (call.kind()) {
             case GET -> false;
             case PUT, APPEND -> true;
@@ -115,15 +116,15 @@ final class HistoryGenerator {
         if (random.nextBoolean()) {
             int j = random.nextInt(copy.size());
             Operation other = copy.get(j);
-            if (op.isDone() == other.isDone()) {
+            if (op.hasCompletedWithResult() == other.hasCompletedWithResult()) {
                 copy.set(i, copyWithTimestampsOf(op, other));
                 copy.set(j, copyWithTimestampsOf(other, op));
             }
-        } else if (op.isDone()) {
+        } else if (op.hasCompletedWithResult()) {
             boolean hasVersion = op.version() != Operation.NOT_TOLD;
-            String value = op.value() == null ? null : nextValue(random.nextInt(copy.size()));
+            String value = op.value() == null ? null : nextValueToWrite(random.nextInt(copy.size()));
             long version = hasVersion ? Math.max(0, op.version() + random.nextInt(3) - 1) : op.version();
-            copy.set(i, copyOperation(op.call(), op.endNs(), op, value, version));
+            copy.set(i, copyWithCallAndResponse(op.call(), op.endNs(), op, value, version));
         }
         return copy;
     }
@@ -138,14 +139,14 @@ final class HistoryGenerator {
                 call.expectedVersion(),
                 call.expectedValue(),
                 times.startNs());
-        return copyOperation(moved, times.endNs(), op, op.value(), op.version());
+        return copyWithCallAndResponse(moved, times.endNs(), op, op.value(), op.version());
     }
 
-    private static Operation copyOperation(Call call, long endNs, Operation op, String value, long version) {
+    private static Operation copyWithCallAndResponse(Call call, long endNs, Operation op, String value, long version) {
         return new Operation(call, endNs, op.outcome(), value, version, op.effective(), op.groupId(), op.index());
     }
 
-    private String nextValue(int i) {
+    private String nextValueToWrite(int i) {
         return valueCount == 0 ? "<" + i + ">" : String.valueOf((char) ('a' + random.nextInt(valueCount)));
     }
 }

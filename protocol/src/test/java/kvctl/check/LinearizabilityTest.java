@@ -17,26 +17,28 @@ import org.junit.jupiter.params.provider.ValueSource;
 class LinearizabilityTest {
     private static final long NOT_TOLD = Operation.NOT_TOLD;
 
-    private static Verdict check(Operation... operations) {
+    private static Verdict checkLinearizability(Operation... operations) {
         return Linearizability.check(new History(List.of(operations)));
     }
 
-    private static Verdict.Kind verdictKind(Operation... operations) {
-        return check(operations).kind();
+    private static Verdict.Kind checkAndGetVerdictKind(Operation... operations) {
+        return checkLinearizability(operations).kind();
     }
 
-    private static long versionIfEnabled(boolean withVersions, long version) {
+    private static long versionOrUnreported(boolean withVersions, long version) {
         return withVersions ? version : NOT_TOLD;
     }
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
     void C4_detectsStaleRead(boolean withVersions) {
-        Operation a = Call.put(1, "k", "a", 0).written(10, versionIfEnabled(withVersions, 1));
-        Operation b = Call.put(2, "k", "b", 20).written(30, versionIfEnabled(withVersions, 2));
-        assertThat(verdictKind(a, b, Call.get(3, "k", 40).read(50, "a", versionIfEnabled(withVersions, 1))))
+        Operation a = Call.put(1, "k", "a", 0).written(10, versionOrUnreported(withVersions, 1));
+        Operation b = Call.put(2, "k", "b", 20).written(30, versionOrUnreported(withVersions, 2));
+        assertThat(checkAndGetVerdictKind(
+                        a, b, Call.get(3, "k", 40).read(50, "a", versionOrUnreported(withVersions, 1))))
                 .isEqualTo(Verdict.Kind.VIOLATED);
-        assertThat(verdictKind(a, b, Call.get(3, "k", 30).read(50, "a", versionIfEnabled(withVersions, 1))))
+        assertThat(checkAndGetVerdictKind(
+                        a, b, Call.get(3, "k", 30).read(50, "a", versionOrUnreported(withVersions, 1))))
                 .as("intervals that touch are concurrent")
                 .isEqualTo(Verdict.Kind.OK);
     }
@@ -44,36 +46,36 @@ class LinearizabilityTest {
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
     void detectsNonMonotonicRead(boolean withVersions) {
-        Operation a = Call.put(1, "k", "a", 0).written(10, versionIfEnabled(withVersions, 1));
-        Operation b = Call.put(2, "k", "b", 20).written(100, versionIfEnabled(withVersions, 2));
-        Operation newer = Call.get(3, "k", 30).read(40, "b", versionIfEnabled(withVersions, 2));
-        Operation older = Call.get(4, "k", 50).read(60, "a", versionIfEnabled(withVersions, 1));
-        assertThat(verdictKind(a, b, newer)).isEqualTo(Verdict.Kind.OK);
-        assertThat(verdictKind(a, b, older)).isEqualTo(Verdict.Kind.OK);
-        assertThat(verdictKind(a, b, newer, older)).isEqualTo(Verdict.Kind.VIOLATED);
+        Operation a = Call.put(1, "k", "a", 0).written(10, versionOrUnreported(withVersions, 1));
+        Operation b = Call.put(2, "k", "b", 20).written(100, versionOrUnreported(withVersions, 2));
+        Operation newer = Call.get(3, "k", 30).read(40, "b", versionOrUnreported(withVersions, 2));
+        Operation older = Call.get(4, "k", 50).read(60, "a", versionOrUnreported(withVersions, 1));
+        assertThat(checkAndGetVerdictKind(a, b, newer)).isEqualTo(Verdict.Kind.OK);
+        assertThat(checkAndGetVerdictKind(a, b, older)).isEqualTo(Verdict.Kind.OK);
+        assertThat(checkAndGetVerdictKind(a, b, newer, older)).isEqualTo(Verdict.Kind.VIOLATED);
     }
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
     void detectsLostUpdate(boolean withVersions) {
-        Operation put = Call.put(1, "k", "a", 0).written(10, versionIfEnabled(withVersions, 1));
-        Operation append = Call.append(2, "k", "b", 20).written(30, versionIfEnabled(withVersions, 2));
-        Operation read = Call.get(3, "k", 40).read(50, "a", versionIfEnabled(withVersions, 1));
-        Operation later = Call.get(4, "k", 60).read(70, "ab", versionIfEnabled(withVersions, 2));
-        assertThat(verdictKind(put, append, read, later)).isEqualTo(Verdict.Kind.VIOLATED);
-        assertThat(verdictKind(put, append, later)).isEqualTo(Verdict.Kind.OK);
+        Operation put = Call.put(1, "k", "a", 0).written(10, versionOrUnreported(withVersions, 1));
+        Operation append = Call.append(2, "k", "b", 20).written(30, versionOrUnreported(withVersions, 2));
+        Operation read = Call.get(3, "k", 40).read(50, "a", versionOrUnreported(withVersions, 1));
+        Operation later = Call.get(4, "k", 60).read(70, "ab", versionOrUnreported(withVersions, 2));
+        assertThat(checkAndGetVerdictKind(put, append, read, later)).isEqualTo(Verdict.Kind.VIOLATED);
+        assertThat(checkAndGetVerdictKind(put, append, later)).isEqualTo(Verdict.Kind.OK);
     }
 
     @Test
     void detectsTwoSuccessfulCasOnSameExpectedState() {
         Operation put = Call.put(1, "k", "a", 0).written(10, 1);
-        assertThat(verdictKind(
+        assertThat(checkAndGetVerdictKind(
                         put,
                         Call.cas(2, "k", 1, "b", 20).written(40, 2),
                         Call.cas(3, "k", 1, "c", 20).written(40, 3)))
                 .isEqualTo(Verdict.Kind.VIOLATED);
         Operation unversioned = Call.put(1, "k", "a", 0).written(10, NOT_TOLD);
-        assertThat(verdictKind(
+        assertThat(checkAndGetVerdictKind(
                         unversioned,
                         Call.casValue(2, "k", "a", "b", 20).written(40, NOT_TOLD),
                         Call.casValue(3, "k", "a", "c", 20).written(40, NOT_TOLD)))
@@ -83,24 +85,29 @@ class LinearizabilityTest {
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
     void E1_detectsAppendAppliedTwice(boolean withVersions) {
-        Operation append = Call.append(1, "k", "x;", 0).written(10, versionIfEnabled(withVersions, 1));
-        assertThat(verdictKind(append, Call.get(2, "k", 20).read(30, "x;x;", versionIfEnabled(withVersions, 2))))
+        Operation append = Call.append(1, "k", "x;", 0).written(10, versionOrUnreported(withVersions, 1));
+        assertThat(checkAndGetVerdictKind(
+                        append, Call.get(2, "k", 20).read(30, "x;x;", versionOrUnreported(withVersions, 2))))
                 .isEqualTo(Verdict.Kind.VIOLATED);
         Operation indeterminate = Call.append(1, "k", "x;", 0).unknown();
-        assertThat(verdictKind(indeterminate, Call.get(2, "k", 20).read(30, "x;x;", versionIfEnabled(withVersions, 2))))
+        assertThat(checkAndGetVerdictKind(
+                        indeterminate, Call.get(2, "k", 20).read(30, "x;x;", versionOrUnreported(withVersions, 2))))
                 .isEqualTo(Verdict.Kind.VIOLATED);
     }
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
     void detectsReadOfUnwrittenOrFutureValue(boolean withVersions) {
-        Operation put = Call.put(1, "k", "a", 0).written(10, versionIfEnabled(withVersions, 1));
-        assertThat(verdictKind(put, Call.get(2, "k", 20).read(30, "z", versionIfEnabled(withVersions, 1))))
+        Operation put = Call.put(1, "k", "a", 0).written(10, versionOrUnreported(withVersions, 1));
+        assertThat(checkAndGetVerdictKind(
+                        put, Call.get(2, "k", 20).read(30, "z", versionOrUnreported(withVersions, 1))))
                 .isEqualTo(Verdict.Kind.VIOLATED);
-        assertThat(verdictKind(put, Call.get(2, "k", 20).read(30, "z", versionIfEnabled(withVersions, 2))))
+        assertThat(checkAndGetVerdictKind(
+                        put, Call.get(2, "k", 20).read(30, "z", versionOrUnreported(withVersions, 2))))
                 .isEqualTo(Verdict.Kind.VIOLATED);
-        Operation later = Call.put(3, "k", "z", 40).written(50, versionIfEnabled(withVersions, 2));
-        assertThat(verdictKind(put, Call.get(2, "k", 20).read(30, "z", versionIfEnabled(withVersions, 2)), later))
+        Operation later = Call.put(3, "k", "z", 40).written(50, versionOrUnreported(withVersions, 2));
+        assertThat(checkAndGetVerdictKind(
+                        put, Call.get(2, "k", 20).read(30, "z", versionOrUnreported(withVersions, 2)), later))
                 .as("from the future")
                 .isEqualTo(Verdict.Kind.VIOLATED);
     }
@@ -108,28 +115,31 @@ class LinearizabilityTest {
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
     void detectsKeyMissingWithoutDelete(boolean withVersions) {
-        Operation put = Call.put(1, "k", "a", 0).written(10, versionIfEnabled(withVersions, 1));
-        Operation none = Call.get(2, "k", 20).read(30, null, versionIfEnabled(withVersions, 0));
-        assertThat(verdictKind(put, none)).isEqualTo(Verdict.Kind.VIOLATED);
-        assertThat(verdictKind(put, none, Call.delete(3, "k", 5).unknown())).isEqualTo(Verdict.Kind.OK);
+        Operation put = Call.put(1, "k", "a", 0).written(10, versionOrUnreported(withVersions, 1));
+        Operation none = Call.get(2, "k", 20).read(30, null, versionOrUnreported(withVersions, 0));
+        assertThat(checkAndGetVerdictKind(put, none)).isEqualTo(Verdict.Kind.VIOLATED);
+        assertThat(checkAndGetVerdictKind(put, none, Call.delete(3, "k", 5).unknown()))
+                .isEqualTo(Verdict.Kind.OK);
     }
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
     void detectsDeletedKeyThatReappears(boolean withVersions) {
-        Operation put = Call.put(1, "k", "a", 0).written(10, versionIfEnabled(withVersions, 1));
-        Operation delete = Call.delete(1, "k", 20).written(30, versionIfEnabled(withVersions, 2));
-        Operation read = Call.get(2, "k", 40).read(50, "a", versionIfEnabled(withVersions, 1));
-        assertThat(verdictKind(put, delete, read)).isEqualTo(Verdict.Kind.VIOLATED);
-        assertThat(verdictKind(put, delete, Call.delete(2, "k", 40).unchanged(50, versionIfEnabled(withVersions, 0))))
+        Operation put = Call.put(1, "k", "a", 0).written(10, versionOrUnreported(withVersions, 1));
+        Operation delete = Call.delete(1, "k", 20).written(30, versionOrUnreported(withVersions, 2));
+        Operation read = Call.get(2, "k", 40).read(50, "a", versionOrUnreported(withVersions, 1));
+        assertThat(checkAndGetVerdictKind(put, delete, read)).isEqualTo(Verdict.Kind.VIOLATED);
+        assertThat(checkAndGetVerdictKind(
+                        put, delete, Call.delete(2, "k", 40).unchanged(50, versionOrUnreported(withVersions, 0))))
                 .isEqualTo(Verdict.Kind.OK);
-        assertThat(verdictKind(put, delete, Call.delete(2, "k", 40).written(50, versionIfEnabled(withVersions, 3))))
+        assertThat(checkAndGetVerdictKind(
+                        put, delete, Call.delete(2, "k", 40).written(50, versionOrUnreported(withVersions, 3))))
                 .isEqualTo(Verdict.Kind.VIOLATED);
     }
 
     @Test
     void detectsVersionResetAfterDelete() {
-        assertThat(verdictKind(
+        assertThat(checkAndGetVerdictKind(
                         Call.put(1, "k", "a", 0).written(10, 1),
                         Call.delete(1, "k", 20).written(30, 2),
                         Call.put(1, "k", "b", 40).written(50, 1)))
@@ -139,14 +149,15 @@ class LinearizabilityTest {
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
     void detectsCasThatFailedAlthoughItsConditionHeld(boolean withVersions) {
-        Operation put = Call.put(1, "k", "a", 0).written(10, versionIfEnabled(withVersions, 1));
-        assertThat(verdictKind(
-                        put, Call.casValue(2, "k", "a", "b", 20).unchanged(30, versionIfEnabled(withVersions, 1))))
+        Operation put = Call.put(1, "k", "a", 0).written(10, versionOrUnreported(withVersions, 1));
+        assertThat(checkAndGetVerdictKind(
+                        put, Call.casValue(2, "k", "a", "b", 20).unchanged(30, versionOrUnreported(withVersions, 1))))
                 .isEqualTo(Verdict.Kind.VIOLATED);
-        assertThat(verdictKind(
-                        put, Call.casValue(2, "k", "z", "b", 20).unchanged(30, versionIfEnabled(withVersions, 1))))
+        assertThat(checkAndGetVerdictKind(
+                        put, Call.casValue(2, "k", "z", "b", 20).unchanged(30, versionOrUnreported(withVersions, 1))))
                 .isEqualTo(Verdict.Kind.OK);
-        assertThat(verdictKind(Call.cas(2, "k", 0, "b", 20).unchanged(30, versionIfEnabled(withVersions, 0))))
+        assertThat(checkAndGetVerdictKind(
+                        Call.cas(2, "k", 0, "b", 20).unchanged(30, versionOrUnreported(withVersions, 0))))
                 .isEqualTo(Verdict.Kind.VIOLATED);
     }
 
@@ -154,9 +165,11 @@ class LinearizabilityTest {
     @ValueSource(booleans = {true, false})
     void E10_definitelyFailedWriteMustNotBeObserved(boolean withVersions) {
         Operation failed = Call.put(1, "k", "a", 0).failed(10);
-        assertThat(verdictKind(failed, Call.get(2, "k", 20).read(30, "a", versionIfEnabled(withVersions, 1))))
+        assertThat(checkAndGetVerdictKind(
+                        failed, Call.get(2, "k", 20).read(30, "a", versionOrUnreported(withVersions, 1))))
                 .isEqualTo(Verdict.Kind.VIOLATED);
-        assertThat(verdictKind(failed, Call.get(2, "k", 20).read(30, null, versionIfEnabled(withVersions, 0))))
+        assertThat(checkAndGetVerdictKind(
+                        failed, Call.get(2, "k", 20).read(30, null, versionOrUnreported(withVersions, 0))))
                 .isEqualTo(Verdict.Kind.OK);
     }
 
@@ -164,20 +177,21 @@ class LinearizabilityTest {
     @ValueSource(booleans = {true, false})
     void E11_indeterminateWriteMayTakeEffectLaterOrNever(boolean withVersions) {
         Operation unknown = Call.put(1, "k", "a", 10).unknown();
-        Operation none = Call.get(2, "k", 20).read(30, null, versionIfEnabled(withVersions, 0));
-        Operation some = Call.get(2, "k", 40).read(50, "a", versionIfEnabled(withVersions, 1));
-        Operation noneAgain = Call.get(2, "k", 60).read(70, null, versionIfEnabled(withVersions, 0));
-        assertThat(verdictKind(unknown, none)).isEqualTo(Verdict.Kind.OK);
-        assertThat(verdictKind(unknown, none, some)).isEqualTo(Verdict.Kind.OK);
-        assertThat(verdictKind(unknown, some, noneAgain)).isEqualTo(Verdict.Kind.VIOLATED);
-        assertThat(verdictKind(unknown, Call.get(3, "k", 0).read(9, "a", versionIfEnabled(withVersions, 1))))
+        Operation none = Call.get(2, "k", 20).read(30, null, versionOrUnreported(withVersions, 0));
+        Operation some = Call.get(2, "k", 40).read(50, "a", versionOrUnreported(withVersions, 1));
+        Operation noneAgain = Call.get(2, "k", 60).read(70, null, versionOrUnreported(withVersions, 0));
+        assertThat(checkAndGetVerdictKind(unknown, none)).isEqualTo(Verdict.Kind.OK);
+        assertThat(checkAndGetVerdictKind(unknown, none, some)).isEqualTo(Verdict.Kind.OK);
+        assertThat(checkAndGetVerdictKind(unknown, some, noneAgain)).isEqualTo(Verdict.Kind.VIOLATED);
+        assertThat(checkAndGetVerdictKind(
+                        unknown, Call.get(3, "k", 0).read(9, "a", versionOrUnreported(withVersions, 1))))
                 .as("observed before it was invoked")
                 .isEqualTo(Verdict.Kind.VIOLATED);
     }
 
     @Test
     void failedAndIndeterminateReadsAreIgnored() {
-        assertThat(verdictKind(
+        assertThat(checkAndGetVerdictKind(
                         Call.get(1, "k", 0).unknown(), Call.get(1, "k", 5).failed(10)))
                 .isEqualTo(Verdict.Kind.OK);
     }
@@ -186,7 +200,7 @@ class LinearizabilityTest {
     void verdictContainsReasonAndCounterexample() {
         Operation b = Call.put(2, "k", "b", 20).written(30, 2);
         Operation read = Call.get(3, "k", 40).read(50, "a", 1);
-        Verdict verdict = check(Call.put(1, "k", "a", 0).written(10, 1), b, read);
+        Verdict verdict = checkLinearizability(Call.put(1, "k", "a", 0).written(10, 1), b, read);
         assertThat(verdict.key()).isEqualTo("k");
         assertThat(verdict.reason())
                 .isEqualTo(
@@ -204,7 +218,7 @@ class LinearizabilityTest {
         Operation put = Call.put(1, "k", "a", 0).written(10, NOT_TOLD);
         Operation append = Call.append(2, "k", "b", 20).written(30, NOT_TOLD);
         Operation read = Call.get(3, "k", 40).read(50, "a", NOT_TOLD);
-        Verdict verdict = check(put, append, read);
+        Verdict verdict = checkLinearizability(put, append, read);
         assertThat(verdict.reason())
                 .isEqualTo("the 2 operations on 'k' fit in no order: after the first, this response is impossible:"
                         + " p3 get k -> \"a\" [40..50]");
@@ -277,26 +291,26 @@ class LinearizabilityTest {
         Operation get = Call.get(1, "k", 20).read(30, "a", 1);
         Operation indeterminate = Call.put(2, "k", "b", 40).unknown();
         History history = new History(List.of(put, get, indeterminate));
-        assertThat(verdictText(history, new MinimumLoad(1, 1, 1, List.of(new MinimumLoad.Span(40, 60)), 1)))
+        assertThat(checkAndFormatVerdict(history, new MinimumLoad(1, 1, 1, List.of(new MinimumLoad.Span(40, 60)), 1)))
                 .isEqualTo("OK");
-        assertThat(verdictText(history, new MinimumLoad(2, 0, 0, List.of(), 0)))
+        assertThat(checkAndFormatVerdict(history, new MinimumLoad(2, 0, 0, List.of(), 0)))
                 .isEqualTo("UNKNOWN: not enough load: 1 completed reads, but at least 2 are needed");
-        assertThat(verdictText(history, new MinimumLoad(0, 2, 0, List.of(), 0)))
+        assertThat(checkAndFormatVerdict(history, new MinimumLoad(0, 2, 0, List.of(), 0)))
                 .isEqualTo("UNKNOWN: not enough load: 1 writes that took effect, but at least 2 are needed");
-        assertThat(verdictText(history, new MinimumLoad(0, 0, 2, List.of(), 0)))
+        assertThat(checkAndFormatVerdict(history, new MinimumLoad(0, 0, 2, List.of(), 0)))
                 .isEqualTo("UNKNOWN: not enough load: 1 operations that failed or are unknown, but at least 2 are "
                         + "needed");
-        assertThat(verdictText(history, new MinimumLoad(0, 0, 0, List.of(new MinimumLoad.Span(41, 60)), 1)))
+        assertThat(checkAndFormatVerdict(history, new MinimumLoad(0, 0, 0, List.of(new MinimumLoad.Span(41, 60)), 1)))
                 .isEqualTo(
                         "UNKNOWN: not enough load: 0 operations during the fault from 41 to 60 ns, but at least 1 are "
                                 + "needed");
         Operation stale = Call.get(1, "k", 50).read(60, null, 0);
         History violated = new History(List.of(put, get, stale));
-        assertThat(verdictText(violated, new MinimumLoad(1000, 0, 0, List.of(), 0)))
+        assertThat(checkAndFormatVerdict(violated, new MinimumLoad(1000, 0, 0, List.of(), 0)))
                 .startsWith("VIOLATED");
     }
 
-    private static String verdictText(History history, MinimumLoad load) {
+    private static String checkAndFormatVerdict(History history, MinimumLoad load) {
         return Linearizability.check(history, Budget.USUAL, load).toString();
     }
 }

@@ -43,7 +43,7 @@ class RecorderTest {
         cluster.runFor(60_000);
         assertThat(put).isCompleted();
         assertThat(recorder.history().operations()).singleElement().satisfies(op -> {
-            assertThat(op.isDone()).isTrue();
+            assertThat(op.hasCompletedWithResult()).isTrue();
             assertThat(op.index()).isEqualTo(put.join().index());
             assertThat(op.groupId()).isEqualTo(put.join().groupId());
         });

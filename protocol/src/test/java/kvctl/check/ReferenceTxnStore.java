@@ -28,12 +28,12 @@ final class ReferenceTxnStore {
      *
      * @param expiryNs the expiry time, or 0 if the key has no TTL
      */
-    private record Row(String value, long version, long expiryNs) {}
+    private record StoredValue(String value, long version, long expiryNs) {}
 
-    private final Map<String, Row> rows;
+    private final Map<String, StoredValue> rows;
     private long version;
 
-    private ReferenceTxnStore(Map<String, Row> rows, long version) {
+    private ReferenceTxnStore(Map<String, StoredValue> rows, long version) {
         this.rows = new HashMap<>(rows);
         this.version = version;
     }
@@ -64,10 +64,10 @@ final class ReferenceTxnStore {
     }
 
     private Txn randomTxn(Random random, String name, int number) {
-        byte[] key = TxnOperation.toBytes(name);
-        byte[] other = TxnOperation.toBytes(KEYS.get(1 - KEYS.indexOf(name)));
-        byte[] value = TxnOperation.toBytes("x" + number);
-        byte[] currentValue = rows.containsKey(name) ? TxnOperation.toBytes(rows.get(name).value) : value;
+        byte[] key = TxnOperation.toLatin1Bytes(name);
+        byte[] other = TxnOperation.toLatin1Bytes(KEYS.get(1 - KEYS.indexOf(name)));
+        byte[] value = TxnOperation.toLatin1Bytes("x" + number);
+        byte[] currentValue = rows.containsKey(name) ? TxnOperation.toLatin1Bytes(rows.get(name).value) : value;
         long ttlMs = random.nextInt(8);
         return switch (random.nextInt(6)) {
             case 0 -> Txn.when(Condition.absent(key)).then(Write.put(key, value, ttlMs));
@@ -105,7 +105,7 @@ final class ReferenceTxnStore {
     }
 
     private Answer get(String key, long nowNs) {
-        Row row = rows.get(key);
+        StoredValue row = rows.get(key);
         return row == null
                 ? Answer.of(Outcome.READ)
                 : new Answer(
@@ -118,7 +118,7 @@ final class ReferenceTxnStore {
     private Answer execute(Txn txn, long nowNs, long newVersion) {
         for (int i = 0; i < txn.conditions().size(); i++) {
             Condition condition = txn.conditions().get(i);
-            Row row = rows.get(TxnOperation.text(condition.key()));
+            StoredValue row = rows.get(TxnOperation.text(condition.key()));
             boolean holds = condition.test() == Txn.Test.VALUE_IS
                     ? row != null && row.value.equals(TxnOperation.text(condition.value()))
                     : (row == null) == (condition.test() == Txn.Test.VERSION_IS);
@@ -126,22 +126,22 @@ final class ReferenceTxnStore {
                 return new Answer(Outcome.UNMET, null, row == null ? 0 : row.version, i);
             }
         }
-        Map<String, Row> after = new HashMap<>(rows);
+        Map<String, StoredValue> after = new HashMap<>(rows);
         long sum = 0;
         for (Write write : txn.writes()) {
             String key = TxnOperation.text(write.key());
-            Row old = after.getOrDefault(key, new Row("0", 0, 0));
+            StoredValue old = after.getOrDefault(key, new StoredValue("0", 0, 0));
             if (write.action() == Txn.Action.DELETE) {
                 after.remove(key);
             } else if (write.action() == Txn.Action.PUT) {
                 long expiryNs =
                         write.number() < 0 ? old.expiryNs : write.number() == 0 ? 0 : nowNs + write.number() * MS;
-                after.put(key, new Row(TxnOperation.text(write.value()), newVersion, expiryNs));
+                after.put(key, new StoredValue(TxnOperation.text(write.value()), newVersion, expiryNs));
             } else if (old.value.startsWith("x")) {
                 return Answer.of(Outcome.REFUSED);
             } else {
                 sum = Long.parseLong(old.value) + write.number();
-                after.put(key, new Row("" + sum, newVersion, old.expiryNs));
+                after.put(key, new StoredValue("" + sum, newVersion, old.expiryNs));
             }
         }
         rows.clear();
@@ -170,7 +170,7 @@ final class ReferenceTxnStore {
         if (remaining.stream().allMatch(op -> op.outcome() == Outcome.UNKNOWN)) {
             return true;
         }
-        for (Map.Entry<String, Row> row : rows.entrySet()) {
+        for (Map.Entry<String, StoredValue> row : rows.entrySet()) {
             ReferenceTxnStore next = new ReferenceTxnStore(rows, version);
             next.rows.remove(row.getKey());
             if (row.getValue().expiryNs != 0

@@ -32,49 +32,49 @@ class ThirdPartyHistoriesTest {
         return files.stream();
     }
 
-    static Stream<Path> ok() throws IOException, URISyntaxException {
+    static Stream<Path> linearizableSamples() throws IOException, URISyntaxException {
         return listSampleFiles("ok");
     }
 
-    static Stream<Path> violated() throws IOException, URISyntaxException {
+    static Stream<Path> violatingSamples() throws IOException, URISyntaxException {
         return listSampleFiles("violated");
     }
 
-    static Stream<Path> refused() throws IOException, URISyntaxException {
+    static Stream<Path> rejectedSamples() throws IOException, URISyntaxException {
         return listSampleFiles("refused");
     }
 
-    private static History read(Path file) throws IOException {
+    private static History readHistory(Path file) throws IOException {
         try (Reader in = Files.newBufferedReader(file)) {
             return HistoryFormat.read(in);
         }
     }
 
-    private static History read(String text) throws IOException {
+    private static History readHistory(String text) throws IOException {
         return HistoryFormat.read(new StringReader(text));
     }
 
     @ParameterizedTest
-    @MethodSource("ok")
+    @MethodSource("linearizableSamples")
     void linearizableSampleHistoriesPass(Path file) throws IOException {
-        History history = read(file);
+        History history = readHistory(file);
         assertThat(history.operations()).hasSizeGreaterThan(1);
         assertThat(Linearizability.check(history)).hasToString("OK");
     }
 
     @ParameterizedTest
-    @MethodSource("violated")
+    @MethodSource("violatingSamples")
     void violationsInSampleHistoriesAreDetected(Path file) throws IOException {
-        History history = read(file);
+        History history = readHistory(file);
         Verdict verdict = Linearizability.check(history);
         assertThat(verdict.kind()).isEqualTo(Verdict.Kind.VIOLATED);
         assertThat(FirstValue.explaining(history, verdict, Budget.USUAL)).isEmpty();
     }
 
     @ParameterizedTest
-    @MethodSource("refused")
+    @MethodSource("rejectedSamples")
     void nonRegisterHistoryIsRejectedWithOffendingEvent(Path file) {
-        assertThatThrownBy(() -> read(file))
+        assertThatThrownBy(() -> readHistory(file))
                 .isInstanceOf(HistoryFormatException.class)
                 .hasMessageMatching(
                         "line [1-9]+, column 1: :f :\\w+ (is not one of :read, :write, :cas, :append, :delete|with .* is "
@@ -110,7 +110,7 @@ class ThirdPartyHistoriesTest {
                     .append(tokens[1])
                     .append('\n');
         }
-        History history = read(text.toString());
+        History history = readHistory(text.toString());
         Verdict verdict = Linearizability.check(history);
         assertThat(verdict.kind()).isEqualTo(Verdict.Kind.VIOLATED);
         assertThat(FirstValue.explaining(history, verdict, Budget.USUAL).orElse(null))
@@ -122,7 +122,8 @@ class ThirdPartyHistoriesTest {
 
     @Test
     void violationReportShowsInitialValue() throws IOException {
-        History history = read("0\tinvoke\tread\tnil\n0\tok\tread\tnil\n").from("0");
+        History history =
+                readHistory("0\tinvoke\tread\tnil\n0\tok\tread\tnil\n").from("0");
         assertThat(Linearizability.check(history).toString()).contains("{initially put register \"0\" -> done");
     }
 
@@ -137,9 +138,9 @@ class ThirdPartyHistoriesTest {
                 .replace("T", time);
         String write = "{:process 1 :type :invoke :f :write :value 1 :time T}{:process 1 :type :ok :f :write :time T}"
                 .replace("T", time);
-        assertThat(Linearizability.check(read(write + read)).kind()).isEqualTo(Verdict.Kind.VIOLATED);
-        assertThat(Linearizability.check(read(read + write)).kind()).isEqualTo(Verdict.Kind.OK);
-        assertThat(Linearizability.check(read(write + read.replace(":process 0", ":process 1")))
+        assertThat(Linearizability.check(readHistory(write + read)).kind()).isEqualTo(Verdict.Kind.VIOLATED);
+        assertThat(Linearizability.check(readHistory(read + write)).kind()).isEqualTo(Verdict.Kind.OK);
+        assertThat(Linearizability.check(readHistory(write + read.replace(":process 0", ":process 1")))
                         .kind())
                 .isEqualTo(Verdict.Kind.VIOLATED);
     }
@@ -152,10 +153,10 @@ class ThirdPartyHistoriesTest {
         String missing = get.formatted(1, "{\"Err\":\"ErrNoKey\"}", 2);
         String empty = get.formatted(5, "{\"Value\":\"\",\"Err\":\"OK\"}", 6);
         String open = get.formatted(7, "null", 0);
-        History history = read(missing + put + empty + open);
+        History history = readHistory(missing + put + empty + open);
         assertThat(Linearizability.check(history).kind()).isEqualTo(Verdict.Kind.OK);
         assertThat(history.operations()).hasSize(4);
-        assertThat(Linearizability.check(read(missing + empty)).kind()).isEqualTo(Verdict.Kind.VIOLATED);
+        assertThat(Linearizability.check(readHistory(missing + empty)).kind()).isEqualTo(Verdict.Kind.VIOLATED);
     }
 
     @ParameterizedTest
@@ -167,16 +168,16 @@ class ThirdPartyHistoriesTest {
             """)
     void malformedOrInconsistentEventsAreRejected(String text, String message) throws IOException {
         if (message.equals("-")) {
-            assertThat(read(text).operations())
+            assertThat(readHistory(text).operations())
                     .containsExactly(Call.put(0, "register", "x 1 0 y", 0).unknown());
         } else {
-            assertThatThrownBy(() -> read(text)).hasMessage(message);
+            assertThatThrownBy(() -> readHistory(text)).hasMessage(message);
         }
     }
 
     @Test
-    void fifthColumnRequiresHeaderLine() {
-        assertThatThrownBy(() -> read("0\tinvoke\twrite\tk\t1\n"))
+    void tableWithFifthColumnRequiresHeaderLine() {
+        assertThatThrownBy(() -> readHistory("0\tinvoke\twrite\tk\t1\n"))
                 .hasMessage(
                         "line 1, column 1: there are more columns than process, type, operation and value: name them in a header line, such as 'process type f key value'");
     }
@@ -188,18 +189,19 @@ class ThirdPartyHistoriesTest {
     @Test
     void separatorSpacesAreDistinguishedFromSpacesInValues() throws IOException {
         String keyed = "0 invoke put k a, b, c\n0 ok put k a, b, c\n1 invoke get k\n1 ok get k a, b, c\n";
-        assertThat(read(keyed).of("k"))
+        assertThat(readHistory(keyed).of("k"))
                 .containsExactly(
                         Call.put(0, "k", "a, b, c", 0).written(1, Operation.NOT_TOLD),
                         Call.get(1, "k", 2).read(3, "a, b, c", Operation.NOT_TOLD));
-        assertThat(read(keyed.replace("\n", "  \n"))).isEqualTo(read(keyed));
-        assertThat(read(keyed.replace("get k\n", "get nil\n")).of("register")).hasSize(2);
-        assertThat(read("process type f key value\n" + keyed.replace("get k\n", "get k 17\n")))
-                .isEqualTo(read(keyed));
-        assertThatThrownBy(() -> read(keyed + "2 invoke get\n"))
+        assertThat(readHistory(keyed.replace("\n", "  \n"))).isEqualTo(readHistory(keyed));
+        assertThat(readHistory(keyed.replace("get k\n", "get nil\n")).of("register"))
+                .hasSize(2);
+        assertThat(readHistory("process type f key value\n" + keyed.replace("get k\n", "get k 17\n")))
+                .isEqualTo(readHistory(keyed));
+        assertThatThrownBy(() -> readHistory(keyed + "2 invoke get\n"))
                 .hasMessage(
                         "line 5, column 1: it is unclear where the key ends if the columns are separated only by spaces: put tabs between them, or name them in a header line, such as 'process type f key value'");
-        assertThatThrownBy(() -> read(keyed.replace("get k\n", "get k nil 17\n")))
+        assertThatThrownBy(() -> readHistory(keyed.replace("get k\n", "get k nil 17\n")))
                 .hasMessageStartingWith("line 3, column 1: it is unclear where the key ends");
     }
 
@@ -217,7 +219,7 @@ class ThirdPartyHistoriesTest {
             [{"ClientId":0,"Input":{"Op":0,"Key":"x"},"Call":3,"Output":{},"Return":2}]           | line 1, column 2: the operation returns before it is called
             """)
     void ambiguousOrInvalidPorcupineOperationsAreRejected(String text, String message) {
-        assertThatThrownBy(() -> read(text))
+        assertThatThrownBy(() -> readHistory(text))
                 .isInstanceOf(HistoryFormatException.class)
                 .hasMessageStartingWith(message);
     }
@@ -232,7 +234,7 @@ class ThirdPartyHistoriesTest {
                 "\"process\";\"type\";\"f\";\"value\"\n\"0\";\"invoke\";\"write\";\"[\"\n\"1\";\"invoke\";\"read\";\"\"\n\"1\";\"ok\";\"read\";\"[\"\n"
             })
     void alternativeTableLayoutsAreAccepted(String text) throws IOException {
-        assertThat(read(text).operations())
+        assertThat(readHistory(text).operations())
                 .containsExactlyInAnyOrder(
                         Call.put(0, "register", "[", 0).unknown(),
                         Call.get(1, "register", 1).read(2, "[", Operation.NOT_TOLD));
@@ -290,7 +292,7 @@ class ThirdPartyHistoriesTest {
         String text = last ? good.replaceFirst(from.replaceAll("([\\[{])", "\\\\$1") + "\n?\\z", to + "\n") : null;
         String copied = last ? text : good.replace(from.equals("\\t") ? "\t" : from, to);
         assertThat(copied).isNotEqualTo(good);
-        assertThatThrownBy(() -> read(copied))
+        assertThatThrownBy(() -> readHistory(copied))
                 .isInstanceOf(HistoryFormatException.class)
                 .message()
                 .startsWith(message);
@@ -301,9 +303,11 @@ class ThirdPartyHistoriesTest {
         for (String value : List.of("\u201c1\u201d", "1\u00a0", "\u200b1", "5\u2033, \u2013 \ufb01")) {
             for (String good : List.of(EDN, JSON, TABS.replaceAll("1(?=\n)", "\"1\""))) {
                 String all = good.replace("\"1\"", '"' + value + '"');
-                assertThat(Linearizability.check(read(all))).as(all).hasToString("OK");
+                assertThat(Linearizability.check(readHistory(all))).as(all).hasToString("OK");
                 String one = good.replaceFirst("\"1\"", '"' + value + '"');
-                assertThat(Linearizability.check(read(one)).kind()).as(one).isEqualTo(Verdict.Kind.VIOLATED);
+                assertThat(Linearizability.check(readHistory(one)).kind())
+                        .as(one)
+                        .isEqualTo(Verdict.Kind.VIOLATED);
             }
         }
     }
@@ -311,14 +315,15 @@ class ThirdPartyHistoriesTest {
     @Test
     void typographicApostropheInsideWordIsAccepted() throws IOException {
         String all = TABS.replaceAll("1(?=\n)", "O\u2019Brien");
-        assertThat(Linearizability.check(read(all))).as(all).hasToString("OK");
+        assertThat(Linearizability.check(readHistory(all))).as(all).hasToString("OK");
     }
 
     @Test
     void textAfterSemicolonInTableCellIsPartOfValue() throws IOException {
         String all = "0\tinvoke\twrite\t1;2\n0\tok\twrite\t1;2\n1\tinvoke\tread\tnil\n1\tok\tread\t1;2\n";
-        assertThat(Linearizability.check(read(all))).as(all).hasToString("OK");
-        assertThat(Linearizability.check(read(all.replaceFirst("2\n$", "3\n"))).kind())
+        assertThat(Linearizability.check(readHistory(all))).as(all).hasToString("OK");
+        assertThat(Linearizability.check(readHistory(all.replaceFirst("2\n$", "3\n")))
+                        .kind())
                 .isEqualTo(Verdict.Kind.VIOLATED);
     }
 
@@ -333,7 +338,7 @@ class ThirdPartyHistoriesTest {
                 .map(line -> "INFO jepsen.util \u2013 " + line + "\n")
                 .reduce("", String::concat);
         for (String good : List.of(EDN, JSON, TABS, log.replace("\tk\t", "\t"))) {
-            History history = read("```edn\n" + good + "```\n");
+            History history = readHistory("```edn\n" + good + "```\n");
             assertThat(history.operations()).as(good).hasSize(2);
             assertThat(Linearizability.check(history)).hasToString("OK");
         }

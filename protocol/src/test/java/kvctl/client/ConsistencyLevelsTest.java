@@ -106,15 +106,17 @@ class ConsistencyLevelsTest {
      */
     @Test
     void C10_deletedKeyDoesNotReappearAfterMigration() {
-        Seen missing = Seen.INITIAL.advancePastResult(toResult(new Response.NotFound(60, 2, 5)));
+        Seen missing = Seen.INITIAL.advanceWatermark(wrapResponseInResult(new Response.NotFound(60, 2, 5)));
         Response old = new Response.Value(utf8("1"), 40, 1, 900);
-        assertThat(missing.isNewerThanReadResult(toResult(new Response.Relaxed(Freshness.Level.STALE, old, 1, 0, 59))))
+        assertThat(missing.isWatermarkNewerThanRead(
+                        wrapResponseInResult(new Response.Relaxed(Freshness.Level.STALE, old, 1, 0, 59))))
                 .isTrue();
-        assertThat(missing.isNewerThanReadResult(toResult(new Response.Relaxed(Freshness.Level.STALE, old, 1, 0, 60))))
+        assertThat(missing.isWatermarkNewerThanRead(
+                        wrapResponseInResult(new Response.Relaxed(Freshness.Level.STALE, old, 1, 0, 60))))
                 .isFalse();
     }
 
-    private static Result toResult(Response response) {
+    private static Result wrapResponseInResult(Response response) {
         Response.Relaxed relaxed = response instanceof Response.Relaxed weaker ? weaker : null;
         return new Result(relaxed == null ? response : relaxed.answer(), relaxed, 0, 1, "n1", 1, null);
     }
@@ -161,8 +163,8 @@ class ConsistencyLevelsTest {
     void staleReadsNeedNoLeaderAndSkipUnavailableNodes() {
         net.awaitResult(client.putAsync(utf8("k"), utf8("1")));
         cluster.leaderId = 0;
-        net.kill(net.node(1));
-        net.node(2).paused = true;
+        net.killNode(net.nodeState(1));
+        net.nodeState(2).paused = true;
         for (int i = 0; i < 5; i++) {
             assertThat(net.awaitResult(stale.getAsync(utf8("k"))).node()).isEqualTo("n3");
         }
@@ -187,7 +189,7 @@ class ConsistencyLevelsTest {
         KvException old = net.awaitFailure(third.getAsync(utf8("k")));
         assertThat(old.code()).isEqualTo(Code.TOO_OLD);
         assertThat(old).hasMessage("n3: heard the leader 0 ms ago. Waited 2.0 s.");
-        net.kill(net.node(3));
+        net.killNode(net.nodeState(3));
         long startMs = net.nowMs;
         KvException down = net.awaitFailure(third.getAsync(utf8("k")));
         assertThat(down.code()).isEqualTo(Code.UNREACHABLE);

@@ -116,7 +116,7 @@ class FakeCluster {
         publishShardMap();
     }
 
-    synchronized void setMembers(int groupId, Integer... nodeIds) {
+    synchronized void setGroupMembers(int groupId, Integer... nodeIds) {
         members.put(groupId, List.of(nodeIds));
         publishShardMap();
     }
@@ -145,7 +145,7 @@ class FakeCluster {
         serving[shardId] = 0;
     }
 
-    synchronized void installShard(int shardId) {
+    synchronized void installShardAtTarget(int shardId) {
         serving[shardId] = movingTo[shardId];
     }
 
@@ -211,7 +211,7 @@ class FakeCluster {
         if (nodeId != leaderOf(groupId)) {
             return new Response.Refused(Response.Code.NOT_LEADER, "not the leader", leaderOf(groupId));
         }
-        Response response = shardId >= 0 ? apply(request) : controller.apply(request);
+        Response response = shardId >= 0 ? executeRequest(request) : controller.apply(request);
         return dropResponses ? null : response;
     }
 
@@ -220,7 +220,7 @@ class FakeCluster {
         if (freshness.level() != Freshness.Level.STALE) {
             return leaderOf(respondingGroupId) == 0
                     ? new Response.Refused(Response.Code.NOT_LEADER, "no leader is known", 0)
-                    : apply(read);
+                    : executeRequest(read);
         }
         int appliedVersion = Math.max(0, (int) version - replicationLag.getOrDefault(nodeId, 0));
         long contactAgeMs = leaderContactAgeMs.getOrDefault(nodeId, 0L);
@@ -236,7 +236,7 @@ class FakeCluster {
         rows.values().removeIf(Objects::isNull);
         long newest = version;
         version = appliedVersion;
-        Response response = apply(read);
+        Response response = executeRequest(read);
         version = newest;
         rows = currentRows;
         return response instanceof Response.Refused
@@ -257,12 +257,12 @@ class FakeCluster {
         return request instanceof Request.Scan scan ? scan.shardId() : -1;
     }
 
-    private Response apply(Request request) {
+    private Response executeRequest(Request request) {
         if (request instanceof Request.ReadAs readAs) {
-            return apply(readAs.read());
+            return executeRequest(readAs.read());
         }
         if (request instanceof Request.AckBy ackBy) {
-            Response response = apply(ackBy.write());
+            Response response = executeRequest(ackBy.write());
             return response instanceof Response.Refused || ackBy.ack() == Ack.QUORUM
                     ? response
                     : new Response.Accepted(term, respondingGroupId, version);

@@ -11,7 +11,7 @@ import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Frame;
-import kvctl.protocol.Frames;
+import kvctl.protocol.FrameCodec;
 import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
 import kvctl.protocol.Limits;
@@ -49,14 +49,14 @@ final class FakeSocketNode implements AutoCloseable {
                 Socket socket = server.accept();
                 socket.setTcpNoDelay(true);
                 sockets.add(socket);
-                startDaemonThread(() -> serve(socket));
+                startDaemonThread(() -> serveConnection(socket));
             }
         } catch (IOException closed) {
             // The test is over, or the node was stopped on purpose.
         }
     }
 
-    private void serve(Socket socket) {
+    private void serveConnection(Socket socket) {
         try (socket) {
             DataInputStream in = new DataInputStream(new BufferedInputStream(socket.getInputStream(), 1 << 16));
             OutputStream out = socket.getOutputStream();
@@ -70,10 +70,10 @@ final class FakeSocketNode implements AutoCloseable {
                 if (header.length < 8) {
                     return;
                 }
-                int length = Frames.readBodyLength(header, 0, Limits.MAX_FRAME_BYTES);
+                int length = FrameCodec.readBodyLength(header, 0, Limits.MAX_FRAME_BYTES);
                 byte[] frame = java.util.Arrays.copyOf(header, 8 + length);
                 in.readFully(frame, 8, length);
-                handleFrame(responses, Frames.read(frame, 8, length));
+                handleFrame(responses, FrameCodec.read(frame, 8, length));
             }
         } catch (IOException | ProtocolException closed) {
             // The client has disconnected.
@@ -86,11 +86,11 @@ final class FakeSocketNode implements AutoCloseable {
                     ? new HelloReply.Accepted(1, "toy", nodeId, "n" + nodeId, 1, cluster.shardMapSeenBy(nodeId))
                     : new HelloReply.Refused(
                             HelloReply.Code.WRONG_CLUSTER, "this is cluster toy, not " + hello.clusterId());
-            Frames.write(responses, reply);
+            FrameCodec.write(responses, reply);
         } else if (frame instanceof Frame.Ask ask) {
             var response = cluster.handleRequest(nodeId, ask.request());
             if (response != null) {
-                Frames.write(responses, new Frame.Answer(ask.correlationId(), response));
+                FrameCodec.write(responses, new Frame.Answer(ask.correlationId(), response));
             }
         }
     }

@@ -39,7 +39,7 @@ public final class FlakyClusterFixture {
     public void injectRandomFault() {
         switch (random.nextInt(20)) {
             case 0, 1 -> cluster.leaderId = 1 + random.nextInt(3);
-            case 2, 3 -> net.dropConnections(net.node(cluster.leaderId));
+            case 2, 3 -> net.dropConnections(net.nodeState(cluster.leaderId));
             case 4 -> cluster.dropResponses = true;
             case 5, 6, 7 -> cluster.dropResponses = false;
             default -> {}

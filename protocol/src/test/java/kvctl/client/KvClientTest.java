@@ -68,9 +68,9 @@ class KvClientTest {
                     .isEqualTo("n" + leader);
         }
         assertThat(net.awaitResult(outside.statusAsync(3)).name()).isEqualTo("n3");
-        net.kill(net.node(3));
+        net.killNode(net.nodeState(3));
         assertThat(net.awaitFailure(outside.statusAsync(3)).code()).isEqualTo(Code.UNREACHABLE);
-        net.node(3).down = false;
+        net.nodeState(3).down = false;
         net.runUntil(() -> false, 1000);
         assertThat(net.awaitResult(outside.statusAsync(3)).name()).isEqualTo("n3");
     }
@@ -99,7 +99,7 @@ class KvClientTest {
         CompletableFuture<Result> append = client.appendAsync(utf8("a"), utf8("1"));
         net.runUntil(() -> cluster.appliedWrites == 1, 1000);
         cluster.dropResponses = false;
-        net.dropConnections(net.node(1));
+        net.dropConnections(net.nodeState(1));
         Result result = net.awaitResult(append);
         assertThat(result.attempts()).isGreaterThanOrEqualTo(2);
         assertThat(cluster.appliedWrites).isEqualTo(1);
@@ -109,13 +109,13 @@ class KvClientTest {
     @Test
     void A8_failsOverFromPausedLeaderToNewLeader() {
         net.awaitResult(client.putAsync(utf8("a"), utf8("1")));
-        net.node(1).paused = true;
+        net.nodeState(1).paused = true;
         CompletableFuture<Result> append = client.appendAsync(utf8("a"), utf8("2"));
         net.schedule(300, () -> cluster.leaderId = 2);
         long startMs = net.nowMs;
         assertThat(net.awaitResult(append).node()).isEqualTo("n2");
         assertThat(net.nowMs - startMs).isLessThan(900);
-        net.resume(net.node(1));
+        net.resumeNode(net.nodeState(1));
         net.runUntil(() -> false, 100);
         assertThat(cluster.appliedWrites).isEqualTo(2);
     }
@@ -151,7 +151,7 @@ class KvClientTest {
         };
         net.awaitResult(client.putAsync(utf8("k"), utf8("1")));
         cluster.dropResponses = true;
-        Request.Tag lost = requestTagOf(net.awaitFailure(client.putAsync(utf8("k"), utf8("2"))));
+        Request.Tag lost = requestIdFromFailure(net.awaitFailure(client.putAsync(utf8("k"), utf8("2"))));
         cluster.dropResponses = false;
         tags.clear();
         net.awaitResult(client.putAsync(utf8("k"), utf8("3")));
@@ -190,8 +190,8 @@ class KvClientTest {
     void noQuorumErrorListsReplicaStates() {
         net.awaitResult(client.putAsync(utf8("k"), utf8("1")));
         cluster.leaderId = 0;
-        net.kill(net.node(1));
-        net.kill(net.node(3));
+        net.killNode(net.nodeState(1));
+        net.killNode(net.nodeState(3));
         KvException e = net.awaitFailure(client.putAsync(utf8("k"), utf8("2")));
         assertThat(e.code()).isEqualTo(Code.NO_QUORUM);
         assertThat(e.outcome()).isEqualTo(Outcome.NOT_APPLIED);
@@ -205,7 +205,7 @@ class KvClientTest {
     void stoppedClusterIsReportedAsUnreachable() {
         net.awaitResult(client.putAsync(utf8("k"), utf8("1")));
         for (int nodeId = 1; nodeId <= 3; nodeId++) {
-            net.kill(net.node(nodeId));
+            net.killNode(net.nodeState(nodeId));
         }
         net.runUntil(() -> false, 10);
         KvException e = net.awaitFailure(client.putAsync(utf8("k"), utf8("2")));
@@ -245,7 +245,7 @@ class KvClientTest {
         CompletableFuture<Result> put = client.putAsync(utf8("k"), utf8("1"));
         net.runUntil(() -> puts.get() == 1, 1000);
         cluster.sessionEvictionFloorMs = net.epochMs() + 50_000;
-        net.dropConnections(net.node(1));
+        net.dropConnections(net.nodeState(1));
         KvException e = net.awaitFailure(put);
         assertThat(e.code()).isEqualTo(Code.UNKNOWN);
         assertThat(cluster.appliedWrites).isZero();
@@ -277,7 +277,7 @@ class KvClientTest {
         net.runUntil(() -> false, 5_000);
         assertThat(tags).hasSize(Limits.MAX_SESSION_IN_FLIGHT).allMatch(tag -> tag.answeredBelow() == 1);
         cluster.interceptor = (nodeId, request) -> null;
-        net.dropConnections(net.node(1));
+        net.dropConnections(net.nodeState(1));
         appends.forEach(net::awaitResult);
         assertThat(cluster.appliedWrites).isEqualTo(3000);
     }
@@ -376,7 +376,7 @@ class KvClientTest {
 
     @Test
     void sameSeedProducesSameOutcomes() {
-        assertThat(ChaosTest.runWithSeed(5)).isEqualTo(ChaosTest.runWithSeed(5));
+        assertThat(ClientChaosTest.runWithSeed(5)).isEqualTo(ClientChaosTest.runWithSeed(5));
     }
 
     @Test
@@ -396,7 +396,7 @@ class KvClientTest {
                 request instanceof Request.Write ? new Response.Refused(code, "Not now.", 0) : null;
     }
 
-    private Request.Tag requestTagOf(KvException e) {
+    private Request.Tag requestIdFromFailure(KvException e) {
         return e.requestId().orElseThrow().toProtocolTag();
     }
 

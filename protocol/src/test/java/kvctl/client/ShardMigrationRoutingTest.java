@@ -28,7 +28,7 @@ class ShardMigrationRoutingTest {
     private final KvClient client;
 
     ShardMigrationRoutingTest() {
-        cluster.setMembers(1, 1, 2, 3);
+        cluster.setGroupMembers(1, 1, 2, 3);
         cluster.addGroup(2, 4, 4, 5, 6);
         cluster.addGroup(0, 1, 1, 2, 3);
         client = createClient(net);
@@ -85,7 +85,7 @@ class ShardMigrationRoutingTest {
         cluster.leaderId = 2;
         assertThat(net.awaitResult(client.putAsync(utf8("k"), utf8("1"))).node())
                 .isEqualTo("n2");
-        net.restartOnPort(2, 2002);
+        net.restartNodeOnPort(2, 2002);
         assertThat(net.awaitResult(client.getAsync(utf8("k"))).node()).isEqualTo("n2");
     }
 
@@ -100,7 +100,7 @@ class ShardMigrationRoutingTest {
         cluster.mapLag.put(1 + net.random.nextInt(6), net.random.nextInt(3));
         cluster.startMigration(shard, 3 - cluster.ownerGroupOf(shard));
         net.schedule(10, () -> cluster.freezeShard(shard));
-        net.schedule(30, () -> cluster.installShard(shard));
+        net.schedule(30, () -> cluster.installShardAtTarget(shard));
         net.schedule(40, () -> cluster.finishMigration(shard));
         net.schedule(50, () -> migrateShardEvery50Ms(untilMs));
     }
@@ -110,7 +110,7 @@ class ShardMigrationRoutingTest {
         cluster.startMigration(shard, 2);
         connectToAllNodes();
         cluster.freezeShard(shard);
-        cluster.installShard(shard); // The shard map still names the source group as the owner.
+        cluster.installShardAtTarget(shard); // The shard map still names the source group as the owner.
         int before = net.sentRequests;
         Result result = net.awaitResult(client.putAsync(utf8("k"), utf8("1")));
         assertThat(result.groupId()).isEqualTo(2);
@@ -134,8 +134,8 @@ class ShardMigrationRoutingTest {
         net.runUntil(() -> cluster.appliedWrites == 1, 1000);
         cluster.dropResponses = false;
         cluster.freezeShard(shard);
-        cluster.installShard(shard);
-        net.dropConnections(net.node(1));
+        cluster.installShardAtTarget(shard);
+        net.dropConnections(net.nodeState(1));
         assertThat(net.awaitResult(append).node()).isEqualTo("n4");
         assertThat(tags).hasSize(1);
         assertThat(cluster.appliedWrites).isEqualTo(1);
@@ -144,7 +144,7 @@ class ShardMigrationRoutingTest {
     @Test
     void callToUnresponsiveOwnerIsReroutedWhenMapChanges() {
         connectToAllNodes();
-        net.node(1).paused = true;
+        net.nodeState(1).paused = true;
         CompletableFuture<Result> put = client.putAsync(utf8("k"), utf8("1"));
         net.runUntil(() -> false, 20);
         cluster.assignShard(shard, 2);
@@ -161,11 +161,11 @@ class ShardMigrationRoutingTest {
     @Test
     void unresponsiveLeaderIsRetriedOnceItsConnectionCloses() {
         connectToAllNodes();
-        net.node(1).paused = true;
+        net.nodeState(1).paused = true;
         CompletableFuture<Result> put = client.putAsync(utf8("k"), utf8("1"));
         net.runUntil(() -> false, 600);
-        net.node(1).paused = false;
-        net.dropConnections(net.node(1));
+        net.nodeState(1).paused = false;
+        net.dropConnections(net.nodeState(1));
         long startMs = net.nowMs;
 
         assertThat(net.awaitResult(put).node()).isEqualTo("n1");
@@ -177,7 +177,7 @@ class ShardMigrationRoutingTest {
         cluster.startMigration(shard, 2);
         cluster.freezeShard(shard);
         CompletableFuture<Result> put = client.putAsync(utf8("k"), utf8("1"));
-        net.schedule(1000, () -> cluster.installShard(shard));
+        net.schedule(1000, () -> cluster.installShardAtTarget(shard));
         long startMs = net.nowMs;
         assertThat(net.awaitResult(put).groupId()).isEqualTo(2);
         assertThat(net.nowMs - startMs).isBetween(1000L, 1000L + 2 * ClientConfig.MAX_WRONG_GROUP_BACKOFF_MS + 10);
@@ -222,7 +222,7 @@ class ShardMigrationRoutingTest {
         CompletableFuture<Result> put = client.putAsync(utf8("k"), utf8("1"));
         net.runUntil(() -> puts.get() == 1, 1000);
         cluster.freezeShard(shard);
-        net.dropConnections(net.node(1));
+        net.dropConnections(net.nodeState(1));
         assertThat(net.awaitFailure(put).code()).isEqualTo(Code.UNKNOWN);
     }
 
@@ -244,7 +244,7 @@ class ShardMigrationRoutingTest {
             cluster.addGroup(2, 4, 4, 5, 6);
             cluster.startMigration(shard, 2);
         });
-        net.schedule(1200, () -> cluster.installShard(shard));
+        net.schedule(1200, () -> cluster.installShardAtTarget(shard));
         long startMs = net.nowMs;
         assertThat(net.awaitResult(put).groupId()).isEqualTo(2);
         assertThat(net.nowMs - startMs).isLessThan(1300);
@@ -254,7 +254,7 @@ class ShardMigrationRoutingTest {
     void callIsReroutedWhenItsGroupIsRemovedFromMap() {
         connectToAllNodes();
         for (int nodeId = 1; nodeId <= 3; nodeId++) {
-            net.kill(net.node(nodeId));
+            net.killNode(net.nodeState(nodeId));
         }
         CompletableFuture<Result> put = client.putAsync(utf8("k"), utf8("1"));
         net.runUntil(() -> false, 300);
@@ -276,7 +276,7 @@ class ShardMigrationRoutingTest {
         }
         cluster.removeGroup(1);
         for (int nodeId = 1; nodeId <= 3; nodeId++) {
-            net.kill(net.node(nodeId));
+            net.killNode(net.nodeState(nodeId));
         }
         long startMs = net.nowMs;
         assertThat(net.awaitResult(client.putAsync(utf8("k"), utf8("1"))).groupId())
@@ -292,7 +292,7 @@ class ShardMigrationRoutingTest {
         }
         cluster.removeGroup(1);
         for (int nodeId = 1; nodeId <= 3; nodeId++) {
-            net.node(nodeId).paused = true;
+            net.nodeState(nodeId).paused = true;
         }
         assertThat(net.awaitResult(client.putAsync(utf8("k"), utf8("1"))).groupId())
                 .isEqualTo(2);
@@ -310,7 +310,7 @@ class ShardMigrationRoutingTest {
         CompletableFuture<Response.Reconfigured> change = client.reconfigureAsync(new Change.Move(1, "g2"), 0, false);
         net.runUntil(() -> received.size() == 1, 1000);
         cluster.dropResponses = false;
-        net.dropConnections(net.node(5));
+        net.dropConnections(net.nodeState(5));
         assertThat(net.awaitResult(change).after().number()).isEqualTo(2);
         assertThat(received).hasSizeGreaterThan(1);
         assertThat(Set.copyOf(received)).as("one change has one id").hasSize(1);

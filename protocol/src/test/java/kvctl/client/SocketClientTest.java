@@ -29,7 +29,7 @@ class SocketClientTest {
     private KvClient client;
 
     @BeforeEach
-    void start() throws Exception {
+    void startNodesAndClient() throws Exception {
         for (int nodeId = 1; nodeId <= 3; nodeId++) {
             FakeSocketNode node = new FakeSocketNode(cluster, nodeId, 0);
             nodes.add(node);
@@ -42,7 +42,7 @@ class SocketClientTest {
     }
 
     @AfterEach
-    void stop() throws Exception {
+    void stopNodesAndClient() throws Exception {
         client.close();
         for (FakeSocketNode node : nodes) {
             node.close();

@@ -64,7 +64,7 @@ final class VirtualTransport implements Transport {
         cluster.ports.forEach((nodeId, port) -> nodes.put("127.0.0.1:" + port, new NodeNetworkState(nodeId)));
     }
 
-    NodeNetworkState node(int nodeId) {
+    NodeNetworkState nodeState(int nodeId) {
         return nodes.get("127.0.0.1:" + cluster.ports.get(nodeId));
     }
 
@@ -107,7 +107,7 @@ final class VirtualTransport implements Transport {
         events.add(new ScheduledTask(nowMs + delayMs, order++, action));
     }
 
-    void resume(NodeNetworkState node) {
+    void resumeNode(NodeNetworkState node) {
         node.paused = false;
         while (!node.backlog.isEmpty()) {
             schedule(0, node.backlog.poll());
@@ -120,30 +120,30 @@ final class VirtualTransport implements Transport {
         }
     }
 
-    void kill(NodeNetworkState node) {
+    void killNode(NodeNetworkState node) {
         node.down = true;
         node.backlog.clear();
         dropConnections(node);
     }
 
     /** Restarts a node on a different port. Its old address then refuses connections. */
-    void restartOnPort(int nodeId, int port) {
-        kill(node(nodeId));
+    void restartNodeOnPort(int nodeId, int port) {
+        killNode(nodeState(nodeId));
         cluster.ports.put(nodeId, port);
         nodes.put("127.0.0.1:" + port, new NodeNetworkState(nodeId));
     }
 
     /** Returns a transport for an additional client on the same simulated network. */
     Transport newClientTransport() {
-        return new SharedNetworkTransport(this);
+        return new AdditionalClientTransport(this);
     }
 
-    private static final class SharedNetworkTransport implements Transport {
+    private static final class AdditionalClientTransport implements Transport {
         private final VirtualTransport net;
         private Runnable timerCallback;
         private long timerGeneration;
 
-        SharedNetworkTransport(VirtualTransport net) {
+        AdditionalClientTransport(VirtualTransport net) {
             this.net = net;
         }
 

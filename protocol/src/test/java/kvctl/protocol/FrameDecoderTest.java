@@ -38,7 +38,7 @@ class FrameDecoderTest {
         decoder.completeHandshake();
         BytesWriter out = new BytesWriter();
         int count = new SampleFrames(1).allFrames().size();
-        new SampleFrames(1).allFrames().forEach(frame -> Frames.write(out, frame));
+        new SampleFrames(1).allFrames().forEach(frame -> FrameCodec.write(out, frame));
         for (int i = 0; i < out.size(); i++) {
             channel.writeInbound(Unpooled.wrappedBuffer(out.array(), i, 1).retainedDuplicate());
         }
@@ -67,7 +67,7 @@ class FrameDecoderTest {
 
     @Test
     void A6_checksumMismatchClosesConnection() throws Exception {
-        byte[] bytes = FramesTest.encodeFrame(Hello.ofClient("", "test"));
+        byte[] bytes = FrameCodecTest.encodeFrame(Hello.ofClient("", "test"));
         bytes[bytes.length - 1]++;
         channel.writeInbound(Unpooled.wrappedBuffer(bytes));
         assertThat(((Frame.Failure) readOutboundFrame()).message()).contains("wrong checksum");
@@ -76,7 +76,7 @@ class FrameDecoderTest {
 
     @Test
     void A6_incompleteHelloClosesConnectionAfterTimeout() throws Exception {
-        byte[] bytes = FramesTest.encodeFrame(Hello.ofClient("", "test"));
+        byte[] bytes = FrameCodecTest.encodeFrame(Hello.ofClient("", "test"));
         channel.writeInbound(Unpooled.wrappedBuffer(Arrays.copyOf(bytes, 9)));
         channel.advanceTimeBy(999, TimeUnit.MILLISECONDS);
         channel.runScheduledPendingTasks();
@@ -97,7 +97,7 @@ class FrameDecoderTest {
 
     @Test
     void largeFramesAreAllowedOnlyAfterHandshake() throws Exception {
-        byte[] big = FramesTest.encodeFrame(new Frame.Peer(new BytesReader(new byte[100_000])));
+        byte[] big = FrameCodecTest.encodeFrame(new Frame.Peer(new BytesReader(new byte[100_000])));
         EmbeddedChannel other = new EmbeddedChannel(new FrameEncoder(), new FrameDecoder(1000));
         other.writeInbound(Unpooled.wrappedBuffer(big));
         assertThat(other.isOpen()).isFalse();
@@ -128,8 +128,8 @@ class FrameDecoderTest {
     @Test
     void preEncodedFramesAreWrittenAsOneBuffer() throws Exception {
         BytesWriter out = new BytesWriter();
-        Frames.write(out, new Frame.Answer(1, new Response.Ok()));
-        Frames.write(out, new Frame.Answer(2, new Response.Ok()));
+        FrameCodec.write(out, new Frame.Answer(1, new Response.Ok()));
+        FrameCodec.write(out, new Frame.Answer(2, new Response.Ok()));
         byte[] expected = out.toBytes();
         channel.writeOutbound(out);
         ByteBuf bytes = channel.readOutbound();
@@ -144,6 +144,6 @@ class FrameDecoderTest {
         byte[] array = new byte[bytes.readableBytes()];
         bytes.readBytes(array);
         bytes.release();
-        return Frames.read(array, 8, Frames.readBodyLength(array, 0, Limits.MAX_FRAME_BYTES));
+        return FrameCodec.read(array, 8, FrameCodec.readBodyLength(array, 0, Limits.MAX_FRAME_BYTES));
     }
 }

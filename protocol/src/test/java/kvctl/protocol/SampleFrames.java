@@ -51,10 +51,10 @@ final class SampleFrames {
         }
         requests.addAll(List.of(
                 new Request.Scan(random.nextInt(Limits.MAX_SHARDS), randomBytes(), randomBytes(), randomInt()),
-                new Request.ReadAs(new Request.Get(randomBytes()), randomFreshness()),
+                new Request.ReadAs(new Request.Get(randomBytes()), randomReadConsistency()),
                 new Request.ReadAs(
                         new Request.Scan(random.nextInt(Limits.MAX_SHARDS), randomBytes(), randomBytes(), randomInt()),
-                        randomFreshness()),
+                        randomReadConsistency()),
                 new Request.AckBy(new Request.Append(requestId(), randomBytes(), randomBytes()), Ack.LEADER),
                 new Request.AckBy(new Request.Delete(requestId(), randomBytes()), Ack.QUORUM),
                 new Request.ReadView(random.nextInt(Limits.MAX_SHARDS), random.nextLong(), randomBytes()),
@@ -79,7 +79,7 @@ final class SampleFrames {
                 new Request.GetStatus(),
                 new Request.TransferLeadership(randomInt(), randomInt()),
                 new Request.Reconfigure(
-                        randomLong(), random.nextLong(), randomLong(), random.nextBoolean(), randomJoinChange()),
+                        randomLong(), random.nextLong(), randomLong(), random.nextBoolean(), randomAddGroupChange()),
                 new Request.Reconfigure(
                         randomLong(), randomLong(), 0, false, new Change.Leave(List.of(randomText(), randomText()))),
                 new Request.Reconfigure(
@@ -98,7 +98,7 @@ final class SampleFrames {
                 new Request.Explain(random.nextLong(), new Request.Get(randomBytes())),
                 new Request.Explain(random.nextLong(), new Request.Append(requestId(), randomBytes(), randomBytes())),
                 new Request.GetWay(random.nextLong()),
-                new Request.InjectFault(randomText(), randomText(), faults(), randomLong(), random.nextLong()),
+                new Request.InjectFault(randomText(), randomText(), faultRules(), randomLong(), random.nextLong()),
                 new Request.HealFaults(randomText()),
                 new Request.GetVitals(),
                 new Request.NoteBackup(),
@@ -170,8 +170,8 @@ final class SampleFrames {
                         randomLong(),
                         randomLong(),
                         List.of(new Way.Step(randomText(), randomInt(), randomLong())))),
-                new Response.Reconfigured(configuration(), configuration(), randomText()),
-                new Response.ConfigurationReply(configuration(), random.nextInt(Limits.MAX_SHARDS)),
+                new Response.Reconfigured(clusterConfiguration(), clusterConfiguration(), randomText()),
+                new Response.ConfigurationReply(clusterConfiguration(), random.nextInt(Limits.MAX_SHARDS)),
                 new Response.VitalsReply(new Vitals(
                         randomLong(),
                         randomLong(),
@@ -217,7 +217,7 @@ final class SampleFrames {
     }
 
     /** Returns one fault rule of each type. */
-    List<Fault> faults() {
+    List<Fault> faultRules() {
         int from = 1 + randomInt() / 2;
         int to = from + 1;
         int probability = 1 + random.nextInt(Fault.CERTAIN);
@@ -239,12 +239,12 @@ final class SampleFrames {
     }
 
     private List<FaultStatus.Rule> faultRulesWithCounters() {
-        return faults().stream()
+        return faultRules().stream()
                 .map(fault -> new FaultStatus.Rule(fault, randomLong(), randomLong()))
                 .toList();
     }
 
-    private Freshness randomFreshness() {
+    private Freshness randomReadConsistency() {
         return new Freshness(randomConsistencyLevel(), random.nextBoolean(), randomLong(), randomLong());
     }
 
@@ -252,12 +252,12 @@ final class SampleFrames {
         return Freshness.Level.values()[random.nextInt(Freshness.Level.values().length)];
     }
 
-    private Change randomJoinChange() {
+    private Change randomAddGroupChange() {
         return new Change.Join(
                 List.of(new Change.NewGroup(randomText(), List.of(randomInt(), randomInt()), randomInt())));
     }
 
-    private Configuration configuration() {
+    private Configuration clusterConfiguration() {
         int[] shardGroups = new int[1 + random.nextInt(40)];
         for (int i = 0; i < shardGroups.length; i++) {
             shardGroups[i] = randomInt();

@@ -42,7 +42,7 @@ public interface CompletionCallback {
         }
 
         /** Returns true if the proposal has not been applied and never will be. */
-        public boolean isDefinite() {
+        public boolean isDefinitelyNotApplied() {
             return definite;
         }
     }

@@ -13,14 +13,14 @@ import java.util.Objects;
  * @param kind the entry type
  * @param command the state machine command or the serialized {@link Members}; empty for a no-op
  */
-public record Entry(long index, long term, Kind kind, byte[] command) {
+public record Entry(long index, long term, EntryKind kind, byte[] command) {
     /** The memory and network overhead of a log entry in addition to its command. All byte limits include it. */
     public static final int OVERHEAD_BYTES = 32;
 
     private static final byte[] EMPTY_COMMAND = new byte[0];
 
     /** The type of a log entry. The codes are stored on disk and sent to peers, so they must never be reused. */
-    public enum Kind {
+    public enum EntryKind {
         /** The empty entry that a new leader appends at the start of its term (paper §8, HAZARDS R3). */
         NOOP(0),
         /** A client command that is applied to the state machine. */
@@ -30,7 +30,7 @@ public record Entry(long index, long term, Kind kind, byte[] command) {
 
         private final int code;
 
-        Kind(int code) {
+        EntryKind(int code) {
             this.code = code;
         }
 
@@ -43,7 +43,7 @@ public record Entry(long index, long term, Kind kind, byte[] command) {
          *
          * @throws IllegalArgumentException if the code is unknown
          */
-        public static Kind fromCode(int code) {
+        public static EntryKind fromCode(int code) {
             return switch (code) {
                 case 0 -> NOOP;
                 case 1 -> COMMAND;
@@ -59,15 +59,15 @@ public record Entry(long index, long term, Kind kind, byte[] command) {
     }
 
     public static Entry noop(long index, long term) {
-        return new Entry(index, term, Kind.NOOP, EMPTY_COMMAND);
+        return new Entry(index, term, EntryKind.NOOP, EMPTY_COMMAND);
     }
 
-    public static Entry command(long index, long term, byte[] command) {
-        return new Entry(index, term, Kind.COMMAND, command);
+    public static Entry ofCommand(long index, long term, byte[] command) {
+        return new Entry(index, term, EntryKind.COMMAND, command);
     }
 
-    public static Entry members(long index, long term, Members members) {
-        return new Entry(index, term, Kind.MEMBERS, members.toBytes());
+    public static Entry ofMembership(long index, long term, Members members) {
+        return new Entry(index, term, EntryKind.MEMBERS, members.toBytes());
     }
 
     boolean hasSameContent(Entry other) {

@@ -8,7 +8,7 @@ import java.util.ArrayDeque;
  */
 final class FollowerProgress {
     /** How the leader replicates its log to the follower. */
-    enum Mode {
+    enum ReplicationMode {
         /** The point where the follower's log matches is unknown, so the leader sends one message at a time. */
         PROBE,
         /** The follower's log matches, so the leader pipelines messages without waiting for replies. */
@@ -24,7 +24,7 @@ final class FollowerProgress {
     final int nodeId;
     private final ArrayDeque<InflightAppend> inflight = new ArrayDeque<>();
     private long inflightBytes;
-    Mode mode = Mode.PROBE;
+    ReplicationMode mode = ReplicationMode.PROBE;
     long nextIndex;
     long matchIndex;
     /**
@@ -90,12 +90,12 @@ final class FollowerProgress {
     }
 
     /** Returns true if the follower counts toward quorums and has replied within an election timeout. */
-    boolean isActiveInQuorum(long nowMs, RaftConfig config) {
+    boolean isResponsiveAndCountsInQuorum(long nowMs, RaftConfig config) {
         return countsInQuorum() && isResponsive(nowMs, config);
     }
 
     /** Returns the follower's match index for commit decisions, which is 0 while it does not count toward quorums. */
-    long quorumMatchIndex() {
+    long matchIndexForCommit() {
         return countsInQuorum() ? matchIndex : 0;
     }
 
@@ -103,7 +103,7 @@ final class FollowerProgress {
      * Resets the match index after the follower reports that it lost acknowledged entries, and excludes it from quorums
      * until it reaches {@code leaderLastIndex} (HAZARDS S7).
      */
-    void onEntriesLost(long leaderLastIndex) {
+    void onAckedEntriesLost(long leaderLastIndex) {
         matchIndex = 0;
         eligibleFromIndex = leaderLastIndex;
     }
@@ -130,18 +130,18 @@ final class FollowerProgress {
         }
     }
 
-    void becomeProbe(long index) {
-        resetMode(Mode.PROBE);
+    void enterProbeMode(long index) {
+        resetToMode(ReplicationMode.PROBE);
         nextIndex = Math.max(index, matchIndex + 1);
     }
 
-    void becomeReplicate() {
-        resetMode(Mode.REPLICATE);
+    void enterReplicateMode() {
+        resetToMode(ReplicationMode.REPLICATE);
         nextIndex = matchIndex + 1;
     }
 
-    void becomeSnapshot(long newTransferId) {
-        resetMode(Mode.SNAPSHOT);
+    void enterSnapshotMode(long newTransferId) {
+        resetToMode(ReplicationMode.SNAPSHOT);
         transferId = newTransferId;
     }
 
@@ -149,7 +149,7 @@ final class FollowerProgress {
      * Returns true if the follower is responsive and has either requested the next snapshot chunk or left the last one
      * unacknowledged for an election timeout.
      */
-    boolean isChunkDue(long nowMs, RaftConfig config) {
+    boolean isSnapshotChunkDue(long nowMs, RaftConfig config) {
         return isResponsive(nowMs, config) && (!awaitingReply || nowMs - chunkSentMs >= config.electionTimeoutMinMs());
     }
 
@@ -158,7 +158,7 @@ final class FollowerProgress {
         return nowMs - lastContactMs < config.electionTimeoutMaxMs();
     }
 
-    void onChunkSent(long nowMs, long round) {
+    void onSnapshotChunkSent(long nowMs, long round) {
         markAwaitingReply(round);
         chunkSentMs = nowMs;
     }
@@ -168,7 +168,7 @@ final class FollowerProgress {
         requestRound = round;
     }
 
-    private void resetMode(Mode newMode) {
+    private void resetToMode(ReplicationMode newMode) {
         mode = newMode;
         awaitingReply = false;
         inflight.clear();

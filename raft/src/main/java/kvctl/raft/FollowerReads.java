@@ -115,7 +115,7 @@ final class FollowerReads {
      * none is due.
      */
     @Nullable
-    ReadIndex pollRequest(long nowMs) {
+    ReadIndex pollReadIndexRequest(long nowMs) {
         if (!queuedReads.isEmpty()) {
             if (token == 0) {
                 firstToken = 1 + random.nextLong(MAX_FIRST_TOKEN);

@@ -101,14 +101,14 @@ final class LeaderState {
             // Entries from earlier terms also count toward the limit on uncommitted bytes (HAZARDS A1).
             uncommittedBytes += log.get(index).sizeBytes();
         }
-        switchToMembers(log.members(), nowMs);
+        switchToMembership(log.members(), nowMs);
     }
 
     /**
      * Returns true if a heartbeat is due, and if so schedules the next one. Heartbeats are aligned to multiples of the
      * heartbeat interval, so that the heartbeats of all groups on a node share network frames.
      */
-    boolean pollHeartbeatDue(long nowMs) {
+    boolean rescheduleHeartbeatIfDue(long nowMs) {
         boolean due = nowMs >= heartbeatDueMs;
         if (due) {
             heartbeatDueMs = nowMs - Math.floorMod(nowMs, config.heartbeatMs()) + config.heartbeatMs();
@@ -116,10 +116,11 @@ final class LeaderState {
         return due;
     }
 
-    List<RaftStatus.Peer> followerStatuses() {
-        List<RaftStatus.Peer> peers = new ArrayList<>(followers.size());
+    List<RaftStatus.FollowerStatus> followerStatuses() {
+        List<RaftStatus.FollowerStatus> peers = new ArrayList<>(followers.size());
         for (FollowerProgress p : followers) {
-            peers.add(new RaftStatus.Peer(p.nodeId, p.matchIndex, p.nextIndex, p.mode.toString(), p.lastContactMs));
+            peers.add(new RaftStatus.FollowerStatus(
+                    p.nodeId, p.matchIndex, p.nextIndex, p.mode.toString(), p.lastContactMs));
         }
         return List.copyOf(peers);
     }
@@ -137,7 +138,7 @@ final class LeaderState {
     // --- membership changes ---
 
     /** Switches to a new membership configuration by updating the quorum and the set of tracked followers. */
-    private void switchToMembers(Members members, long nowMs) {
+    private void switchToMembership(Members members, long nowMs) {
         quorum = members.quorum();
         isVoter = quorum.nodeIds().contains(config.nodeId());
         TreeSet<Integer> nodeIds = members.nodeIds();
@@ -159,7 +160,9 @@ final class LeaderState {
     }
 
     private boolean isMembershipStable(long commitIndex) {
-        return commitIndex >= noopIndex && commitIndex >= log.memberHistory().latestIndex() && transferTarget == 0;
+        return commitIndex >= noopIndex
+                && commitIndex >= log.membershipHistory().latestIndex()
+                && transferTarget == 0;
     }
 
     /**
@@ -167,20 +170,20 @@ final class LeaderState {
      * and so knows that it is a member. Until then it grants no votes, and a group that needed those votes could never
      * elect a leader again.
      */
-    boolean areNewVotersReady(Members next) {
-        long membersIndex = log.memberHistory().latestIndex();
+    boolean doNewVotersKnowTheyAreMembers(Members next) {
+        long membersIndex = log.membershipHistory().latestIndex();
         return next.quorum().voters().stream()
                 .filter(nodeId -> !quorum.voters().contains(nodeId))
                 .map(this::progressOf)
-                .allMatch(progress -> progress != null && progress.quorumMatchIndex() >= membersIndex);
+                .allMatch(progress -> progress != null && progress.matchIndexForCommit() >= membersIndex);
     }
 
     /** Appends a configuration entry, which takes effect immediately (HAZARDS M3), and returns its index. */
-    long appendMembers(Members next, long nowMs) {
-        Entry entry = Entry.members(log.lastIndex() + 1, term, next);
+    long appendMembershipEntry(Members next, long nowMs) {
+        Entry entry = Entry.ofMembership(log.lastIndex() + 1, term, next);
         log.append(entry);
         onEntryAppended(entry);
-        switchToMembers(next, nowMs);
+        switchToMembership(next, nowMs);
         return entry.index();
     }
 
@@ -194,7 +197,7 @@ final class LeaderState {
 
     private void finishMembershipChange(long nowMs) {
         if (log.members().isJoint()) {
-            appendMembers(log.members().leaveJointConsensus(), nowMs);
+            appendMembershipEntry(log.members().leaveJointConsensus(), nowMs);
         } else {
             startLeadershipTransfer(chooseSuccessor(nowMs), nowMs);
         }
@@ -203,8 +206,8 @@ final class LeaderState {
     /** Returns the responsive voter with the highest match index, or 0 if there is none. */
     private int chooseSuccessor(long nowMs) {
         return followers.stream()
-                .filter(progress ->
-                        quorum.voters().contains(progress.nodeId) && progress.isActiveInQuorum(nowMs, config))
+                .filter(progress -> quorum.voters().contains(progress.nodeId)
+                        && progress.isResponsiveAndCountsInQuorum(nowMs, config))
                 .max(Comparator.comparingLong(progress -> progress.matchIndex))
                 .map(progress -> progress.nodeId)
                 .orElse(HardState.NO_NODE);
@@ -220,26 +223,26 @@ final class LeaderState {
         if (Collections.disjoint(after.voters(), quorum.voters())) {
             risks.add(MembershipRisk.ALL_VOTERS_REPLACED);
         }
-        if (!after.isReached(nodeId -> isActiveMember(nodeId, nowMs))) {
+        if (!after.isReached(nodeId -> isSelfOrResponsiveMember(nodeId, nowMs))) {
             risks.add(MembershipRisk.QUORUM_UNRESPONSIVE);
         }
         if (!after.voters().stream()
-                .allMatch(nodeId -> quorum.voters().contains(nodeId) || isCaughtUp(nodeId, commitIndex))) {
+                .allMatch(nodeId -> quorum.voters().contains(nodeId) || isFollowerCaughtUp(nodeId, commitIndex))) {
             risks.add(MembershipRisk.NEW_VOTER_LAGGING);
         }
         return risks;
     }
 
-    private boolean isActiveMember(int nodeId, long nowMs) {
+    private boolean isSelfOrResponsiveMember(int nodeId, long nowMs) {
         FollowerProgress progress = progressOf(nodeId);
-        return nodeId == config.nodeId() || progress != null && progress.isActiveInQuorum(nowMs, config);
+        return nodeId == config.nodeId() || progress != null && progress.isResponsiveAndCountsInQuorum(nowMs, config);
     }
 
-    private boolean isCaughtUp(int nodeId, long commitIndex) {
+    private boolean isFollowerCaughtUp(int nodeId, long commitIndex) {
         FollowerProgress progress = progressOf(nodeId);
         return progress != null
                 && progress.countsInQuorum()
-                && progress.mode == FollowerProgress.Mode.REPLICATE
+                && progress.mode == FollowerProgress.ReplicationMode.REPLICATE
                 && progress.nextIndex > commitIndex;
     }
 
@@ -271,8 +274,8 @@ final class LeaderState {
      */
     long committableIndex() {
         long index = quorum.highestValueReachedByQuorum(nodeId -> nodeId == config.nodeId()
-                ? log.savedIndex()
-                : progressOf(nodeId).quorumMatchIndex());
+                ? log.lastSavedIndex()
+                : progressOf(nodeId).matchIndexForCommit());
         return index >= noopIndex ? index : 0;
     }
 
@@ -298,12 +301,13 @@ final class LeaderState {
         int before = out.size();
         for (FollowerProgress progress : followers) {
             boolean sent = switch (progress.mode) {
-                case PROBE -> maybeSendProbe(progress, commitIndex, out);
+                case PROBE -> maybeSendLogProbe(progress, commitIndex, out);
                 case REPLICATE -> sendPipelinedEntries(progress, commitIndex, out);
                 case SNAPSHOT -> false;
             };
-            if (progress.mode == FollowerProgress.Mode.SNAPSHOT && progress.isChunkDue(nowMs, config)) {
-                progress.onChunkSent(nowMs, round);
+            if (progress.mode == FollowerProgress.ReplicationMode.SNAPSHOT
+                    && progress.isSnapshotChunkDue(nowMs, config)) {
+                progress.onSnapshotChunkSent(nowMs, round);
                 chunks.add(
                         new SnapshotChunkRequest(progress.nodeId, progress.transferId, progress.transferOffset, round));
             }
@@ -328,8 +332,8 @@ final class LeaderState {
      * probe repeats the last entry that is expected to match, because two diverged logs can have equal terms but
      * different entries (HAZARDS D20).
      */
-    private boolean maybeSendProbe(FollowerProgress progress, long commitIndex, List<OutgoingMessage> out) {
-        if (maybeStartSnapshot(progress) || progress.awaitingReply) {
+    private boolean maybeSendLogProbe(FollowerProgress progress, long commitIndex, List<OutgoingMessage> out) {
+        if (maybeStartSnapshotTransfer(progress) || progress.awaitingReply) {
             return false;
         }
         progress.markAwaitingReply(round);
@@ -343,7 +347,7 @@ final class LeaderState {
     private boolean sendPipelinedEntries(FollowerProgress progress, long commitIndex, List<OutgoingMessage> out) {
         boolean sent = false;
         while (progress.nextIndex <= log.lastIndex()
-                && !maybeStartSnapshot(progress)
+                && !maybeStartSnapshotTransfer(progress)
                 && !progress.isInflightWindowFull(config.limits())) {
             AppendEntries append = createAppendEntries(
                     progress.nextIndex, commitIndex, config.limits().maxMessageBytes());
@@ -358,11 +362,11 @@ final class LeaderState {
         return sent;
     }
 
-    private boolean maybeStartSnapshot(FollowerProgress progress) {
+    private boolean maybeStartSnapshotTransfer(FollowerProgress progress) {
         if (progress.nextIndex >= log.firstIndex()) {
             return false;
         }
-        progress.becomeSnapshot(++lastSnapshotTransferId);
+        progress.enterSnapshotMode(++lastSnapshotTransferId);
         return true;
     }
 
@@ -371,14 +375,15 @@ final class LeaderState {
      * index is 0, which matches every log.
      */
     private AppendEntries createHeartbeat(FollowerProgress progress, long commitIndex) {
-        boolean isKnown = progress.mode == FollowerProgress.Mode.REPLICATE && progress.nextIndex >= log.firstIndex();
+        boolean isKnown =
+                progress.mode == FollowerProgress.ReplicationMode.REPLICATE && progress.nextIndex >= log.firstIndex();
         return createAppendEntries(isKnown ? progress.nextIndex : 1, commitIndex, 0);
     }
 
     private AppendEntries createAppendEntries(long nextIndex, long commitIndex, int maxBytes) {
         long prevLogIndex = nextIndex - 1;
         List<Entry> entries = maxBytes == 0 ? List.of() : log.slice(nextIndex, log.lastIndex(), maxBytes);
-        long prevLogTerm = prevLogIndex == 0 ? 0 : log.term(prevLogIndex);
+        long prevLogTerm = prevLogIndex == 0 ? 0 : log.termAt(prevLogIndex);
         return new AppendEntries(
                 term, config.nodeId(), prevLogIndex, prevLogTerm, entries, commitIndex, log.lastIndex(), round);
     }
@@ -411,13 +416,14 @@ final class LeaderState {
         if (reply.success()) {
             handleAppendSuccess(progress, reply);
         } else if (reply.matchIndex() < progress.matchIndex && reply.round() > progress.matchedRound) {
-            progress.onEntriesLost(log.lastIndex());
-            progress.becomeProbe(reply.matchIndex() + 1);
-        } else if (progress.mode != FollowerProgress.Mode.SNAPSHOT && reply.conflictIndex() < progress.nextIndex) {
+            progress.onAckedEntriesLost(log.lastIndex());
+            progress.enterProbeMode(reply.matchIndex() + 1);
+        } else if (progress.mode != FollowerProgress.ReplicationMode.SNAPSHOT
+                && reply.conflictIndex() < progress.nextIndex) {
             long last = log.lastIndexWithTermAtMost(reply.conflictIndex(), reply.conflictTerm());
-            boolean inLog = reply.conflictIndex() >= log.logStart().index() && log.term(last) <= reply.conflictTerm();
+            boolean inLog = reply.conflictIndex() >= log.logStart().index() && log.termAt(last) <= reply.conflictTerm();
             // If the logs can match only before the start of the leader's log, the follower is sent a snapshot.
-            progress.becomeProbe(inLog ? last + 1 : log.logStart().index());
+            progress.enterProbeMode(inLog ? last + 1 : log.logStart().index());
         }
     }
 
@@ -431,12 +437,12 @@ final class LeaderState {
         };
         progress.updateMatchIndex(index);
         if (caughtUp) {
-            progress.becomeReplicate();
-        } else if (progress.mode == FollowerProgress.Mode.SNAPSHOT && index >= progress.snapshotIndex) {
+            progress.enterReplicateMode();
+        } else if (progress.mode == FollowerProgress.ReplicationMode.SNAPSHOT && index >= progress.snapshotIndex) {
             // The follower has installed this snapshot, but it needs a newer one because the leader has compacted its
             // log further in the meantime.
-            progress.becomeSnapshot(++lastSnapshotTransferId);
-        } else if (progress.mode == FollowerProgress.Mode.PROBE && reply.round() > progress.requestRound) {
+            progress.enterSnapshotMode(++lastSnapshotTransferId);
+        } else if (progress.mode == FollowerProgress.ReplicationMode.PROBE && reply.round() > progress.requestRound) {
             // The follower answered a later heartbeat round, so the AppendEntries that probed for its log position was
             // lost.
             progress.awaitingReply = false;
@@ -444,11 +450,11 @@ final class LeaderState {
     }
 
     void handleInstallSnapshotReply(FollowerProgress progress, long transferId, long nextOffset, long replyRound) {
-        if (progress.mode != FollowerProgress.Mode.SNAPSHOT || progress.transferId != transferId) {
+        if (progress.mode != FollowerProgress.ReplicationMode.SNAPSHOT || progress.transferId != transferId) {
             return;
         }
         if (nextOffset == 0) {
-            progress.becomeSnapshot(++lastSnapshotTransferId);
+            progress.enterSnapshotMode(++lastSnapshotTransferId);
         }
         if (nextOffset != 0 && nextOffset <= progress.transferOffset && replyRound < progress.requestRound) {
             return; // Ignore a delayed reply to an earlier snapshot chunk (HAZARDS A5).
@@ -462,11 +468,11 @@ final class LeaderState {
      * follower may be busy storing what it has received. After a long one the transfer is aborted, because an open
      * snapshot pins disk space (HAZARDS S6, A1).
      */
-    boolean isSendingSnapshotTo(int nodeId, long nowMs) {
+    boolean shouldKeepSnapshotTransferOpen(int nodeId, long nowMs) {
         FollowerProgress progress = progressOf(nodeId);
         long maxIdleMs = SNAPSHOT_MAX_IDLE_TIMEOUTS * (long) config.electionTimeoutMaxMs();
         return progress != null
-                && progress.mode == FollowerProgress.Mode.SNAPSHOT
+                && progress.mode == FollowerProgress.ReplicationMode.SNAPSHOT
                 && nowMs - progress.lastContactMs < maxIdleMs;
     }
 
@@ -476,7 +482,7 @@ final class LeaderState {
     void restartSnapshotTransfer(int nodeId, long transferId) {
         FollowerProgress progress = progressOf(nodeId);
         if (progress != null && progress.transferId == transferId) {
-            progress.becomeSnapshot(++lastSnapshotTransferId);
+            progress.enterSnapshotMode(++lastSnapshotTransferId);
         }
     }
 
@@ -615,7 +621,7 @@ final class LeaderState {
 
     /** Returns false if no quorum has replied within an election timeout (CheckQuorum, thesis §6.2). */
     boolean isQuorumActive(long nowMs) {
-        return quorum.isReached(nodeId -> isActiveMember(nodeId, nowMs));
+        return quorum.isReached(nodeId -> isSelfOrResponsiveMember(nodeId, nowMs));
     }
 
     /**

@@ -54,7 +54,7 @@ public record Members(List<Member> voters, List<Member> outgoing, List<Member> l
      */
     public Members withLearner(int nodeId, long replicaId) {
         checkChangePrecondition(!nodeIds().contains(nodeId), nodeId, "is already a member");
-        return new Members(voters, outgoing, copyAndAdd(learners, new Member(nodeId, replicaId)));
+        return new Members(voters, outgoing, copyWithMember(learners, new Member(nodeId, replicaId)));
     }
 
     /**
@@ -65,7 +65,7 @@ public record Members(List<Member> voters, List<Member> outgoing, List<Member> l
     public Members withLearnerPromoted(int nodeId) {
         Member learner = findByNodeId(learners, nodeId);
         checkChangePrecondition(learner != null, nodeId, "is not a learner");
-        return new Members(copyAndAdd(voters, learner), outgoing, copyWithoutNode(learners, nodeId));
+        return new Members(copyWithMember(voters, learner), outgoing, copyWithoutNode(learners, nodeId));
     }
 
     /**
@@ -124,7 +124,7 @@ public record Members(List<Member> voters, List<Member> outgoing, List<Member> l
                 .orElse(null);
     }
 
-    private static List<Member> copyAndAdd(List<Member> members, Member added) {
+    private static List<Member> copyWithMember(List<Member> members, Member added) {
         List<Member> all = new ArrayList<>(members);
         all.add(added);
         return all;
@@ -140,7 +140,7 @@ public record Members(List<Member> voters, List<Member> outgoing, List<Member> l
      *
      * @throws IllegalArgumentException if a node would have two replicas during the transition
      */
-    Members transitionTo(Members next) {
+    Members transitionConfigurationFor(Members next) {
         Members step = next.voters.equals(voters) ? next : new Members(next.voters, voters, next.learners);
         for (Member old : step.outgoing) {
             boolean isReplaced = !next.contains(old) && next.nodeIds().contains(old.nodeId());
@@ -172,7 +172,7 @@ public record Members(List<Member> voters, List<Member> outgoing, List<Member> l
 
     /** Returns the member on the given node, or null if there is none. */
     @Nullable
-    Member member(int nodeId) {
+    Member memberOnNode(int nodeId) {
         for (List<Member> each : List.of(voters, outgoing, learners)) {
             if (findByNodeId(each, nodeId) != null) {
                 return findByNodeId(each, nodeId);

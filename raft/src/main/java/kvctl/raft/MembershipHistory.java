@@ -54,8 +54,8 @@ final class MembershipHistory {
         return byIndex.tailMap(byIndex.floorKey(index)).values().stream().anyMatch(predicate);
     }
 
-    void append(Entry entry) {
-        if (entry.kind() == Entry.Kind.MEMBERS) {
+    void recordIfMembershipEntry(Entry entry) {
+        if (entry.kind() == Entry.EntryKind.MEMBERS) {
             putConfiguration(entry.index(), Members.fromBytes(entry.command()));
         }
     }
@@ -77,7 +77,7 @@ final class MembershipHistory {
      *
      * @param members the configuration as of {@code index}, or null to use the initial configuration
      */
-    void resetUpTo(long index, @Nullable Members members) {
+    void replaceHistoryUpTo(long index, @Nullable Members members) {
         byIndex.headMap(index, true).clear();
         byIndex.put(index, members == null ? initialMembers : members);
         refreshLatest();

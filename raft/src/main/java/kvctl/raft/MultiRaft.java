@@ -32,12 +32,12 @@ public final class MultiRaft {
     private static final int MAX_OUTGOING_SNAPSHOTS = 4;
 
     private final int nodeId;
-    private final Store store;
+    private final RaftStore store;
     private final Outbox outbox;
     private final TreeMap<Integer, Replica> replicas = new TreeMap<>();
-    private final List<Store.StateUpdate> saves = new ArrayList<>();
+    private final List<RaftStore.RaftStateUpdate> saves = new ArrayList<>();
 
-    public MultiRaft(int nodeId, Store store, Outbox outbox) {
+    public MultiRaft(int nodeId, RaftStore store, Outbox outbox) {
         this.nodeId = nodeId;
         this.store = store;
         this.outbox = outbox;
@@ -61,7 +61,7 @@ public final class MultiRaft {
             ElectionTimeoutSource jitter,
             long nowMs) {
         Invariant.check(config.nodeId() == nodeId, "replica belongs to this node", config.nodeId(), nodeId);
-        Store.RestoredState restored = store.restore(groupId);
+        RaftStore.RestoredState restored = store.loadRaftState(groupId);
         boolean isInitialMember = config.voters().contains(nodeId);
         Invariant.check(
                 isInitialMember || restored.replicaId() != 0, "a joining replica has a replica id", groupId, nodeId);
@@ -123,7 +123,7 @@ public final class MultiRaft {
      * Requests a linearizable read on the leader. The callback completes once the group's state machine may be read, or
      * fails with the reason.
      */
-    public void read(int groupId, CompletionCallback callback) {
+    public void readLinearizableOnLeader(int groupId, CompletionCallback callback) {
         Replica replica = replicas.get(groupId);
         if (replica == null) {
             callback.onFailure(CompletionCallback.Failure.NOT_LEADER);
@@ -133,10 +133,10 @@ public final class MultiRaft {
     }
 
     /**
-     * Requests a linearizable read like {@link #read}, but also works on a follower, which obtains a read index from
+     * Requests a linearizable read like {@link #readLinearizableOnLeader}, but also works on a follower, which obtains a read index from
      * its leader.
      */
-    public void readOnAnyReplica(int groupId, CompletionCallback callback) {
+    public void readLinearizableOnAnyReplica(int groupId, CompletionCallback callback) {
         Replica replica = replicas.get(groupId);
         if (replica == null) {
             callback.onFailure(CompletionCallback.Failure.TOO_OLD);
@@ -146,7 +146,7 @@ public final class MultiRaft {
     }
 
     /**
-     * Requests a linearizable read like {@link #read}, but relies on the leader lease instead of contacting followers.
+     * Requests a linearizable read like {@link #readLinearizableOnLeader}, but relies on the leader lease instead of contacting followers.
      * The lease is valid if a majority heard from this leader too recently to have voted for another one. This assumes
      * that no clock runs more than {@value ReadFreshness#MAX_CLOCK_DRIFT_PERCENT}% slower than another (HAZARDS C6).
      *
@@ -263,10 +263,10 @@ public final class MultiRaft {
         for (Replica replica : replicas.values()) {
             replica.raft.tick(nowMs);
             replica.ready = replica.raft.collectReady(nowMs);
-            replica.reads.advanceFollowerReads(replica.ready, nowMs);
+            replica.reads.processPendingFollowerReads(replica.ready, nowMs);
             send(replica, replica.ready.beforeSave());
             for (Ready.SnapshotChunkRequest request : replica.ready.chunks()) {
-                Message chunk = replica.hasOutgoingSnapshot(request.to()) || !isSnapshotLimitReached()
+                Message chunk = replica.hasOutgoingSnapshot(request.to()) || !isOutgoingSnapshotLimitReached()
                         ? replica.nextSnapshotMessage(request)
                         : null;
                 if (chunk != null) {
@@ -279,9 +279,9 @@ public final class MultiRaft {
         }
     }
 
-    private boolean isSnapshotLimitReached() {
+    private boolean isOutgoingSnapshotLimitReached() {
         return replicas.values().stream()
-                        .mapToLong(Replica::activeSnapshotCount)
+                        .mapToLong(Replica::activeSnapshotTransferCount)
                         .sum()
                 >= MAX_OUTGOING_SNAPSHOTS;
     }
@@ -311,7 +311,7 @@ public final class MultiRaft {
             if (replica.ready.save() != null && replica.ready.save().snapshot() != null) {
                 replica.loadMembers();
             }
-            replica.raft.onSaved();
+            replica.raft.onStateSaved();
             send(replica, replica.ready.afterSave());
             if (replica.finishingRecovery) {
                 replica.finishingRecovery = false;
@@ -320,13 +320,13 @@ public final class MultiRaft {
                 // Persist the end of recovery before the replica votes or counts toward quorums again. Otherwise a
                 // crash would put the replica back into recovery, possibly at the same time as another replica.
                 replica.finishingRecovery = true;
-                store.markRecovered(replica.groupId);
+                store.markReplicaRecovered(replica.groupId);
             }
         }
         applyCommittedEntries();
         for (Replica replica : replicas.values()) {
-            replica.completeCallbacks();
-            replica.closeStaleSnapshots(nowMs);
+            replica.completeReadsAndProposals();
+            replica.closeStaleSnapshotTransfers(nowMs);
             replica.maybeCompactLog();
         }
     }
@@ -358,7 +358,7 @@ public final class MultiRaft {
         for (Replica replica : replicas.values()) {
             long replicaDeadlineMs = replica.hasPendingWork()
                     ? Long.MIN_VALUE
-                    : Math.min(replica.raft.nextDeadlineMs(), replica.reads.nextDeadlineMs());
+                    : Math.min(replica.raft.nextHeartbeatOrElectionMs(), replica.reads.nextFollowerReadDeadlineMs());
             deadlineMs = Math.min(deadlineMs, replicaDeadlineMs);
         }
         return deadlineMs;
@@ -395,13 +395,13 @@ public final class MultiRaft {
      * Returns true if this node is the group's leader and has applied an entry of its own term, and therefore all
      * entries from earlier terms.
      */
-    public boolean isLeaderReady(int groupId) {
+    public boolean isLeaderWithNoopApplied(int groupId) {
         Replica replica = replicas.get(groupId);
-        return replica != null && replica.isLeaderReady();
+        return replica != null && replica.isLeaderWithNoopApplied();
     }
 
     /** Returns the last {@code maxCount} runs of consecutive same-term entries in the group's log, oldest first. */
-    public List<RaftStatus.TermRun> lastTermRuns(int groupId, int maxCount) {
+    public List<RaftStatus.TermRun> lastLogTermRanges(int groupId, int maxCount) {
         return replicas.get(groupId).raft.log.lastTermRuns(maxCount);
     }
 
@@ -412,7 +412,7 @@ public final class MultiRaft {
     }
 
     /** Returns a copy of the current Raft state of the group's local replica. */
-    public RaftStatus status(int groupId) {
+    public RaftStatus replicaStatus(int groupId) {
         return replicas.get(groupId).status();
     }
 }

@@ -66,7 +66,7 @@ final class Raft {
 
     // Pending output for the next Ready: the state to persist and the messages to send in this event-loop iteration.
     private HardState savedHardState;
-    private Store.@Nullable LogStart newLogStart;
+    private RaftStore.@Nullable LogStart newLogStart;
     private StateMachine.@Nullable SnapshotSink pendingSnapshot;
     private List<OutgoingMessage> afterSave = new ArrayList<>();
 
@@ -78,7 +78,7 @@ final class Raft {
     Raft(
             int groupId,
             RaftConfig config,
-            Store.RestoredState restored,
+            RaftStore.RestoredState restored,
             long lastApplied,
             ElectionTimeoutSource jitter,
             long nowMs) {
@@ -163,23 +163,23 @@ final class Raft {
     }
 
     /** Returns the time of the next heartbeat on a leader, or the election deadline otherwise. */
-    long nextDeadlineMs() {
+    long nextHeartbeatOrElectionMs() {
         return role == Role.LEADER ? leaderState.heartbeatDueMs : electionTimer.deadlineMs();
     }
 
     /**
-     * Appends a command to the leader's log and returns its index. The caller must have called {@link #checkProposal}
+     * Appends a command to the leader's log and returns its index. The caller must have called {@link #findProposalRejectionReason}
      * first.
      */
     long propose(byte[] command) {
-        Entry entry = Entry.command(log.lastIndex() + 1, currentTerm, command);
+        Entry entry = Entry.ofCommand(log.lastIndex() + 1, currentTerm, command);
         log.append(entry);
         leaderState.onEntryAppended(entry);
         return entry.index();
     }
 
     /** Returns the reason why a proposal of the given size must be rejected now, or null if it can be accepted. */
-    CompletionCallback.@Nullable Failure checkProposal(int bytes) {
+    CompletionCallback.@Nullable Failure findProposalRejectionReason(int bytes) {
         if (role != Role.LEADER) {
             return CompletionCallback.Failure.NOT_LEADER;
         }
@@ -198,8 +198,8 @@ final class Raft {
 
     // --- membership (paper §6, thesis §4) ---
 
-    MembershipHistory memberHistory() {
-        return log.memberHistory();
+    MembershipHistory membershipHistory() {
+        return log.membershipHistory();
     }
 
     private Quorum quorum() {
@@ -225,7 +225,7 @@ final class Raft {
         if (votes.hasWon(quorum())) {
             startElection(false, nowMs);
         } else {
-            broadcast(new PreVote(currentTerm + 1, config.nodeId(), log.lastIndex(), log.lastTerm()));
+            broadcastToVoters(new PreVote(currentTerm + 1, config.nodeId(), log.lastIndex(), log.lastTerm()));
         }
     }
 
@@ -239,7 +239,7 @@ final class Raft {
         if (votes.hasWon(quorum())) {
             becomeLeader(nowMs);
         } else {
-            broadcast(new RequestVote(currentTerm, config.nodeId(), log.lastIndex(), log.lastTerm(), transfer));
+            broadcastToVoters(new RequestVote(currentTerm, config.nodeId(), log.lastIndex(), log.lastTerm(), transfer));
         }
     }
 
@@ -247,7 +247,7 @@ final class Raft {
         boolean grant = preVote.term() > currentTerm
                 && eligibility.canVoteFor(from, commitIndex)
                 && !hasLiveLeader(nowMs)
-                && log.isCandidateUpToDate(preVote.lastLogIndex(), preVote.lastLogTerm());
+                && log.isCandidateLogUpToDate(preVote.lastLogIndex(), preVote.lastLogTerm());
         afterSave.add(new OutgoingMessage(from, new PreVoteReply(grant ? preVote.term() : currentTerm, grant)));
     }
 
@@ -270,7 +270,7 @@ final class Raft {
         boolean grant = request.term() == currentTerm
                 && eligibility.canVoteFor(from, commitIndex)
                 && (votedFor == HardState.NO_NODE || votedFor == request.candidateId())
-                && log.isCandidateUpToDate(request.lastLogIndex(), request.lastLogTerm());
+                && log.isCandidateLogUpToDate(request.lastLogIndex(), request.lastLogTerm());
         if (grant) {
             votedFor = request.candidateId();
             resetElectionTimer(nowMs);
@@ -347,7 +347,7 @@ final class Raft {
             rejectStaleLeader(from);
             return;
         }
-        if (!eligibility.acceptsLeaderLog(append, commitIndex)) {
+        if (!eligibility.checkLeaderLogIsConsistent(append, commitIndex)) {
             return;
         }
         onLeaderContact(append.leaderId(), nowMs);
@@ -355,14 +355,14 @@ final class Raft {
         eligibility.recordCatchUpTarget(append);
         long prevLogIndex = append.prevLogIndex();
         long lastNew = prevLogIndex + append.entries().size();
-        if (prevLogIndex >= commitIndex && !log.hasEntryWithTerm(prevLogIndex, append.prevLogTerm())) {
+        if (prevLogIndex >= commitIndex && !log.hasEntryAtIndexWithTerm(prevLogIndex, append.prevLogTerm())) {
             long conflictIndex = log.lastIndexWithTermAtMost(prevLogIndex, append.prevLogTerm());
             sendAppendEntriesReply(
-                    from, false, log.lastIndex(), log.term(conflictIndex), conflictIndex, append.round());
+                    from, false, log.lastIndex(), log.termAt(conflictIndex), conflictIndex, append.round());
             return;
         }
         for (Entry entry : append.entries()) {
-            if (entry.index() > commitIndex && !log.hasEntryWithTerm(entry.index(), entry.term())) {
+            if (entry.index() > commitIndex && !log.hasEntryAtIndexWithTerm(entry.index(), entry.term())) {
                 if (entry.index() <= log.lastIndex()) {
                     log.truncateFrom(entry.index());
                 }
@@ -466,7 +466,7 @@ final class Raft {
      * when this event-loop iteration saves.
      */
     void installSnapshot(int from, InstallSnapshot last, StateMachine.SnapshotSink sink) {
-        newLogStart = new Store.LogStart(last.lastIncludedIndex(), last.lastIncludedTerm());
+        newLogStart = new RaftStore.LogStart(last.lastIncludedIndex(), last.lastIncludedTerm());
         pendingSnapshot = sink;
         log.moveStartTo(newLogStart);
         commitIndex = last.lastIncludedIndex();
@@ -510,7 +510,7 @@ final class Raft {
     // --- outputs of an event-loop iteration ---
 
     /**
-     * Collects everything that must be sent and persisted now. The caller persists it and then calls {@link #onSaved}.
+     * Collects everything that must be sent and persisted now. The caller persists it and then calls {@link #onStateSaved}.
      */
     Ready collectReady(long nowMs) {
         List<OutgoingMessage> beforeSave = new ArrayList<>();
@@ -519,7 +519,7 @@ final class Raft {
         boolean hardStateIsSaved = hardState.equals(savedHardState);
         if (role == Role.LEADER) {
             List<OutgoingMessage> out = hardStateIsSaved ? beforeSave : afterSave;
-            if (leaderState.replicate(commitIndex, leaderState.pollHeartbeatDue(nowMs), nowMs, out, chunks)) {
+            if (leaderState.replicate(commitIndex, leaderState.rescheduleHeartbeatIfDue(nowMs), nowMs, out, chunks)) {
                 leaderState.startLeaseRenewal(commitIndex, nowIncludingPausesMs(nowMs));
             }
             leaderState.maybeSendTimeoutNow(out);
@@ -527,9 +527,9 @@ final class Raft {
             leaderState.sendReadIndexReplies(out);
         }
         List<Entry> unsaved = log.unsavedEntries();
-        Store.StateUpdate save = hardStateIsSaved && unsaved.isEmpty() && newLogStart == null
+        RaftStore.RaftStateUpdate save = hardStateIsSaved && unsaved.isEmpty() && newLogStart == null
                 ? null
-                : new Store.StateUpdate(
+                : new RaftStore.RaftStateUpdate(
                         groupId, hardStateIsSaved ? null : hardState, newLogStart, unsaved, pendingSnapshot);
         Ready ready = new Ready(beforeSave, save, afterSave, chunks);
         afterSave = new ArrayList<>();
@@ -537,7 +537,7 @@ final class Raft {
     }
 
     /** Records that the state in the last {@link Ready} is now durable. */
-    void onSaved() {
+    void onStateSaved() {
         log.markSaved();
         savedHardState = new HardState(currentTerm, votedFor);
         newLogStart = null;
@@ -552,7 +552,7 @@ final class Raft {
     }
 
     boolean hasEntriesToApply(long lastApplied) {
-        return lastApplied < Math.min(commitIndex, log.savedIndex());
+        return lastApplied < Math.min(commitIndex, log.lastSavedIndex());
     }
 
     /**
@@ -560,7 +560,7 @@ final class Raft {
      * batch size is bounded (HAZARDS R5, A1).
      */
     List<Entry> nextEntriesToApply(long lastApplied) {
-        long to = Math.min(commitIndex, log.savedIndex());
+        long to = Math.min(commitIndex, log.lastSavedIndex());
         return log.slice(lastApplied + 1, to, config.limits().maxApplyBytes());
     }
 
@@ -570,7 +570,7 @@ final class Raft {
                 ? log.lastCompactableIndex(lastApplied, config.limits())
                 : log.logStart().index();
         if (upTo > log.logStart().index()) {
-            newLogStart = new Store.LogStart(upTo, log.term(upTo));
+            newLogStart = new RaftStore.LogStart(upTo, log.termAt(upTo));
             log.moveStartTo(newLogStart);
         }
     }
@@ -642,13 +642,13 @@ final class Raft {
                 eligibility.isRecovering(),
                 leaderId == HardState.NO_NODE ? eligibility.divergentLeaderId() : HardState.NO_NODE,
                 log.members(),
-                log.memberHistory().latestIndex(),
+                log.membershipHistory().latestIndex(),
                 electionTimer.deadlineMs(),
                 electionTimer.timeoutMs(),
                 role == Role.LEADER ? leaderState.followerStatuses() : List.of());
     }
 
-    private void broadcast(Message message) {
+    private void broadcastToVoters(Message message) {
         for (int nodeId : quorum().nodeIds()) {
             if (nodeId != config.nodeId()) {
                 afterSave.add(new OutgoingMessage(nodeId, message));

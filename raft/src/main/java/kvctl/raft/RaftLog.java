@@ -6,10 +6,10 @@ import java.util.List;
 
 /**
  * The in-memory Raft log, holding all entries since the last compaction. It tracks which entries are durable; the
- * others go into the next {@link Store.StateUpdate}. Invariant: {@code start.index <= savedIndex <= lastIndex}.
+ * others go into the next {@link RaftStore.RaftStateUpdate}. Invariant: {@code start.index <= savedIndex <= lastIndex}.
  */
 final class RaftLog {
-    private Store.LogStart start;
+    private RaftStore.LogStart start;
     private final ArrayList<Entry> entries;
     private final MembershipHistory memberHistory;
     private long savedIndex;
@@ -26,7 +26,7 @@ final class RaftLog {
      *
      * @param initialMembers the membership in effect before the first configuration entry
      */
-    RaftLog(Store.LogStart start, List<Entry> restored, Members initialMembers) {
+    RaftLog(RaftStore.LogStart start, List<Entry> restored, Members initialMembers) {
         this.start = start;
         this.entries = new ArrayList<>(restored);
         this.memberHistory = new MembershipHistory(initialMembers);
@@ -34,13 +34,13 @@ final class RaftLog {
         for (Entry entry : restored) {
             Invariant.check(entry.index() == ++expected, "restored log has no gaps", entry.index(), expected);
             bytes += entry.sizeBytes();
-            memberHistory.append(entry);
+            memberHistory.recordIfMembershipEntry(entry);
         }
         this.savedIndex = lastIndex();
         this.maxAppliedBeforeRestart = lastIndex();
     }
 
-    Store.LogStart logStart() {
+    RaftStore.LogStart logStart() {
         return start;
     }
 
@@ -58,11 +58,11 @@ final class RaftLog {
                 : entries.get(entries.size() - 1).term();
     }
 
-    long savedIndex() {
+    long lastSavedIndex() {
         return savedIndex;
     }
 
-    MembershipHistory memberHistory() {
+    MembershipHistory membershipHistory() {
         return memberHistory;
     }
 
@@ -75,7 +75,7 @@ final class RaftLog {
         return bytes;
     }
 
-    long maxAppliedBeforeRestart() {
+    long maxAppliedIndexBeforeRestart() {
         return maxAppliedBeforeRestart;
     }
 
@@ -91,15 +91,15 @@ final class RaftLog {
      * Returns the term of the entry at {@code index}, or -1 if the index is outside the log. The term of the last
      * compacted entry is also available (HAZARDS S9).
      */
-    long term(long index) {
+    long termAt(long index) {
         if (index == start.index()) {
             return start.term();
         }
         return index < start.index() || index > lastIndex() ? -1 : get(index).term();
     }
 
-    boolean hasEntryWithTerm(long index, long term) {
-        return term >= 0 && term(index) == term;
+    boolean hasEntryAtIndexWithTerm(long index, long term) {
+        return term >= 0 && termAt(index) == term;
     }
 
     /**
@@ -112,16 +112,16 @@ final class RaftLog {
                 || append.entries().stream()
                         .takeWhile(entry -> entry.index() <= lastIndex())
                         .anyMatch(entry -> conflictsWithCommitted(entry.index(), entry.term(), commitIndex)
-                                || hasSameTermButDifferentContent(entry));
+                                || hasEntryWithDifferentContent(entry));
     }
 
     /**
      * Returns true if the log has an entry with the same index and term but different content. A leader creates only
      * one entry per index, so that term must have had two leaders.
      */
-    private boolean hasSameTermButDifferentContent(Entry entry) {
+    private boolean hasEntryWithDifferentContent(Entry entry) {
         return entry.index() > start.index()
-                && hasEntryWithTerm(entry.index(), entry.term())
+                && hasEntryAtIndexWithTerm(entry.index(), entry.term())
                 && !entry.hasSameContent(get(entry.index()));
     }
 
@@ -130,7 +130,8 @@ final class RaftLog {
      * higher than that of the log start is a detectable conflict, because terms never decrease.
      */
     private boolean conflictsWithCommitted(long index, long term, long commitIndex) {
-        return index <= commitIndex && (index < start.index() ? term > start.term() : !hasEntryWithTerm(index, term));
+        return index <= commitIndex
+                && (index < start.index() ? term > start.term() : !hasEntryAtIndexWithTerm(index, term));
     }
 
     Entry get(long index) {
@@ -172,7 +173,7 @@ final class RaftLog {
         Invariant.check(entry.index() == lastIndex() + 1, "append follows the last entry", entry.index(), lastIndex());
         Invariant.check(entry.term() >= lastTerm(), "log terms never decrease", entry.term(), lastTerm());
         entries.add(entry);
-        memberHistory.append(entry);
+        memberHistory.recordIfMembershipEntry(entry);
         bytes += entry.sizeBytes();
     }
 
@@ -193,8 +194,8 @@ final class RaftLog {
      * Moves the start of the log to {@code newStart}. If the log contains an entry with that index and term, the
      * entries after it are retained; otherwise all entries are discarded (HAZARDS S3).
      */
-    void moveStartTo(Store.LogStart newStart) {
-        boolean hasStartEntry = hasEntryWithTerm(newStart.index(), newStart.term());
+    void moveStartTo(RaftStore.LogStart newStart) {
+        boolean hasStartEntry = hasEntryAtIndexWithTerm(newStart.index(), newStart.term());
         List<Entry> dropped = hasStartEntry ? entries.subList(0, (int) (newStart.index() - start.index())) : entries;
         for (Entry entry : dropped) {
             bytes -= entry.sizeBytes();
@@ -225,12 +226,12 @@ final class RaftLog {
         LinkedList<RaftStatus.TermRun> found = new LinkedList<>();
         long end = lastIndex();
         while (end >= firstIndex() && found.size() < maxCount) {
-            long term = term(end);
+            long term = termAt(end);
             long low = firstIndex();
             long high = end;
             while (low < high) { // Terms never decrease, so a binary search finds the first entry of this term.
                 long middle = (low + high) / 2;
-                if (term(middle) < term) {
+                if (termAt(middle) < term) {
                     low = middle + 1;
                 } else {
                     high = middle;
@@ -246,7 +247,7 @@ final class RaftLog {
      * Returns true if a candidate's log with the given last entry is at least as up-to-date as this log (the election
      * restriction, paper §5.4.1).
      */
-    boolean isCandidateUpToDate(long otherLastIndex, long otherLastTerm) {
+    boolean isCandidateLogUpToDate(long otherLastIndex, long otherLastTerm) {
         return otherLastTerm > lastTerm() || (otherLastTerm == lastTerm() && otherLastIndex >= lastIndex());
     }
 

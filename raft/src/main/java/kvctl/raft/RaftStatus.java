@@ -37,7 +37,7 @@ public record RaftStatus(
         long membersIndex,
         long electionDeadlineMs,
         int electionTimeoutMs,
-        List<Peer> peers) {
+        List<FollowerStatus> peers) {
     /** The Raft server states of paper §5.1, plus the pre-candidate of thesis §9.6. */
     public enum Role {
         /** A follower responds to requests from leaders and candidates. */
@@ -58,5 +58,5 @@ public record RaftStatus(
      *
      * @param lastContactMs the time of the follower's last reply, on the {@code nowMs} clock
      */
-    public record Peer(int nodeId, long matchIndex, long nextIndex, String mode, long lastContactMs) {}
+    public record FollowerStatus(int nodeId, long matchIndex, long nextIndex, String mode, long lastContactMs) {}
 }

@@ -98,14 +98,14 @@ final class ReadCoordinator {
      * Updates the pending follower reads and adds a ReadIndex request to this iteration's messages if one is due. If
      * the current term is not durable yet, the request is sent after the save.
      */
-    void advanceFollowerReads(Ready ready, long nowMs) {
+    void processPendingFollowerReads(Ready ready, long nowMs) {
         if (raft.isLeader()) {
             updateFreshness(
                     raft.leaderState().leaseStartMs(), raft.leaderState().leaseStartIndex());
         }
         followerReads.updateLeader(raft.currentTerm(), raft.leaderId());
         followerReads.confirmOrExpireReads(raft.commitIndex(), raft.nowIncludingPausesMs(nowMs), raft.confirmedReads);
-        ReadIndex request = followerReads.pollRequest(raft.nowIncludingPausesMs(nowMs));
+        ReadIndex request = followerReads.pollReadIndexRequest(raft.nowIncludingPausesMs(nowMs));
         if (request != null) {
             boolean hardStateIsSaved = ready.save() == null || ready.save().hardState() == null;
             (hardStateIsSaved ? ready.beforeSave() : ready.afterSave())
@@ -114,10 +114,10 @@ final class ReadCoordinator {
     }
 
     /**
-     * Returns the time, on the {@code nowMs} clock, at which {@link #advanceFollowerReads} must next retry or expire a
+     * Returns the time, on the {@code nowMs} clock, at which {@link #processPendingFollowerReads} must next retry or expire a
      * request.
      */
-    long nextDeadlineMs() {
+    long nextFollowerReadDeadlineMs() {
         return followerReads.nextDeadlineMs() - raft.nowIncludingPausesMs(0);
     }
 
@@ -135,11 +135,11 @@ final class ReadCoordinator {
             LeaderState.PendingRead read = confirmed.remove();
             read.callback().onSuccess(machine.lastApplied(), null);
         }
-        failAll(raft.failedReads, CompletionCallback.Failure.NOT_LEADER);
-        failAll(followerReads.failedReads, CompletionCallback.Failure.TOO_OLD);
+        drainAndFailCallbacks(raft.failedReads, CompletionCallback.Failure.NOT_LEADER);
+        drainAndFailCallbacks(followerReads.failedReads, CompletionCallback.Failure.TOO_OLD);
     }
 
-    private static void failAll(List<CompletionCallback> callbacks, CompletionCallback.Failure reason) {
+    private static void drainAndFailCallbacks(List<CompletionCallback> callbacks, CompletionCallback.Failure reason) {
         if (callbacks.isEmpty()) {
             return;
         }
@@ -154,13 +154,13 @@ final class ReadCoordinator {
         List<LeaderState.PendingRead> unserved = List.copyOf(confirmed);
         confirmed.clear();
         unserved.forEach(read -> read.callback().onFailure(CompletionCallback.Failure.STOPPED));
-        failAll(raft.failedReads, CompletionCallback.Failure.NOT_LEADER);
+        drainAndFailCallbacks(raft.failedReads, CompletionCallback.Failure.NOT_LEADER);
         if (raft.isLeader()) {
             raft.leaderState()
                     .unconfirmedReads()
                     .forEach(callback -> callback.onFailure(CompletionCallback.Failure.STOPPED));
         }
         followerReads.updateLeader(raft.currentTerm(), HardState.NO_NODE);
-        failAll(followerReads.failedReads, CompletionCallback.Failure.TOO_OLD);
+        drainAndFailCallbacks(followerReads.failedReads, CompletionCallback.Failure.TOO_OLD);
     }
 }

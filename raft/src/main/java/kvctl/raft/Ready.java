@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  */
 record Ready(
         List<OutgoingMessage> beforeSave,
-        Store.@Nullable StateUpdate save,
+        RaftStore.@Nullable RaftStateUpdate save,
         List<OutgoingMessage> afterSave,
         List<SnapshotChunkRequest> chunks) {
     record OutgoingMessage(int to, Message message) {}

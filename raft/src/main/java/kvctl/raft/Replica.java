@@ -20,7 +20,7 @@ final class Replica {
     final int groupId;
     final Raft raft;
     private final StateMachine machine;
-    private final Store store;
+    private final RaftStore store;
     private final RaftConfig config;
     private final ArrayDeque<PendingProposal> proposals = new ArrayDeque<>();
     /**
@@ -45,7 +45,7 @@ final class Replica {
 
     Ready ready;
 
-    Replica(int groupId, RaftConfig config, Raft raft, StateMachine machine, Store store, ReadCoordinator reads) {
+    Replica(int groupId, RaftConfig config, Raft raft, StateMachine machine, RaftStore store, ReadCoordinator reads) {
         this.groupId = groupId;
         this.config = config;
         this.raft = raft;
@@ -82,7 +82,7 @@ final class Replica {
      * yet may be unaware of earlier decisions, so it treats the command as a normal proposal.
      */
     void proposeWithLeaderOnlyAck(byte[] command, CompletionCallback callback) {
-        propose(command, callback, isLeaderReady() ? leaderAckProposals : proposals);
+        propose(command, callback, isLeaderWithNoopApplied() ? leaderAckProposals : proposals);
     }
 
     boolean hasUnannouncedCommits() {
@@ -91,14 +91,14 @@ final class Replica {
 
     /**
      * Returns true if this replica is the leader and has applied an entry of its own term. See
-     * {@link MultiRaft#isLeaderReady}.
+     * {@link MultiRaft#isLeaderWithNoopApplied}.
      */
-    boolean isLeaderReady() {
+    boolean isLeaderWithNoopApplied() {
         return raft.isLeader() && machine.lastApplied() >= raft.leaderState().noopIndex();
     }
 
     private void propose(byte[] command, CompletionCallback callback, Collection<PendingProposal> queue) {
-        CompletionCallback.Failure rejection = raft.checkProposal(command.length + Entry.OVERHEAD_BYTES);
+        CompletionCallback.Failure rejection = raft.findProposalRejectionReason(command.length + Entry.OVERHEAD_BYTES);
         if (rejection != null) {
             callback.onFailure(rejection);
         } else {
@@ -114,11 +114,11 @@ final class Replica {
         } else if (!leaderState.canChangeMembers(raft.commitIndex())) {
             callback.onFailure(CompletionCallback.Failure.TOO_BUSY);
         } else {
-            Members current = raft.memberHistory().latest();
-            Members next = current.transitionTo(change.apply(current));
-            if (leaderState.areNewVotersReady(next)) {
-                proposals.add(
-                        new PendingProposal(leaderState.appendMembers(next, nowMs), raft.currentTerm(), callback));
+            Members current = raft.membershipHistory().latest();
+            Members next = current.transitionConfigurationFor(change.apply(current));
+            if (leaderState.doNewVotersKnowTheyAreMembers(next)) {
+                proposals.add(new PendingProposal(
+                        leaderState.appendMembershipEntry(next, nowMs), raft.currentTerm(), callback));
             } else {
                 callback.onFailure(CompletionCallback.Failure.TOO_BUSY);
             }
@@ -127,7 +127,7 @@ final class Replica {
 
     /** Returns the availability risks of a membership change. See {@link MultiRaft#assessMembershipRisks}. */
     Set<MembershipRisk> assessMembershipRisks(UnaryOperator<Members> change, long nowMs) {
-        Members next = change.apply(raft.memberHistory().latest());
+        Members next = change.apply(raft.membershipHistory().latest());
         return raft.isLeader() ? raft.leaderState().assessMembershipRisks(next, raft.commitIndex(), nowMs) : Set.of();
     }
 
@@ -190,7 +190,7 @@ final class Replica {
      */
     void loadMembers() {
         storedMembers = store.loadMembers(groupId);
-        raft.memberHistory().resetUpTo(machine.lastApplied(), storedMembers);
+        raft.membershipHistory().replaceHistoryUpTo(machine.lastApplied(), storedMembers);
     }
 
     /**
@@ -198,11 +198,11 @@ final class Replica {
      * (HAZARDS M8).
      */
     private void storeMembers() {
-        Members members = raft.memberHistory().configurationAt(machine.lastApplied());
+        Members members = raft.membershipHistory().configurationAt(machine.lastApplied());
         if (!members.equals(storedMembers)) {
             store.saveMembers(groupId, members);
             storedMembers = members;
-            raft.memberHistory().dropBefore(machine.lastApplied());
+            raft.membershipHistory().dropBefore(machine.lastApplied());
         }
     }
 
@@ -210,7 +210,7 @@ final class Replica {
      * Completes the reads that are ready, and the proposals that need only the leader's acknowledgement. If leadership
      * has been lost, fails pending proposals and closes outgoing snapshots.
      */
-    void completeCallbacks() {
+    void completeReadsAndProposals() {
         reads.completeReads();
         completeLeaderOnlyAckProposals();
         if (!raft.isLeader() && !proposals.isEmpty()) {
@@ -322,7 +322,7 @@ final class Replica {
          * Advances to the snapshot chunk that starts at {@code targetOffset}. Returns false if that chunk can no longer
          * be read.
          */
-        boolean seek(long targetOffset, int chunkBytes) {
+        boolean seekToChunk(long targetOffset, int chunkBytes) {
             if (nextChunk == null) {
                 return false;
             }
@@ -387,7 +387,7 @@ final class Replica {
     }
 
     /** Returns the number of outgoing snapshot transfers that are not stuck. */
-    long activeSnapshotCount() {
+    long activeSnapshotTransferCount() {
         return outgoingSnapshots.values().stream()
                 .filter(transfer -> !transfer.isStuck())
                 .count();
@@ -415,7 +415,7 @@ final class Replica {
             outgoingSnapshots.put(request.to(), transfer);
             raft.leaderState().progressOf(request.to()).snapshotIndex = transfer.source.lastIncludedIndex();
         }
-        if (!transfer.seek(request.offset(), config.limits().chunkBytes())) {
+        if (!transfer.seekToChunk(request.offset(), config.limits().chunkBytes())) {
             closeOutgoingSnapshot(request.to());
             raft.leaderState().restartSnapshotTransfer(request.to(), request.transferId());
             return null;
@@ -472,12 +472,12 @@ final class Replica {
     /**
      * Closes the snapshot transfers whose follower no longer needs a snapshot or has been unresponsive for too long.
      */
-    void closeStaleSnapshots(long nowMs) {
+    void closeStaleSnapshotTransfers(long nowMs) {
         if (outgoingSnapshots.isEmpty()) {
             return;
         }
         outgoingSnapshots.keySet().stream()
-                .filter(nodeId -> !raft.isLeader() || !raft.leaderState().isSendingSnapshotTo(nodeId, nowMs))
+                .filter(nodeId -> !raft.isLeader() || !raft.leaderState().shouldKeepSnapshotTransferOpen(nodeId, nowMs))
                 .toList()
                 .forEach(nodeId -> {
                     if (raft.isLeader()) {
@@ -518,7 +518,7 @@ final class Replica {
          * Returns true if the snapshot chunk is a delayed one from a transfer that the leader has abandoned. Transfer
          * ids increase within a term.
          */
-        boolean supersedes(Message.InstallSnapshot chunk) {
+        boolean isChunkFromOlderTransfer(Message.InstallSnapshot chunk) {
             return term == chunk.term() && transferId > chunk.transferId();
         }
 
@@ -528,7 +528,7 @@ final class Replica {
     }
 
     private void receiveSnapshotChunk(int from, Message.InstallSnapshot chunk) {
-        if (incomingSnapshot != null && incomingSnapshot.supersedes(chunk)) {
+        if (incomingSnapshot != null && incomingSnapshot.isChunkFromOlderTransfer(chunk)) {
             return;
         }
         if (incomingSnapshot == null || !incomingSnapshot.isSameTransfer(chunk)) {
@@ -538,7 +538,7 @@ final class Replica {
             }
             abortIncomingSnapshot();
             incomingSnapshot = new IncomingSnapshot(
-                    chunk, machine.receiveSnapshot(chunk.lastIncludedIndex(), chunk.lastIncludedTerm()));
+                    chunk, machine.startReceivingSnapshot(chunk.lastIncludedIndex(), chunk.lastIncludedTerm()));
         }
         if (chunk.offset() != incomingSnapshot.offset) {
             raft.sendInstallSnapshotReply(from, chunk, incomingSnapshot.offset);

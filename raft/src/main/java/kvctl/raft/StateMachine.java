@@ -20,7 +20,7 @@ public interface StateMachine {
 
     /**
      * Applies consecutive entries that start immediately after {@link #lastApplied()}. Called inside
-     * {@link Store#applyAtomically}. No-op entries only advance the last applied index.
+     * {@link RaftStore#applyAtomically}. No-op entries only advance the last applied index.
      *
      * @return one result per applied entry for its proposer, or null for a no-op. If the batch is expensive, the state
      *     machine may stop after any entry; it receives the rest in the next event-loop iteration
@@ -34,7 +34,7 @@ public interface StateMachine {
     SnapshotSource openSnapshot();
 
     /** Starts receiving a snapshot. The current state stays in use until {@link SnapshotSink#install()} is called. */
-    SnapshotSink receiveSnapshot(long lastIncludedIndex, long lastIncludedTerm);
+    SnapshotSink startReceivingSnapshot(long lastIncludedIndex, long lastIncludedTerm);
 
     /** An open snapshot that is read in chunks, at the pace of the follower that receives it. */
     interface SnapshotSource extends AutoCloseable {
@@ -51,7 +51,7 @@ public interface StateMachine {
         /**
          * Retains entries that follow the snapshot and are about to be compacted from the log, so that the follower
          * does not need a second snapshot. They must be stored on disk, because they may not fit in memory. Each call
-         * continues where the previous one ended. Never called inside {@link Store#applyAtomically}.
+         * continues where the previous one ended. Never called inside {@link RaftStore#applyAtomically}.
          */
         void retainEntries(List<Entry> entries);
 
@@ -75,7 +75,7 @@ public interface StateMachine {
 
         /**
          * Replaces the state machine's state with the received snapshot, whose last included index becomes the last
-         * applied index. Called by {@link Store#save} inside its commit.
+         * applied index. Called by {@link RaftStore#save} inside its commit.
          */
         void install();
 

@@ -36,7 +36,7 @@ final class VoterEligibility {
     boolean countsInQuorum(long commitIndex) {
         return !recovering
                 && (log.members().contains(self)
-                        || log.memberHistory()
+                        || log.membershipHistory()
                                 .anyConfigurationMatchesSince(commitIndex, members -> members.contains(self)));
     }
 
@@ -46,7 +46,7 @@ final class VoterEligibility {
      */
     boolean canCampaign(long commitIndex) {
         return !recovering
-                && log.memberHistory().anyConfigurationMatchesSince(commitIndex, members -> members.isVoter(self));
+                && log.membershipHistory().anyConfigurationMatchesSince(commitIndex, members -> members.isVoter(self));
     }
 
     /**
@@ -54,7 +54,7 @@ final class VoterEligibility {
      * diverged. In that case one of the two replicas was restarted from an outdated disk. The majority decides which
      * history survives, so this replica neither follows that leader nor votes for it (HAZARDS D20).
      */
-    boolean acceptsLeaderLog(Message.AppendEntries append, long commitIndex) {
+    boolean checkLeaderLogIsConsistent(Message.AppendEntries append, long commitIndex) {
         if (log.divergesFrom(append, commitIndex)) {
             divergentLeaders.add(memberForNodeId(append.leaderId()));
         }
@@ -75,7 +75,7 @@ final class VoterEligibility {
      * divergence, because terms never decrease.
      */
     boolean canInstallSnapshot(Message.InstallSnapshot chunk, long commitIndex) {
-        if (chunk.lastIncludedIndex() > commitIndex && chunk.lastIncludedTerm() < log.term(commitIndex)) {
+        if (chunk.lastIncludedIndex() > commitIndex && chunk.lastIncludedTerm() < log.termAt(commitIndex)) {
             divergentLeaders.add(memberForNodeId(chunk.leaderId()));
         }
         return divergentLeaderId() == HardState.NO_NODE;
@@ -98,7 +98,7 @@ final class VoterEligibility {
     }
 
     private Members.Member memberForNodeId(int nodeId) {
-        Members.Member member = log.members().member(nodeId);
+        Members.Member member = log.members().memberOnNode(nodeId);
         return member == null ? new Members.Member(nodeId, 0) : member;
     }
 
@@ -139,7 +139,7 @@ final class VoterEligibility {
      */
     boolean isStateMachineRestored(long lastApplied) {
         return !recovering
-                && lastApplied >= log.maxAppliedBeforeRestart()
-                && log.memberHistory().configurationAt(lastApplied).contains(self);
+                && lastApplied >= log.maxAppliedIndexBeforeRestart()
+                && log.membershipHistory().configurationAt(lastApplied).contains(self);
     }
 }

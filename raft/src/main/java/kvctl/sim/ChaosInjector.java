@@ -32,27 +32,27 @@ public final class ChaosInjector {
     public interface Target {
         List<Integer> nodeIds();
 
-        SimProcess process(int nodeId);
+        SimProcess nodeProcess(int nodeId);
 
         SimNetwork<?> network();
 
         /** Returns the id of a node that is currently a leader, or 0 if there is none. */
         int findLeader(RandomGenerator rng);
 
-        void crash(int nodeId);
+        void crashNode(int nodeId);
 
         /**
          * Creates a fault that crashes a node and discards writes that its disk had reported as durable. May return
          * null if the rollback would lose committed data.
          */
         @Nullable
-        Fault createRollbackFault(int nodeId, RandomGenerator rng);
+        Fault createDiskRollbackFault(int nodeId, RandomGenerator rng);
 
         /** Creates a fault that makes one of the node's next disk writes fail, which terminates its process. */
         Fault createDiskErrorFault(int nodeId, RandomGenerator rng);
 
         /** Sets the handler that is called after a disk error has terminated a process. */
-        void onDiskFailure(Consumer<SimProcess> handler);
+        void setDiskFailureHandler(Consumer<SimProcess> handler);
 
         /** Sets the mean latency of a durable write on the node's disk. A value of 0 restores the default latency. */
         void setDiskLatency(int nodeId, long meanUs);
@@ -80,7 +80,7 @@ public final class ChaosInjector {
      *
      * @param faultNumbers the numbers, in {@code schedule}, of the faults to inject; all others are skipped
      */
-    public record ReplaySelection(FaultSchedule schedule, Set<Integer> faultNumbers) {}
+    public record FaultReplaySelection(FaultSchedule schedule, Set<Integer> faultNumbers) {}
 
     private static final FaultListener NO_OP_LISTENER = new FaultListener() {
         @Override
@@ -124,7 +124,7 @@ public final class ChaosInjector {
             Target target,
             LinkFaults links,
             FaultRates faults,
-            @Nullable ReplaySelection replay) {
+            @Nullable FaultReplaySelection replay) {
         this.simulation = simulation;
         this.target = target;
         this.links = links;
@@ -140,7 +140,7 @@ public final class ChaosInjector {
     }
 
     /** Returns the schedule of the faults injected so far or, during a replay, the schedule being replayed. */
-    public FaultSchedule schedule() {
+    public FaultSchedule faultSchedule() {
         return schedule;
     }
 
@@ -157,7 +157,7 @@ public final class ChaosInjector {
                 Fault.Kind.CLOCK, maxDrift > 0, "clocks run up to " + formatPercent(maxDrift) + " fast or slow");
         for (int nodeId : target.nodeIds()) {
             double drift = maxDrift * (2 * clocks.nextDouble() - 1);
-            target.process(nodeId).setClock(1 + (drifts ? drift : 0), clocks.nextInt(100_000));
+            target.nodeProcess(nodeId).setClock(1 + (drifts ? drift : 0), clocks.nextInt(100_000));
         }
     }
 
@@ -168,15 +168,16 @@ public final class ChaosInjector {
     public void start() {
         LinkFaults activeLinks = links;
         for (Fault.Kind kind : LinkFaults.MESSAGE_FAULT_KINDS) {
-            if (links.isEnabled(kind) && !registerPermanentFault(kind, true, "links: " + links.describe(kind))) {
+            if (links.isFaultEnabled(kind)
+                    && !registerPermanentFault(kind, true, "links: " + links.describeFault(kind))) {
                 activeLinks = activeLinks.withFaultDisabled(kind);
             }
         }
         target.network().setFaults(activeLinks);
-        target.onDiskFailure(this::handleDiskFailure);
+        target.setDiskFailureHandler(this::handleDiskFailure);
         injectPeriodically(faults.crashMs(), this::createKillFault);
         injectPeriodically(faults.powerCutMs(), this::createPowerCutFault);
-        injectPeriodically(faults.rollbackMs(), () -> target.createRollbackFault(pickVictim(), random));
+        injectPeriodically(faults.rollbackMs(), () -> target.createDiskRollbackFault(pickVictim(), random));
         injectPeriodically(faults.pauseMs(), this::createPauseFault);
         injectPeriodically(faults.partitionMs(), this::createPartitionFault);
         injectPeriodically(faults.diskErrorMs(), () -> target.createDiskErrorFault(pickVictim(), random));
@@ -187,12 +188,12 @@ public final class ChaosInjector {
     /** Stops injecting faults, heals all links, restores disk latencies, and restarts or resumes every process. */
     public void stopAndHeal() {
         stopped = true;
-        target.onDiskFailure(SimProcess::start);
+        target.setDiskFailureHandler(SimProcess::start);
         target.network().setFaults(LinkFaults.NONE);
         target.network().healAll();
         for (int nodeId : target.nodeIds()) {
             target.setDiskLatency(nodeId, 0);
-            SimProcess process = target.process(nodeId);
+            SimProcess process = target.nodeProcess(nodeId);
             if (!process.isUp()) {
                 process.start();
             } else if (process.isPaused()) {
@@ -242,7 +243,7 @@ public final class ChaosInjector {
             return;
         }
         List<FaultSchedule.InjectionAttempt> series = schedule.startFaultSeries();
-        simulation.scheduleRepeating(rng, meanMs, () -> stopped, () -> {
+        simulation.scheduleAtRandomIntervals(rng, meanMs, () -> stopped, () -> {
             faultCount++;
             FaultSchedule.InjectionAttempt injection =
                     new FaultSchedule.InjectionAttempt(simulation.nowUs(), generator.get());
@@ -274,12 +275,12 @@ public final class ChaosInjector {
     private void inject(FaultSchedule.InjectionAttempt injection, RandomGenerator rng) {
         Fault fault = injection.fault;
         for (int i = 0; fault != null && i < fault.steps().size(); i++) {
-            Runnable undo = fault.steps().get(i).action().applyTo(target);
+            Runnable undo = fault.steps().get(i).action().injectInto(target);
             if (undo == null) {
                 continue;
             }
             if (replayedFaults == null) {
-                schedule.markApplied(injection);
+                schedule.markFaultApplied(injection);
             }
             addTraceComment("fault " + injection.number + ": " + fault.description());
             if (undo == Fault.NO_REPAIR) {
@@ -346,7 +347,7 @@ public final class ChaosInjector {
         }
         listener.onFaultStarted(Fault.Kind.DISK_ERROR);
         scheduleRepair(downUs, () -> {
-            startIfDown(process);
+            startProcessIfDown(process);
             listener.onFaultEnded(Fault.Kind.DISK_ERROR);
         });
     }
@@ -366,7 +367,7 @@ public final class ChaosInjector {
     public String formatNodeNames(List<Integer> nodeIds) {
         return nodeIds.stream()
                 .sorted()
-                .map(nodeId -> target.process(nodeId).name())
+                .map(nodeId -> target.nodeProcess(nodeId).name())
                 .collect(Collectors.joining(","));
     }
 
@@ -381,7 +382,7 @@ public final class ChaosInjector {
                 : 1 + random.nextInt(target.nodeIds().size());
     }
 
-    private static void startIfDown(SimProcess process) {
+    private static void startProcessIfDown(SimProcess process) {
         if (!process.isUp()) {
             process.start();
         }
@@ -393,14 +394,15 @@ public final class ChaosInjector {
      * @param terminate terminates the process, or returns false if that is not possible
      */
     public static Fault.Step createStopAndRestartStep(int nodeId, Predicate<Target> terminate) {
-        return new Fault.Step(on -> terminate.test(on) ? () -> startIfDown(on.process(nodeId)) : null, DOWNTIME_US);
+        return new Fault.Step(
+                on -> terminate.test(on) ? () -> startProcessIfDown(on.nodeProcess(nodeId)) : null, DOWNTIME_US);
     }
 
     private static Fault.Step createKillStep(int nodeId) {
         return createStopAndRestartStep(nodeId, on -> {
-            boolean up = on.process(nodeId).isUp();
+            boolean up = on.nodeProcess(nodeId).isUp();
             if (up) {
-                on.crash(nodeId);
+                on.crashNode(nodeId);
             }
             return up;
         });
@@ -419,20 +421,22 @@ public final class ChaosInjector {
 
     private Fault createPauseFault() {
         int nodeId = pickVictim();
-        ToLongFunction<RandomGenerator> durationUs = Fault.randomDurationGenerator(SHORT_PAUSE_MS, faults.longMs());
-        return Fault.singleStep(Fault.Kind.PAUSE, "pause " + formatNodeNames(List.of(nodeId)), durationUs, on -> {
-            SimProcess process = on.process(nodeId);
-            if (!process.isRunning()) {
-                return null;
-            }
-            process.pause();
-            int incarnation = process.incarnation();
-            return () -> {
-                if (process.isPaused() && process.incarnation() == incarnation) {
-                    process.resume();
-                }
-            };
-        });
+        ToLongFunction<RandomGenerator> durationGenerator =
+                Fault.randomDurationGenerator(SHORT_PAUSE_MS, faults.longMs());
+        return Fault.createSingleStepFault(
+                Fault.Kind.PAUSE, "pause " + formatNodeNames(List.of(nodeId)), durationGenerator, on -> {
+                    SimProcess process = on.nodeProcess(nodeId);
+                    if (!process.isUpAndNotPaused()) {
+                        return null;
+                    }
+                    process.pause();
+                    int incarnation = process.startCount();
+                    return () -> {
+                        if (process.isPaused() && process.startCount() == incarnation) {
+                            process.resume();
+                        }
+                    };
+                });
     }
 
     private Fault createSlowDiskFault() {
@@ -440,7 +444,7 @@ public final class ChaosInjector {
         long meanUs = random.nextBoolean() ? SLOW_DISK_LATENCY_US : faults.longMs() * 200L;
         String text = "disk of " + formatNodeNames(List.of(nodeId)) + " is slow: a write takes about " + meanUs / 1000
                 + " ms";
-        return Fault.singleStep(
+        return Fault.createSingleStepFault(
                 Fault.Kind.SLOW_DISK, text, Fault.randomDurationGenerator(faults.longMs() * 2 / 3), on -> {
                     on.setDiskLatency(nodeId, meanUs);
                     return () -> on.setDiskLatency(nodeId, 0);
@@ -456,7 +460,7 @@ public final class ChaosInjector {
         return switch (random.nextInt(5)) {
             case 0 -> createLinkCutFault(Fault.Kind.PARTITION, sides, net -> net.partition(List.of(left, right)));
             case 1 -> {
-                List<List<Integer>> sets = List.of(left, appendBridgeNode(left.get(0), right));
+                List<List<Integer>> sets = List.of(left, addBridgeToPartitionSide(left.get(0), right));
                 String bridge = sides + ", " + formatNodeNames(left.subList(0, 1)) + " reaches both sides";
                 yield createLinkCutFault(Fault.Kind.BRIDGE, bridge, net -> net.partition(sets));
             }
@@ -470,7 +474,7 @@ public final class ChaosInjector {
         };
     }
 
-    private static List<Integer> appendBridgeNode(int bridge, List<Integer> side) {
+    private static List<Integer> addBridgeToPartitionSide(int bridge, List<Integer> side) {
         List<Integer> joined = new ArrayList<>(side);
         joined.add(bridge);
         return joined;
@@ -478,12 +482,12 @@ public final class ChaosInjector {
 
     private Fault createOneWayCutFault(int from, List<Integer> to) {
         String links = formatNodeNames(List.of(from)) + ">" + formatNodeNames(to);
-        return createLinkCutFault(Fault.Kind.ONE_WAY, links, net -> to.forEach(each -> net.cut(from, each)));
+        return createLinkCutFault(Fault.Kind.ONE_WAY, links, net -> to.forEach(each -> net.cutLink(from, each)));
     }
 
     private Fault createLinkCutFault(Fault.Kind kind, String description, Consumer<SimNetwork<?>> cut) {
         String verb = kind == Fault.Kind.ONE_WAY ? "cut" : kind.cliName();
-        return Fault.singleStep(
+        return Fault.createSingleStepFault(
                 kind,
                 verb + " " + description,
                 Fault.randomDurationGenerator(SHORT_PARTITION_MS, faults.longMs()),

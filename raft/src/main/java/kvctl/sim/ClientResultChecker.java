@@ -76,7 +76,7 @@ final class ClientResultChecker {
      * before nor reported as definitely failed.
      */
     void onEntryFirstApplied(Entry entry) {
-        if (entry.kind() != Entry.Kind.COMMAND || entry.command().length < Long.BYTES) {
+        if (entry.kind() != Entry.EntryKind.COMMAND || entry.command().length < Long.BYTES) {
             return;
         }
         long id = commandId(entry.command());
@@ -117,7 +117,7 @@ final class ClientResultChecker {
     }
 
     void onProposalFailed(byte[] command, CompletionCallback.Failure reason) {
-        if (!reason.isDefinite()) {
+        if (!reason.isDefinitelyNotApplied()) {
             unknownOutcomes++;
             return;
         }

@@ -8,19 +8,19 @@ import kvctl.raft.Entry;
 import kvctl.raft.HardState;
 import kvctl.raft.Invariant;
 import kvctl.raft.Members;
-import kvctl.raft.Store;
+import kvctl.raft.RaftStore;
 import org.jspecify.annotations.Nullable;
 
 /** The contents of a simulated disk at one point in time: the hard state, log and applied state of each Raft group. */
 final class DiskImage {
     /**
-     * The changes that one disk commit, either a {@link Store.StateUpdate} or an apply, makes to a Raft group. Components that
+     * The changes that one disk commit, either a {@link RaftStore.RaftStateUpdate} or an apply, makes to a Raft group. Components that
      * did not change are null, or empty in the case of the entries.
      */
-    record GroupChange(
+    record GroupDiskWrite(
             int groupId,
             @Nullable HardState hardState,
-            Store.@Nullable LogStart logStart,
+            RaftStore.@Nullable LogStart logStart,
             List<Entry> entries,
             SimStateMachine.@Nullable State state,
             @Nullable Members members) {
@@ -51,9 +51,9 @@ final class DiskImage {
     }
 
     /** The hard state, log and applied state of one Raft group. */
-    static final class GroupState {
+    static final class GroupDiskState {
         HardState hardState = HardState.INITIAL;
-        Store.LogStart start = Store.LogStart.INITIAL;
+        RaftStore.LogStart start = RaftStore.LogStart.INITIAL;
         final ArrayList<Entry> entries = new ArrayList<>();
         SimStateMachine.State state = SimStateMachine.State.EMPTY;
         /** The membership as of the applied state, or null if none has been applied. */
@@ -68,7 +68,7 @@ final class DiskImage {
          * Returns the term of the entry at {@code index}, which may also be the index of the log start. Returns -1 if
          * the index is outside the log.
          */
-        long term(long index) {
+        long termAt(long index) {
             if (index == start.index()) {
                 return start.term();
             }
@@ -78,7 +78,7 @@ final class DiskImage {
         }
 
         long lastTerm() {
-            return term(lastIndex());
+            return termAt(lastIndex());
         }
 
         /**
@@ -88,7 +88,7 @@ final class DiskImage {
         @Nullable
         Members latestMembers() {
             for (int i = entries.size() - 1; i >= 0; i--) {
-                if (entries.get(i).kind() == Entry.Kind.MEMBERS) {
+                if (entries.get(i).kind() == Entry.EntryKind.MEMBERS) {
                     return Members.fromBytes(entries.get(i).command());
                 }
             }
@@ -99,7 +99,7 @@ final class DiskImage {
             return entries.get((int) (index - start.index() - 1));
         }
 
-        void apply(GroupChange change) {
+        void applyDiskWrite(GroupDiskWrite change) {
             if (change.hardState() != null) {
                 hardState = change.hardState();
             }
@@ -115,8 +115,8 @@ final class DiskImage {
             }
         }
 
-        private void moveLogStart(Store.LogStart newStart) {
-            if (term(newStart.index()) == newStart.term()) {
+        private void moveLogStart(RaftStore.LogStart newStart) {
+            if (termAt(newStart.index()) == newStart.term()) {
                 entries.subList(0, (int) (newStart.index() - start.index())).clear();
             } else {
                 entries.clear();
@@ -138,7 +138,7 @@ final class DiskImage {
             entries.addAll(appended);
         }
 
-        private void copyFrom(GroupState other) {
+        private void copyFrom(GroupDiskState other) {
             hardState = other.hardState;
             start = other.start;
             entries.clear();
@@ -148,19 +148,19 @@ final class DiskImage {
         }
     }
 
-    private final TreeMap<Integer, GroupState> groups = new TreeMap<>();
+    private final TreeMap<Integer, GroupDiskState> groups = new TreeMap<>();
 
-    GroupState group(int groupId) {
-        return groups.computeIfAbsent(groupId, id -> new GroupState());
+    GroupDiskState group(int groupId) {
+        return groups.computeIfAbsent(groupId, id -> new GroupDiskState());
     }
 
     Set<Integer> groupIds() {
         return groups.keySet();
     }
 
-    void apply(List<GroupChange> changes) {
-        for (GroupChange change : changes) {
-            group(change.groupId()).apply(change);
+    void applyDiskWrites(List<GroupDiskWrite> changes) {
+        for (GroupDiskWrite change : changes) {
+            group(change.groupId()).applyDiskWrite(change);
         }
     }
 

@@ -48,7 +48,7 @@ final class EventQueue {
     }
 
     /** Removes and returns the next event. The queue must not be empty. */
-    Runnable remove() {
+    Runnable removeEarliest() {
         Runnable next = actions[0];
         int last = --size;
         long key = keys[last];

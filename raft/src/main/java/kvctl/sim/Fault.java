@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  */
 public record Fault(Kind kind, String description, List<Step> steps) {
     /**
-     * The no-op repair task, returned by an {@link Action} whose fault needs no repair or that schedules the repair
+     * The no-op repair task, returned by an {@link FaultAction} whose fault needs no repair or that schedules the repair
      * itself.
      */
     public static final Runnable NO_REPAIR = () -> {};
@@ -94,13 +94,13 @@ public record Fault(Kind kind, String description, List<Step> steps) {
     }
 
     /** Applies one step of a fault to the simulated system. */
-    public interface Action {
+    public interface FaultAction {
         /**
          * Applies the fault and returns the task that repairs it, or {@link #NO_REPAIR}. Returns null, without changing
          * anything, if the fault cannot be applied in the current state.
          */
         @Nullable
-        Runnable applyTo(ChaosInjector.Target target);
+        Runnable injectInto(ChaosInjector.Target target);
     }
 
     /**
@@ -108,11 +108,11 @@ public record Fault(Kind kind, String description, List<Step> steps) {
      *
      * @param durationUs generates the time until the repair; called only after the action has been applied
      */
-    public record Step(Action action, ToLongFunction<RandomGenerator> durationUs) {}
+    public record Step(FaultAction action, ToLongFunction<RandomGenerator> durationUs) {}
 
     /** Creates a fault that consists of a single step. */
-    public static Fault singleStep(
-            Kind kind, String description, ToLongFunction<RandomGenerator> durationUs, Action action) {
+    public static Fault createSingleStepFault(
+            Kind kind, String description, ToLongFunction<RandomGenerator> durationUs, FaultAction action) {
         return new Fault(kind, description, List.of(new Step(action, durationUs)));
     }
 
@@ -137,7 +137,7 @@ public record Fault(Kind kind, String description, List<Step> steps) {
      * Creates a fault for which no repair is scheduled, because it needs none or its action schedules the repair
      * itself.
      */
-    public static Fault createWithoutRepair(Kind kind, String description, Action action) {
-        return singleStep(kind, description, rng -> 0, action);
+    public static Fault createWithoutRepair(Kind kind, String description, FaultAction action) {
+        return createSingleStepFault(kind, description, rng -> 0, action);
     }
 }

@@ -40,7 +40,7 @@ public record FaultRates(
                 random.pickZeroOrOneOf(random.scaleToElectionTimeout(400, 1_000, 3_000)),
                 random.pickZeroOrOneOf(random.scaleToElectionTimeout(1_000, 4_000)),
                 random.pickZeroOrOneOf(random.scaleToElectionTimeout(1_000, 4_000)),
-                random.pickZeroOrUpTo(0.1),
+                random.pickZeroOrRandomUpTo(0.1),
                 random.pickZeroOrOneOf(random.scaleToElectionTimeout(300, 1_000, 3_000)));
     }
 

@@ -100,7 +100,7 @@ public final class FaultSchedule {
     }
 
     /** Records that a fault was actually applied, and assigns it a number if it has none yet. */
-    void markApplied(InjectionAttempt injection) {
+    void markFaultApplied(InjectionAttempt injection) {
         if (injection.number == 0) {
             injection.number = nextFaultNumber();
             applied.put(injection.number, injection);

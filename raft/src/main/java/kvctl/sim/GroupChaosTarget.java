@@ -15,7 +15,7 @@ final class GroupChaosTarget implements ChaosInjector.Target {
         this.injector = new ChaosInjector(cluster.simulation(), this, swarm.links(), swarm.faults());
     }
 
-    ChaosInjector injector() {
+    ChaosInjector chaosInjector() {
         return injector;
     }
 
@@ -25,7 +25,7 @@ final class GroupChaosTarget implements ChaosInjector.Target {
     }
 
     @Override
-    public SimProcess process(int nodeId) {
+    public SimProcess nodeProcess(int nodeId) {
         return cluster.node(nodeId);
     }
 
@@ -40,12 +40,12 @@ final class GroupChaosTarget implements ChaosInjector.Target {
     }
 
     @Override
-    public void crash(int nodeId) {
+    public void crashNode(int nodeId) {
         cluster.crash(nodeId);
     }
 
     @Override
-    public Fault createRollbackFault(int nodeId, RandomGenerator rng) {
+    public Fault createDiskRollbackFault(int nodeId, RandomGenerator rng) {
         String text = "S" + nodeId + " restarts with a rolled-back disk";
         return new Fault(
                 Fault.Kind.ROLLBACK,
@@ -77,8 +77,8 @@ final class GroupChaosTarget implements ChaosInjector.Target {
     }
 
     @Override
-    public void onDiskFailure(Consumer<SimProcess> handler) {
-        cluster.onDiskFailure(handler);
+    public void setDiskFailureHandler(Consumer<SimProcess> handler) {
+        cluster.setDiskFailureHandler(handler);
     }
 
     @Override

@@ -24,7 +24,7 @@ final class InvariantChecker {
     private static final class ObservedEntry {
         final Entry entry;
         final long prevTerm;
-        /** The set of replicas that have ever stored the entry durably, as a bit mask; see {@link #replicaBit}. */
+        /** The set of replicas that have ever stored the entry durably, as a bit mask; see {@link #replicaMaskBit}. */
         long storedOnMask;
 
         ObservedEntry(Entry entry, long prevTerm) {
@@ -59,7 +59,7 @@ final class InvariantChecker {
     /** Maps a term to the highest index that the leader of that term committed. */
     private final TreeMap<Long, Long> commitIndexByTerm = new TreeMap<>();
 
-    /** Maps a term and a candidate to the bit mask of the replicas that voted for it; see {@link #replicaBit}. */
+    /** Maps a term and a candidate to the bit mask of the replicas that voted for it; see {@link #replicaMaskBit}. */
     private final Map<Long, Long> votes = new HashMap<>();
 
     private final MembershipChecker members = new MembershipChecker();
@@ -93,8 +93,8 @@ final class InvariantChecker {
     }
 
     /** Returns the bit that represents, in a set of replicas, the replica currently stored on the node's disk. */
-    private long replicaBit(int nodeId) {
-        return MembershipChecker.replicaBit(
+    private long replicaMaskBit(int nodeId) {
+        return MembershipChecker.replicaMaskBit(
                 new Members.Member(nodeId, disks.get(nodeId).replicaId()));
     }
 
@@ -133,7 +133,7 @@ final class InvariantChecker {
             ObservedEntry first = knownEntries.get(packIndexAndTerm(entry.index(), entry.term()));
             if (first == null) {
                 knownEntries.put(packIndexAndTerm(entry.index(), entry.term()), new ObservedEntry(entry, previous));
-                members.onEntrySeen(entry);
+                members.recordUncommittedMembership(entry);
             } else if (!first.entry.equals(entry) || first.prevTerm != previous) {
                 require(
                         first.prevTerm == previous
@@ -155,8 +155,8 @@ final class InvariantChecker {
     }
 
     /** Checks the leader append-only and log matching properties before a node writes a change to its disk. */
-    void beforeSave(int nodeId, DiskImage.GroupChange change) {
-        DiskImage.GroupState log = disks.get(nodeId).currentState(groupId);
+    void checkDiskWrite(int nodeId, DiskImage.GroupDiskWrite change) {
+        DiskImage.GroupDiskState log = disks.get(nodeId).currentState(groupId);
         List<Entry> entries = change.entries();
         ObservedReplica replica = observedReplicas.computeIfAbsent(nodeId, id -> new ObservedReplica());
         boolean isStillLeader = replica.isLeader
@@ -178,7 +178,7 @@ final class InvariantChecker {
         long prevIndex = entries.get(0).index() - 1;
         long prevTerm = change.logStart() != null && change.logStart().index() == prevIndex
                 ? change.logStart().term()
-                : log.term(prevIndex);
+                : log.termAt(prevIndex);
         checkLogMatching(prevTerm, entries);
     }
 
@@ -186,25 +186,25 @@ final class InvariantChecker {
         for (Entry entry : entries) {
             ObservedEntry entryRecord = knownEntries.computeIfAbsent(
                     packIndexAndTerm(entry.index(), entry.term()),
-                    id -> new ObservedEntry(entry, prevTermOnDisk(nodeId, entry)));
-            entryRecord.storedOnMask |= replicaBit(nodeId);
+                    id -> new ObservedEntry(entry, precedingEntryTermOnDisk(nodeId, entry)));
+            entryRecord.storedOnMask |= replicaMaskBit(nodeId);
         }
     }
 
-    private long prevTermOnDisk(int nodeId, Entry entry) {
-        return disks.get(nodeId).currentState(groupId).term(entry.index() - 1);
+    private long precedingEntryTermOnDisk(int nodeId, Entry entry) {
+        return disks.get(nodeId).currentState(groupId).termAt(entry.index() - 1);
     }
 
     // --- messages ---
 
     void onMessageSent(int from, Message message) {
         SimDisk disk = disks.get(from);
-        DiskImage.GroupState durable = disk.durableState(groupId);
-        if (disk.isRecovering(groupId) && isForbiddenWhileRecovering(message)) {
+        DiskImage.GroupDiskState durable = disk.durableState(groupId);
+        if (disk.isRecovering(groupId) && isMessageForbiddenWhileRecovering(message)) {
             throw newViolation(RaftProperty.FORGETFUL_ABSTAINS, "S%d sends %s", from, SimMessageUtils.format(message));
         }
         if (message instanceof Message.AppendEntries append) {
-            checkLeadership(from, append.term());
+            checkSingleLeaderPerTerm(from, append.term());
             checkLogMatching(append.prevLogTerm(), append.entries());
         }
         boolean usesProposedTerm = message instanceof Message.PreVote
@@ -230,7 +230,7 @@ final class InvariantChecker {
     /** Records a vote granted to candidate {@code to}, and checks that the vote is durable on the voter's disk. */
     void onVoteReplySent(int from, int to, Message.RequestVoteReply reply) {
         if (reply.voteGranted()) {
-            votes.merge(voteKey(to, reply.term()), replicaBit(from), (a, b) -> a | b);
+            votes.merge(voteKey(to, reply.term()), replicaMaskBit(from), (a, b) -> a | b);
             checkVoteIsDurable(from, disks.get(from).durableState(groupId).hardState, reply.term(), to);
         }
     }
@@ -250,7 +250,7 @@ final class InvariantChecker {
                 durable);
     }
 
-    private static boolean isForbiddenWhileRecovering(Message message) {
+    private static boolean isMessageForbiddenWhileRecovering(Message message) {
         if (message instanceof Message.RequestVoteReply reply) {
             return reply.voteGranted();
         }
@@ -269,7 +269,7 @@ final class InvariantChecker {
     // --- replicas ---
 
     /** Checks the Raft state of a node after each step of its event loop. */
-    void checkAfterStep(int nodeId, int incarnation, RaftStatus status) {
+    void checkAfterEventLoopStep(int nodeId, int incarnation, RaftStatus status) {
         ObservedReplica replica = observedReplicas.computeIfAbsent(nodeId, id -> new ObservedReplica());
         if (replica.incarnation != incarnation) {
             replica.incarnation = incarnation;
@@ -297,7 +297,7 @@ final class InvariantChecker {
         }
         boolean isLeader = status.role() == RaftStatus.Role.LEADER;
         if (isLeader) {
-            checkLeadership(nodeId, status.currentTerm());
+            checkSingleLeaderPerTerm(nodeId, status.currentTerm());
             if (!replica.isLeader || replica.currentTerm != status.currentTerm()) {
                 checkLeaderCompleteness(nodeId, status.currentTerm());
                 checkMembershipMatchesLog(nodeId, status.members());
@@ -324,7 +324,7 @@ final class InvariantChecker {
      * only once it is durable, because a sole voter elects itself before its vote is on disk, and if it crashes then,
      * another node may win that term.
      */
-    private void checkLeadership(int nodeId, long term) {
+    private void checkSingleLeaderPerTerm(int nodeId, long term) {
         boolean isElected = disks.get(nodeId).durableState(groupId).hardState.currentTerm() == term;
         Integer leader = isElected ? leaders.putIfAbsent(term, nodeId) : leaders.get(term);
         if (leader != null && leader != nodeId) {
@@ -346,9 +346,9 @@ final class InvariantChecker {
             return;
         }
         long index = before.getValue();
-        DiskImage.GroupState log = disks.get(nodeId).currentState(groupId);
+        DiskImage.GroupDiskState log = disks.get(nodeId).currentState(groupId);
         require(
-                index <= log.start.index() || log.term(index) == committedTerms[(int) index],
+                index <= log.start.index() || log.termAt(index) == committedTerms[(int) index],
                 RaftProperty.LEADER_COMPLETENESS,
                 "S%d is leader of term %d, but its log %d..%d is missing the committed entry %d:%d",
                 nodeId,
@@ -360,7 +360,7 @@ final class InvariantChecker {
     }
 
     private void checkCommitIsFromCurrentTerm(int nodeId, RaftStatus status) {
-        long term = disks.get(nodeId).currentState(groupId).term(status.commitIndex());
+        long term = disks.get(nodeId).currentState(groupId).termAt(status.commitIndex());
         if (term != status.currentTerm()) {
             throw newViolation(
                     RaftProperty.COUNTED_IN_OWN_TERM,
@@ -389,7 +389,7 @@ final class InvariantChecker {
      */
     private void checkElectedByQuorum(int nodeId, long term, Members voters) {
         if (!commitIndexByTerm.containsKey(term)) {
-            long voteMask = votes.getOrDefault(voteKey(nodeId, term), 0L) | replicaBit(nodeId);
+            long voteMask = votes.getOrDefault(voteKey(nodeId, term), 0L) | replicaMaskBit(nodeId);
             require(
                     MembershipChecker.isQuorum(voters, voteMask),
                     RaftProperty.ELECTED_BY_QUORUM,
@@ -402,9 +402,9 @@ final class InvariantChecker {
 
     private void checkNewCommits(int nodeId, ObservedReplica before, RaftStatus status) {
         long from = before.commitIndex;
-        DiskImage.GroupState log = disks.get(nodeId).currentState(groupId);
+        DiskImage.GroupDiskState log = disks.get(nodeId).currentState(groupId);
         for (long index = Math.max(from, log.start.index()) + 1; index <= status.commitIndex(); index++) {
-            long term = log.term(index);
+            long term = log.termAt(index);
             if (index <= highestCommitted) {
                 require(
                         committedTerms[(int) index] == term,
@@ -443,12 +443,12 @@ final class InvariantChecker {
                 term,
                 activeMembers,
                 entry == null ? "nobody" : Long.toBinaryString(entry.storedOnMask));
-        committedTerms = ensureCapacity(committedTerms, index);
+        committedTerms = ensureArrayCapacity(committedTerms, index);
         committedTerms[(int) index] = term;
         highestCommitted = index;
     }
 
-    private static long[] ensureCapacity(long[] array, long index) {
+    private static long[] ensureArrayCapacity(long[] array, long index) {
         return index < array.length ? array : Arrays.copyOf(array, array.length * 2);
     }
 
@@ -457,7 +457,7 @@ final class InvariantChecker {
     void onEntryApplied(int nodeId, Entry entry, SimStateMachine.State after) {
         long index = entry.index();
         if (index <= highestApplied) {
-            checkStateMatches(nodeId, after);
+            checkStateMatchesOtherReplicas(nodeId, after);
             return;
         }
         require(
@@ -468,7 +468,7 @@ final class InvariantChecker {
                 index,
                 highestApplied);
         highestApplied = index;
-        stateHashes = ensureCapacity(stateHashes, index);
+        stateHashes = ensureArrayCapacity(stateHashes, index);
         stateHashes[(int) index] = after.hash();
         clientResults.onEntryFirstApplied(entry);
     }
@@ -477,7 +477,7 @@ final class InvariantChecker {
      * Checks that a replica's state, after applying an entry or installing a snapshot, equals that of the other
      * replicas at the same index.
      */
-    void checkStateMatches(int nodeId, SimStateMachine.State state) {
+    void checkStateMatchesOtherReplicas(int nodeId, SimStateMachine.State state) {
         require(
                 state.index() <= highestApplied && stateHashes[(int) state.index()] == state.hash(),
                 RaftProperty.STATE_MACHINE_SAFETY,
@@ -493,11 +493,12 @@ final class InvariantChecker {
      * entry.
      */
     void onReplicaRecovered(int nodeId) {
-        DiskImage.GroupState log = disks.get(nodeId).currentState(groupId);
+        DiskImage.GroupDiskState log = disks.get(nodeId).currentState(groupId);
         for (long index = log.start.index() + 1; index <= highestCommitted; index++) {
             ObservedEntry entry = knownEntries.get(packIndexAndTerm(index, committedTerms[(int) index]));
             require(
-                    (entry.storedOnMask & replicaBit(nodeId)) == 0 || log.term(index) == committedTerms[(int) index],
+                    (entry.storedOnMask & replicaMaskBit(nodeId)) == 0
+                            || log.termAt(index) == committedTerms[(int) index],
                     RaftProperty.FORGETFUL_ABSTAINS,
                     "S%d has finished recovering but is missing %d:%d, which it had acknowledged",
                     nodeId,

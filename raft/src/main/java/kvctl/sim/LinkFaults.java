@@ -38,18 +38,18 @@ public record LinkFaults(
         return new LinkFaults(
                 random.pickOneOf(random.scaleToElectionTimeout(50, 200, 2_000)),
                 random.pickOneOf(random.scaleToElectionTimeout(100, 1_000, 10_000, 40_000)),
-                random.pickZeroOrUpTo(0.3),
-                random.pickZeroOrUpTo(0.5),
-                random.pickZeroOrUpTo(1.0),
-                random.pickZeroOrUpTo(0.1),
-                random.pickZeroOrUpTo(0.3));
+                random.pickZeroOrRandomUpTo(0.3),
+                random.pickZeroOrRandomUpTo(0.5),
+                random.pickZeroOrRandomUpTo(1.0),
+                random.pickZeroOrRandomUpTo(0.1),
+                random.pickZeroOrRandomUpTo(0.3));
     }
 
     public LinkFaults withLongReorderProbability(double probability) {
         return new LinkFaults(delayMinUs, delayMeanUs, loss, duplicate, reorder, probability, replay);
     }
 
-    /** The fault types that apply to individual messages, and that {@link #isEnabled} supports. */
+    /** The fault types that apply to individual messages, and that {@link #isFaultEnabled} supports. */
     static final List<Fault.Kind> MESSAGE_FAULT_KINDS = List.of(
             Fault.Kind.DELAY,
             Fault.Kind.DROP,
@@ -62,7 +62,7 @@ public record LinkFaults(
      * Returns true if the link has the given fault. Delay counts as a fault if its mean is more than ten times that of
      * a healthy network.
      */
-    boolean isEnabled(Fault.Kind kind) {
+    boolean isFaultEnabled(Fault.Kind kind) {
         return kind == Fault.Kind.DELAY ? delayMeanUs > 10 * NONE.delayMeanUs : probabilityOf(kind) > 0;
     }
 
@@ -78,7 +78,7 @@ public record LinkFaults(
     }
 
     /** Returns a human-readable description of the given link fault. */
-    String describe(Fault.Kind kind) {
+    String describeFault(Fault.Kind kind) {
         String prefix = ChaosInjector.formatPercent(probabilityOf(kind)) + " of all messages ";
         return switch (kind) {
             case DELAY -> "messages take about " + delayMeanUs / 1000 + " ms";

@@ -39,7 +39,7 @@ final class MembershipChecker {
     }
 
     /** Returns the bit that represents the given replica in a replica mask. */
-    static long replicaBit(Member member) {
+    static long replicaMaskBit(Member member) {
         return 1L << (member.nodeId() + MAX_NODES * member.replicaId());
     }
 
@@ -48,8 +48,9 @@ final class MembershipChecker {
      * check is independent of the production code.
      */
     static boolean isQuorum(Members members, long mask) {
-        return isMajority(members.voters(), member -> (mask & replicaBit(member)) != 0)
-                && (!members.isJoint() || isMajority(members.outgoing(), member -> (mask & replicaBit(member)) != 0));
+        return isMajority(members.voters(), member -> (mask & replicaMaskBit(member)) != 0)
+                && (!members.isJoint()
+                        || isMajority(members.outgoing(), member -> (mask & replicaMaskBit(member)) != 0));
     }
 
     static boolean isMajority(List<Member> members, Predicate<Member> condition) {
@@ -69,8 +70,8 @@ final class MembershipChecker {
     }
 
     /** Records a possible future membership when its entry is first seen in a log or in a message. */
-    void onEntrySeen(Entry entry) {
-        if (entry.kind() == Entry.Kind.MEMBERS && entry.index() > committedMembersIndex) {
+    void recordUncommittedMembership(Entry entry) {
+        if (entry.kind() == Entry.EntryKind.MEMBERS && entry.index() > committedMembersIndex) {
             uncommittedMembers
                     .computeIfAbsent(entry.index(), index -> new ArrayList<>())
                     .add(Members.fromBytes(entry.command()));
@@ -86,7 +87,7 @@ final class MembershipChecker {
      * @param previousCommitTerm the term of the entry at {@code previousCommitIndex}
      */
     void onEntryFirstCommitted(Entry entry, RaftStatus status, long previousCommitIndex, long previousCommitTerm) {
-        if (entry.kind() != Entry.Kind.MEMBERS) {
+        if (entry.kind() != Entry.EntryKind.MEMBERS) {
             return;
         }
         Members next = Members.fromBytes(entry.command());

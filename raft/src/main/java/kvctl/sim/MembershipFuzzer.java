@@ -38,14 +38,14 @@ final class MembershipFuzzer {
     }
 
     void start(ChaosInjector injector) {
-        injector.injectPeriodically(random, CHANGE_INTERVAL_MS, this::createMembershipChange);
+        injector.injectPeriodically(random, CHANGE_INTERVAL_MS, this::createMembershipChangeAction);
         injector.injectPeriodically(random, LEADER_LOSS_INTERVAL_MS, this::createInterruptedChangeFault);
-        injector.injectPeriodically(random, WIPE_INTERVAL_MS, this::createWipeFault);
+        injector.injectPeriodically(random, WIPE_INTERVAL_MS, this::createDiskWipeFault);
     }
 
     // --- disk wipes ---
 
-    private Fault createWipeFault() {
+    private Fault createDiskWipeFault() {
         int nodeId = randomNodeId();
         String text = "disk of S" + nodeId + " is wiped";
         return new Fault(
@@ -75,7 +75,7 @@ final class MembershipFuzzer {
      * Creates an action that asks every leader to change the membership of one or two random nodes. Sometimes the
      * request is sent twice in a row.
      */
-    private Fault createMembershipChange() {
+    private Fault createMembershipChangeAction() {
         int first = randomNodeId();
         int second = random.nextBoolean() ? randomNodeId() : first;
         int times = 1 + random.nextInt(2);
@@ -86,8 +86,8 @@ final class MembershipFuzzer {
                     requestChangeIfLeader(
                             node,
                             members -> first == second
-                                    ? advanceMemberRole(members, first)
-                                    : advanceMemberRole(advanceMemberRole(members, first), second));
+                                    ? promoteOrRemoveNode(members, first)
+                                    : promoteOrRemoveNode(promoteOrRemoveNode(members, first), second));
                 }
             }
             return Fault.NO_REPAIR;
@@ -103,9 +103,9 @@ final class MembershipFuzzer {
         if (leader == 0) {
             return null;
         }
-        Fault.Step change = createMembershipChange().steps().get(0);
+        Fault.Step change = createMembershipChangeAction().steps().get(0);
         if (random.nextBoolean()) {
-            Fault.Action cut = on -> {
+            Fault.FaultAction cut = on -> {
                 cluster.isolate(leader);
                 return () -> on.network().healAll();
             };
@@ -115,7 +115,7 @@ final class MembershipFuzzer {
                     "isolate S" + leader + " during a membership change",
                     List.of(change, isolateStep));
         }
-        Fault.Action kill = on -> {
+        Fault.FaultAction kill = on -> {
             cluster.simulation().schedule(random.nextInt(MAX_KILL_DELAY_US), () -> crashAndRestart(leader));
             return Fault.NO_REPAIR;
         };
@@ -138,7 +138,7 @@ final class MembershipFuzzer {
      * Advances a node to its next membership state: a non-member becomes a learner, a learner becomes a voter, and a
      * voter is removed.
      */
-    private Members advanceMemberRole(Members members, int nodeId) {
+    private Members promoteOrRemoveNode(Members members, int nodeId) {
         if (!members.nodeIds().contains(nodeId)) {
             return members.withLearner(nodeId, cluster.node(nodeId).disk().replicaId());
         }
@@ -147,7 +147,7 @@ final class MembershipFuzzer {
     }
 
     private void requestChangeIfLeader(SimNode node, UnaryOperator<Members> change) {
-        node.execute(multiRaft -> {
+        node.submitClientRequest(multiRaft -> {
             if (node.status(GROUP).role() == RaftStatus.Role.LEADER) {
                 proposeChange(multiRaft, change, node);
             }
@@ -183,7 +183,7 @@ final class MembershipFuzzer {
         @Override
         public void onSuccess(long index, @Nullable Object reply) {
             InvariantChecker.require(
-                    node.disk().currentState(GROUP).entry(index).kind() == Entry.Kind.MEMBERS,
+                    node.disk().currentState(GROUP).entry(index).kind() == Entry.EntryKind.MEMBERS,
                     RaftProperty.ANSWER_IS_TRUE,
                     "a membership change was reported as committed at index %d, which is not a membership" + " entry",
                     index);
@@ -197,9 +197,9 @@ final class MembershipFuzzer {
 
     /** Makes every node a voter with its current replica id, and fails if that takes longer than {@code limitMs}. */
     void makeAllNodesVoters(long limitMs) {
-        cluster.simulation().scheduleRepeating(random, REPAIR_INTERVAL_MS, this::areAllNodesVoters, () -> {
+        cluster.simulation().scheduleAtRandomIntervals(random, REPAIR_INTERVAL_MS, this::areAllNodesVoters, () -> {
             for (SimNode node : cluster.nodes()) {
-                requestChangeIfLeader(node, members -> nextRepairStep(members, node));
+                requestChangeIfLeader(node, members -> nextMembershipTowardAllVoters(members, node));
             }
         });
         InvariantChecker.require(
@@ -231,9 +231,9 @@ final class MembershipFuzzer {
      * Returns the next membership on the way to making all nodes voters. Throws {@link IllegalArgumentException} unless
      * the new voters have caught up and a majority of them is responsive.
      */
-    private Members nextRepairStep(Members members, SimNode leader) {
+    private Members nextMembershipTowardAllVoters(Members members, SimNode leader) {
         Members next = members.nextStepToward(createAllVotersMembership().voters());
-        Set<MembershipRisk> risks = leader.membershipRisks(GROUP, next);
+        Set<MembershipRisk> risks = leader.assessMembershipRisks(GROUP, next);
         if (next.equals(members)
                 || risks.contains(MembershipRisk.NEW_VOTER_LAGGING)
                 || risks.contains(MembershipRisk.QUORUM_UNRESPONSIVE)) {

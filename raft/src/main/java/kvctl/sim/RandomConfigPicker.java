@@ -18,7 +18,7 @@ public record RandomConfigPicker(RandomGenerator random, int electionTimeoutMs) 
     }
 
     /** Returns 0 half of the time, and otherwise a random value up to {@code max}, rounded to two decimal places. */
-    public double pickZeroOrUpTo(double max) {
+    public double pickZeroOrRandomUpTo(double max) {
         return random.nextBoolean() ? 0 : Math.round(random.nextDouble() * max * 100) / 100.0;
     }
 

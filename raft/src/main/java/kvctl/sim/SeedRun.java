@@ -41,7 +41,7 @@ public final class SeedRun {
         this.clientRandom = simulation.newRandom("clients");
         this.cluster = new SimCluster(
                 simulation,
-                new SimCluster.Options(
+                new SimCluster.ClusterOptions(
                         nodes,
                         1,
                         50,
@@ -49,7 +49,7 @@ public final class SeedRun {
                         2 * RandomizedRunConfig.MIN_ELECTION_TIMEOUT_MS,
                         swarm.limits(),
                         swarm.snapshotBytes()));
-        this.injector = new GroupChaosTarget(cluster, swarm).injector();
+        this.injector = new GroupChaosTarget(cluster, swarm).chaosInjector();
         this.membershipFuzzer =
                 changeMembership ? new MembershipFuzzer(cluster.withInitialMembers(nodes / 2 + 1)) : null;
     }
@@ -81,7 +81,7 @@ public final class SeedRun {
 
     private SeedResult run(int rows) {
         if (rows > 0) {
-            cluster.recordTrace();
+            cluster.enableTraceRecording();
         }
         PropertyViolationException violation = null;
         try {
@@ -93,7 +93,7 @@ public final class SeedRun {
             violation = new PropertyViolationException(RaftProperty.NODE_INVARIANT, e.getMessage());
             violation.initCause(e);
         }
-        InvariantChecker checker = cluster.checker();
+        InvariantChecker checker = cluster.invariantChecker();
         return new SeedResult(
                 seed,
                 swarm,
@@ -111,7 +111,7 @@ public final class SeedRun {
                         new SeedResult.Counter("elections won", checker.countTermsWithLeader()),
                         new SeedResult.Counter("faults", injector.faultCount())),
                 RERUN_COMMAND,
-                rows > 0 ? simulation.trace().truncateAndFormat(rows) : "");
+                rows > 0 ? simulation.trace().keepLastRowsAndFormat(rows) : "");
     }
 
     private void runChaosPhase() {
@@ -123,14 +123,14 @@ public final class SeedRun {
         }
         scheduleClientRequests(
                 swarm.proposeMs(),
-                () -> cluster.propose(pickTargetNode(), 8 + clientRandom.nextInt(swarm.commandBytes())));
+                () -> cluster.propose(pickNodeForRequest(), 8 + clientRandom.nextInt(swarm.commandBytes())));
         scheduleClientRequests(swarm.readMs(), this::sendRandomRead);
         cluster.runFor(swarm.chaosMs());
     }
 
     private void sendRandomRead() {
         int choice = clientRandom.nextInt(4);
-        int nodeId = choice == 0 ? 1 + clientRandom.nextInt(swarm.nodes()) : pickTargetNode();
+        int nodeId = choice == 0 ? 1 + clientRandom.nextInt(swarm.nodes()) : pickNodeForRequest();
         boolean lease = choice == 1 && swarm.faults().areLeasesSafe();
         ReadMode mode = choice == 0 ? ReadMode.FOLLOWER : lease ? ReadMode.LEASE : ReadMode.READ_INDEX;
         cluster.read(nodeId, mode, () -> {});
@@ -150,14 +150,14 @@ public final class SeedRun {
     }
 
     private void scheduleClientRequests(int meanMs, Runnable request) {
-        simulation.scheduleRepeating(clientRandom, meanMs, () -> clientsStopped, request);
+        simulation.scheduleAtRandomIntervals(clientRandom, meanMs, () -> clientsStopped, request);
     }
 
     /**
      * Picks the node for a client request. This is usually a node that considers itself leader, even if it is deposed
      * or paused, and otherwise a random node.
      */
-    private int pickTargetNode() {
+    private int pickNodeForRequest() {
         List<Integer> leaders = new ArrayList<>();
         for (SimNode node : cluster.nodes()) {
             if (node.isUp() && node.status(SimCluster.GROUP).role() == RaftStatus.Role.LEADER) {

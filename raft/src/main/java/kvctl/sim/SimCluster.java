@@ -41,7 +41,7 @@ public final class SimCluster {
      * @param limits see {@link RaftConfig}
      * @param snapshotBytes the approximate size of a state machine snapshot
      */
-    public record Options(
+    public record ClusterOptions(
             int nodes,
             int groups,
             int heartbeatMs,
@@ -49,12 +49,12 @@ public final class SimCluster {
             int electionTimeoutMaxMs,
             RaftConfig.Limits limits,
             int snapshotBytes) {
-        public static Options withNodeCount(int nodes) {
-            return new Options(nodes, 1, 50, 300, 600, RaftConfig.Limits.DEFAULT, 100);
+        public static ClusterOptions defaultsForNodeCount(int nodes) {
+            return new ClusterOptions(nodes, 1, 50, 300, 600, RaftConfig.Limits.DEFAULT, 100);
         }
 
-        public Options withLimits(RaftConfig.Limits newLimits) {
-            return new Options(
+        public ClusterOptions withLimits(RaftConfig.Limits newLimits) {
+            return new ClusterOptions(
                     nodes, groups, heartbeatMs, electionTimeoutMinMs, electionTimeoutMaxMs, newLimits, snapshotBytes);
         }
     }
@@ -77,7 +77,7 @@ public final class SimCluster {
     }
 
     private final Simulation simulation;
-    private final Options options;
+    private final ClusterOptions options;
     private final SimNetwork<RaftPacket> network;
     private final TreeMap<Integer, SimDisk> disks = new TreeMap<>();
     private final TreeMap<Integer, SimNode> nodes = new TreeMap<>();
@@ -85,9 +85,9 @@ public final class SimCluster {
     private final TreeMap<Integer, Integer> pendingRequests = new TreeMap<>();
     private Members initialMembers;
     private Consumer<? super SimNode> diskFailureHandler = node -> {};
-    private Function<SimNode, RandomGenerator> timeoutSource = this::newTimeoutRandom;
+    private Function<SimNode, RandomGenerator> timeoutSource = this::newElectionTimeoutRandom;
 
-    public SimCluster(Simulation simulation, Options options) {
+    public SimCluster(Simulation simulation, ClusterOptions options) {
         this.simulation = simulation;
         this.options = options;
         this.network = new SimNetwork<>(simulation, options.nodes(), this::onPacketSent, this::receive);
@@ -96,17 +96,23 @@ public final class SimCluster {
             disks.put(nodeId, disk);
             nodes.put(
                     nodeId,
-                    new SimNode(nodeId, simulation, disk, createOutbox(nodeId), this::addReplicas, new NodeListener()));
+                    new SimNode(
+                            nodeId,
+                            simulation,
+                            disk,
+                            createOutbox(nodeId),
+                            this::addReplicasToNode,
+                            new NodeListener()));
         }
         for (int groupId = 1; groupId <= options.groups(); groupId++) {
-            checkers.put(groupId, new InvariantChecker(groupId, disks, maxLogBytes(options.limits())));
+            checkers.put(groupId, new InvariantChecker(groupId, disks, maxAllowedLogBytes(options.limits())));
         }
         withInitialMembers(options.nodes());
     }
 
     /** Creates and starts a cluster of {@code nodeCount} nodes with one group and a healthy network. */
     public static SimCluster createAndStart(long seed, int nodeCount) {
-        return new SimCluster(new Simulation(seed), Options.withNodeCount(nodeCount)).startAll();
+        return new SimCluster(new Simulation(seed), ClusterOptions.defaultsForNodeCount(nodeCount)).startAll();
     }
 
     /**
@@ -116,7 +122,7 @@ public final class SimCluster {
      * an event-loop iteration applies fewer bytes than the leader accepts, because applying can then fall behind
      * indefinitely.
      */
-    private static long maxLogBytes(RaftConfig.Limits limits) {
+    private static long maxAllowedLogBytes(RaftConfig.Limits limits) {
         return limits.maxApplyBytes() < limits.maxUncommittedBytes()
                 ? Long.MAX_VALUE
                 : 5 * limits.snapshotBytes() + 2 * limits.maxUncommittedBytes() + limits.maxMessageBytes();
@@ -124,7 +130,7 @@ public final class SimCluster {
 
     // --- creating and connecting replicas ---
 
-    private void addReplicas(SimNode node, MultiRaft multiRaft, long nowMs) {
+    private void addReplicasToNode(SimNode node, MultiRaft multiRaft, long nowMs) {
         pendingRequests.put(node.nodeId(), 0);
         for (int groupId : checkers.keySet()) {
             RaftConfig config = new RaftConfig(
@@ -162,14 +168,14 @@ public final class SimCluster {
      * Creates a separate election timeout generator for each group on a node. This models nodes on separate machines
      * and spreads the leaders across the nodes (HAZARDS A7).
      */
-    private RandomGenerator newTimeoutRandom(SimNode node) {
+    private RandomGenerator newElectionTimeoutRandom(SimNode node) {
         int group = node.stateMachines().size();
-        String name = "timeouts " + node.nodeId() + " " + node.incarnation();
+        String name = "timeouts " + node.nodeId() + " " + node.startCount();
         return simulation.newRandom(group == GROUP ? name : name + " " + group);
     }
 
     /** Replaces the source of election timeouts, so that a scripted test can choose which node times out first. */
-    void setTimeoutSource(Function<SimNode, RandomGenerator> source) {
+    void setElectionTimeoutSource(Function<SimNode, RandomGenerator> source) {
         timeoutSource = source;
     }
 
@@ -192,8 +198,8 @@ public final class SimCluster {
 
     private final class DiskListener implements SimDisk.DiskEventListener {
         @Override
-        public void beforeSave(int groupId, int nodeId, DiskImage.GroupChange change) {
-            checkers.get(groupId).beforeSave(nodeId, change);
+        public void onSaveStarting(int groupId, int nodeId, DiskImage.GroupDiskWrite change) {
+            checkers.get(groupId).checkDiskWrite(nodeId, change);
             simulation
                     .trace()
                     .addEvent(simulation.nowUs(), nodeId, change.digest(), () -> "S" + nodeId + " saves " + change);
@@ -215,7 +221,7 @@ public final class SimCluster {
         public void afterEventLoopStep(SimNode node) {
             for (Map.Entry<Integer, InvariantChecker> group : checkers.entrySet()) {
                 RaftStatus status = node.status(group.getKey());
-                group.getValue().checkAfterStep(node.nodeId(), node.incarnation(), status);
+                group.getValue().checkAfterEventLoopStep(node.nodeId(), node.startCount(), status);
             }
         }
 
@@ -245,7 +251,7 @@ public final class SimCluster {
 
         @Override
         public void onSnapshotInstalled(int groupId, int nodeId, SimStateMachine.State state) {
-            checkers.get(groupId).checkStateMatches(nodeId, state);
+            checkers.get(groupId).checkStateMatchesOtherReplicas(nodeId, state);
             simulation
                     .trace()
                     .addEvent(simulation.nowUs(), nodeId, state.hash(), () -> "S" + nodeId + " installs " + state);
@@ -258,7 +264,7 @@ public final class SimCluster {
         return simulation;
     }
 
-    public Options options() {
+    public ClusterOptions options() {
         return options;
     }
 
@@ -278,26 +284,26 @@ public final class SimCluster {
         return IntStream.rangeClosed(1, options.nodes()).boxed().toList();
     }
 
-    InvariantChecker checker() {
+    InvariantChecker invariantChecker() {
         return checkers.get(GROUP);
     }
 
-    InvariantChecker checker(int groupId) {
+    InvariantChecker invariantChecker(int groupId) {
         return checkers.get(groupId);
     }
 
     /** Returns the number of proposals and reads on running nodes that have not completed yet. */
-    public int pendingRequests() {
+    public int pendingRequestCount() {
         return pendingRequests.values().stream().mapToInt(Integer::intValue).sum();
     }
 
     /** Sets the handler that is called after a failed disk write has crashed a node. */
-    public void onDiskFailure(Consumer<? super SimNode> handler) {
+    public void setDiskFailureHandler(Consumer<? super SimNode> handler) {
         diskFailureHandler = handler;
     }
 
     /** Enables recording of the trace as text, with one column per node that shows its replica of the first group. */
-    public SimCluster recordTrace() {
+    public SimCluster enableTraceRecording() {
         simulation.trace().startRecording(options.nodes(), this::formatNodeState);
         return this;
     }
@@ -317,7 +323,7 @@ public final class SimCluster {
     /** Returns true if the replica is still on its node's disk and that disk is not missing any durable writes. */
     boolean isReplicaIntact(Members.Member member) {
         SimDisk disk = disks.get(member.nodeId());
-        return disk.replicaId() == member.replicaId() && !disk.isRecoveringOnDisk(GROUP);
+        return disk.replicaId() == member.replicaId() && !disk.hasDurableRecoveryFlag(GROUP);
     }
 
     /**
@@ -325,7 +331,7 @@ public final class SimCluster {
      * given node lost its data.
      */
     boolean canSurviveDataLossOn(int nodeId) {
-        return checker()
+        return invariantChecker()
                 .membershipChecker()
                 .hasIntactQuorum(member -> member.nodeId() != nodeId && isReplicaIntact(member));
     }
@@ -369,7 +375,7 @@ public final class SimCluster {
         network.isolate(nodeId);
     }
 
-    public void heal() {
+    public void healAllLinks() {
         network.healAll();
     }
 
@@ -387,7 +393,7 @@ public final class SimCluster {
         private Proposal(byte[] command, int nodeId) {
             this.command = command;
             this.nodeId = nodeId;
-            this.incarnation = nodes.get(nodeId).incarnation();
+            this.incarnation = nodes.get(nodeId).startCount();
         }
 
         /** Returns true if the proposal was committed and applied. */
@@ -413,14 +419,14 @@ public final class SimCluster {
         public void onSuccess(long atIndex, @Nullable Object reply) {
             index = atIndex;
             recordCompletion();
-            checker().clientResultChecker().onProposalSucceeded(command, atIndex, reply, simulation.nowUs());
+            invariantChecker().clientResultChecker().onProposalSucceeded(command, atIndex, reply, simulation.nowUs());
         }
 
         @Override
         public void onFailure(Failure reason) {
             failure = reason;
             recordCompletion();
-            checker().clientResultChecker().onProposalFailed(command, reason);
+            invariantChecker().clientResultChecker().onProposalFailed(command, reason);
         }
 
         private void recordCompletion() {
@@ -431,17 +437,18 @@ public final class SimCluster {
     }
 
     private void decrementPendingRequests(int nodeId, int incarnation) {
-        if (nodes.get(nodeId).incarnation() == incarnation) {
+        if (nodes.get(nodeId).startCount() == incarnation) {
             pendingRequests.merge(nodeId, -1, Integer::sum);
         }
     }
 
     /** Proposes a new command of {@code size} bytes on the given node, whether or not that node is the leader. */
     public Proposal propose(int nodeId, int size) {
-        Proposal proposal = new Proposal(checker().clientResultChecker().newCommand(size), nodeId);
+        Proposal proposal =
+                new Proposal(invariantChecker().clientResultChecker().newCommand(size), nodeId);
         if (nodes.get(nodeId).isUp()) {
             pendingRequests.merge(nodeId, 1, Integer::sum);
-            nodes.get(nodeId).execute(multiRaft -> multiRaft.propose(GROUP, proposal.command, proposal));
+            nodes.get(nodeId).submitClientRequest(multiRaft -> multiRaft.propose(GROUP, proposal.command, proposal));
         }
         return proposal;
     }
@@ -470,8 +477,8 @@ public final class SimCluster {
         if (!node.isUp()) {
             return;
         }
-        long acknowledgedAtStart = checker().clientResultChecker().highestAcknowledgedIndex();
-        int incarnation = node.incarnation();
+        long acknowledgedAtStart = invariantChecker().clientResultChecker().highestAcknowledgedIndex();
+        int incarnation = node.startCount();
         pendingRequests.merge(nodeId, 1, Integer::sum);
         CompletionCallback callback = new CompletionCallback() {
             private int completions;
@@ -479,7 +486,7 @@ public final class SimCluster {
             @Override
             public void onSuccess(long index, @Nullable Object reply) {
                 recordCompletion();
-                checker()
+                invariantChecker()
                         .clientResultChecker()
                         .onReadGranted(
                                 acknowledgedAtStart,
@@ -499,18 +506,18 @@ public final class SimCluster {
                 decrementPendingRequests(nodeId, incarnation);
             }
         };
-        node.execute(multiRaft -> {
+        node.submitClientRequest(multiRaft -> {
             if (!node.clockWasSetBack()) {
                 long applied = node.stateMachine(GROUP).lastApplied();
-                checker()
+                invariantChecker()
                         .clientResultChecker()
                         .checkFreshness(
                                 nodeId, multiRaft.replicaFreshness(GROUP, node.nowMs()), applied, simulation.nowUs());
             }
             if (mode == ReadMode.FOLLOWER) {
-                multiRaft.readOnAnyReplica(GROUP, callback);
+                multiRaft.readLinearizableOnAnyReplica(GROUP, callback);
             } else if (mode == ReadMode.READ_INDEX || !multiRaft.readUnderLease(GROUP, callback, node.nowMs())) {
-                multiRaft.read(GROUP, callback);
+                multiRaft.readLinearizableOnLeader(GROUP, callback);
             }
         });
     }
@@ -518,7 +525,7 @@ public final class SimCluster {
     /** Asks a node to transfer its leadership to node {@code to}. */
     public void transferLeadership(int nodeId, int to) {
         SimNode node = nodes.get(nodeId);
-        node.execute(multiRaft -> multiRaft.transferLeadership(GROUP, to, node.nowMs()));
+        node.submitClientRequest(multiRaft -> multiRaft.transferLeadership(GROUP, to, node.nowMs()));
     }
 
     // --- advancing time ---
@@ -569,7 +576,7 @@ public final class SimCluster {
         RaftStatus leaderStatus = nodes.get(leader).status(GROUP);
         return MembershipChecker.isMajority(leaderStatus.members().voters(), member -> {
             SimNode node = nodes.get(member.nodeId());
-            RaftStatus status = node.isRunning() ? node.status(GROUP) : null;
+            RaftStatus status = node.isUpAndNotPaused() ? node.status(GROUP) : null;
             return status != null && status.currentTerm() == leaderStatus.currentTerm() && status.leaderId() == leader;
         });
     }
@@ -638,7 +645,7 @@ public final class SimCluster {
             if (!node.isUp() || node.status(GROUP).recovering()) {
                 return false;
             }
-            DiskImage.GroupState group = node.disk().currentState(GROUP);
+            DiskImage.GroupDiskState group = node.disk().currentState(GROUP);
             if (!group.state.equals(firstDisk.appliedState(GROUP))
                     || group.lastIndex() != firstDisk.currentState(GROUP).lastIndex()
                     || group.lastTerm() != firstDisk.currentState(GROUP).lastTerm()
@@ -646,7 +653,7 @@ public final class SimCluster {
                 return false;
             }
         }
-        return pendingRequests() == 0;
+        return pendingRequestCount() == 0;
     }
 
     @Override
@@ -657,6 +664,6 @@ public final class SimCluster {
             text.append(" applied ")
                     .append(disks.get(nodeId).appliedState(GROUP).index());
         }
-        return text.append(", waiting ").append(pendingRequests()).toString();
+        return text.append(", waiting ").append(pendingRequestCount()).toString();
     }
 }

@@ -11,8 +11,8 @@ import kvctl.raft.Entry;
 import kvctl.raft.HardState;
 import kvctl.raft.Invariant;
 import kvctl.raft.Members;
+import kvctl.raft.RaftStore;
 import kvctl.raft.StateMachine;
-import kvctl.raft.Store;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  * <p>After a crash, the disk may also be rolled back by several durable commits. Like the real store, it then still has
  * the latest hard state, which is kept separately from the data, and reports its replicas as recovering (HAZARDS D4).
  */
-public final class SimDisk implements Store {
+public final class SimDisk implements RaftStore {
     /** The maximum number of durable disk transactions that a simulated disk rollback can undo. */
     private static final int MAX_ROLLBACK_COMMITS = 12;
 
@@ -39,7 +39,7 @@ public final class SimDisk implements Store {
      * Receives a callback when a write starts, when log entries become durable, and when a replica finishes recovering.
      */
     interface DiskEventListener {
-        void beforeSave(int groupId, int nodeId, DiskImage.GroupChange change);
+        void onSaveStarting(int groupId, int nodeId, DiskImage.GroupDiskWrite change);
 
         void onEntriesDurable(int groupId, int nodeId, List<Entry> entries);
 
@@ -80,14 +80,14 @@ public final class SimDisk implements Store {
      * The disk transactions committed after the image {@link #oldest}. The first {@link #durableCommits} of them are
      * durable.
      */
-    private final ArrayList<List<DiskImage.GroupChange>> commits = new ArrayList<>();
+    private final ArrayList<List<DiskImage.GroupDiskWrite>> commits = new ArrayList<>();
 
     private int durableCommits;
     private boolean saveInFlight;
     private final TreeMap<Integer, HardState> latestHardStates = new TreeMap<>();
     private final TreeSet<Integer> rolledBackGroups = new TreeSet<>();
     private final TreeSet<Integer> recoveredButUnsaved = new TreeSet<>();
-    private @Nullable List<DiskImage.GroupChange> openTransaction;
+    private @Nullable List<DiskImage.GroupDiskWrite> openTransaction;
 
     private long latencyMinUs = 100;
     private long latencyMeanUs = 300;
@@ -119,12 +119,12 @@ public final class SimDisk implements Store {
     }
 
     /** Returns a group's data as the running process sees it, including a save that is still in flight. */
-    DiskImage.GroupState currentState(int groupId) {
+    DiskImage.GroupDiskState currentState(int groupId) {
         return current.group(groupId);
     }
 
     /** Returns the part of a group's data that is guaranteed to survive a crash now. */
-    DiskImage.GroupState durableState(int groupId) {
+    DiskImage.GroupDiskState durableState(int groupId) {
         return durable.group(groupId);
     }
 
@@ -146,7 +146,7 @@ public final class SimDisk implements Store {
     }
 
     /** Returns true from the time of a disk rollback until the end of the replica's recovery has been saved durably. */
-    boolean isRecoveringOnDisk(int groupId) {
+    boolean hasDurableRecoveryFlag(int groupId) {
         return rolledBackGroups.contains(groupId);
     }
 
@@ -164,10 +164,10 @@ public final class SimDisk implements Store {
     }
 
     /** Stores a hard state and log entries on the disk before its node starts, for scripted tests. */
-    public void preload(int groupId, HardState hardState, List<Entry> entries) {
-        DiskImage.GroupChange change = new DiskImage.GroupChange(groupId, hardState, null, entries, null, null);
+    public void preloadRaftState(int groupId, HardState hardState, List<Entry> entries) {
+        DiskImage.GroupDiskWrite change = new DiskImage.GroupDiskWrite(groupId, hardState, null, entries, null, null);
         for (DiskImage image : List.of(oldest, durable, current)) {
-            image.apply(List.of(change));
+            image.applyDiskWrites(List.of(change));
         }
         latestHardStates.put(groupId, hardState);
         listener.onEntriesDurable(groupId, nodeId, entries);
@@ -176,10 +176,10 @@ public final class SimDisk implements Store {
     // --- Store implementation ---
 
     @Override
-    public RestoredState restore(int groupId) {
-        DiskImage.GroupState group = current.group(groupId);
+    public RestoredState loadRaftState(int groupId) {
+        DiskImage.GroupDiskState group = current.group(groupId);
         HardState hardState =
-                newerHardState(group.hardState, latestHardStates.getOrDefault(groupId, HardState.INITIAL));
+                pickNewerHardState(group.hardState, latestHardStates.getOrDefault(groupId, HardState.INITIAL));
         group.hardState = hardState;
         durable.group(groupId).hardState = hardState;
         latestHardStates.put(groupId, hardState);
@@ -192,7 +192,7 @@ public final class SimDisk implements Store {
                 0);
     }
 
-    private static HardState newerHardState(HardState a, HardState b) {
+    private static HardState pickNewerHardState(HardState a, HardState b) {
         if (a.currentTerm() != b.currentTerm()) {
             return a.currentTerm() > b.currentTerm() ? a : b;
         }
@@ -200,19 +200,19 @@ public final class SimDisk implements Store {
     }
 
     @Override
-    public void markRecovered(int groupId) {
+    public void markReplicaRecovered(int groupId) {
         Invariant.check(rolledBackGroups.contains(groupId), "only a recovering replica can finish recovery");
         recoveredButUnsaved.add(groupId);
         listener.onReplicaRecovered(groupId, nodeId);
     }
 
     @Override
-    public void save(List<StateUpdate> changes) {
+    public void save(List<RaftStateUpdate> changes) {
         Invariant.check(!saveInFlight, "only one save is in flight at a time");
-        List<DiskImage.GroupChange> commit = new ArrayList<>();
-        for (StateUpdate save : changes) {
-            DiskImage.GroupChange installed = save.snapshot() == null ? null : installSnapshot(save.snapshot());
-            commit.add(new DiskImage.GroupChange(
+        List<DiskImage.GroupDiskWrite> commit = new ArrayList<>();
+        for (RaftStateUpdate save : changes) {
+            DiskImage.GroupDiskWrite installed = save.snapshot() == null ? null : installSnapshot(save.snapshot());
+            commit.add(new DiskImage.GroupDiskWrite(
                     save.groupId(),
                     save.hardState(),
                     save.logStart(),
@@ -220,17 +220,17 @@ public final class SimDisk implements Store {
                     installed == null ? null : installed.state(),
                     installed == null ? null : installed.members()));
         }
-        for (DiskImage.GroupChange change : commit) {
-            listener.beforeSave(change.groupId(), nodeId, change);
+        for (DiskImage.GroupDiskWrite change : commit) {
+            listener.onSaveStarting(change.groupId(), nodeId, change);
         }
         saveInFlight = true;
-        current.apply(commit);
+        current.applyDiskWrites(commit);
         commits.add(commit);
         maybeFailWrite();
     }
 
-    private DiskImage.GroupChange installSnapshot(StateMachine.SnapshotSink sink) {
-        List<DiskImage.GroupChange> written = new ArrayList<>();
+    private DiskImage.GroupDiskWrite installSnapshot(StateMachine.SnapshotSink sink) {
+        List<DiskImage.GroupDiskWrite> written = new ArrayList<>();
         openTransaction = written;
         sink.install();
         openTransaction = null;
@@ -239,11 +239,11 @@ public final class SimDisk implements Store {
 
     @Override
     public void applyAtomically(Runnable effects) {
-        List<DiskImage.GroupChange> commit = new ArrayList<>();
+        List<DiskImage.GroupDiskWrite> commit = new ArrayList<>();
         openTransaction = commit;
         effects.run();
         openTransaction = null;
-        current.apply(commit);
+        current.applyDiskWrites(commit);
         commits.add(commit);
         maybeFailWrite();
     }
@@ -256,7 +256,7 @@ public final class SimDisk implements Store {
      */
     void writeAppliedState(int groupId, SimStateMachine.@Nullable State state, @Nullable Members members) {
         Invariant.check(openTransaction != null, "state changes only inside a transaction");
-        openTransaction.add(new DiskImage.GroupChange(groupId, null, null, List.of(), state, members));
+        openTransaction.add(new DiskImage.GroupDiskWrite(groupId, null, null, List.of(), state, members));
     }
 
     @Override
@@ -299,11 +299,11 @@ public final class SimDisk implements Store {
         Invariant.check(saveInFlight, "a save is in flight");
         saveInFlight = false;
         saveCount++;
-        List<DiskImage.GroupChange> last = commits.get(commits.size() - 1);
+        List<DiskImage.GroupDiskWrite> last = commits.get(commits.size() - 1);
         while (durableCommits < commits.size()) {
-            durable.apply(commits.get(durableCommits++));
+            durable.applyDiskWrites(commits.get(durableCommits++));
         }
-        for (DiskImage.GroupChange change : last) {
+        for (DiskImage.GroupDiskWrite change : last) {
             if (change.hardState() != null) {
                 latestHardStates.put(change.groupId(), change.hardState());
             }
@@ -312,7 +312,7 @@ public final class SimDisk implements Store {
         rolledBackGroups.removeAll(recoveredButUnsaved);
         recoveredButUnsaved.clear();
         while (durableCommits > MAX_ROLLBACK_COMMITS) {
-            oldest.apply(commits.remove(0));
+            oldest.applyDiskWrites(commits.remove(0));
             durableCommits--;
         }
     }
@@ -341,12 +341,12 @@ public final class SimDisk implements Store {
         boolean rolledBack = survivors < durableCommits;
         commits.subList(survivors, commits.size()).clear();
         for (int i = durableCommits; i < commits.size(); i++) {
-            for (DiskImage.GroupChange change : commits.get(i)) {
+            for (DiskImage.GroupDiskWrite change : commits.get(i)) {
                 listener.onEntriesDurable(change.groupId(), nodeId, change.entries());
             }
         }
         durable.copyFrom(oldest);
-        commits.forEach(durable::apply);
+        commits.forEach(durable::applyDiskWrites);
         durableCommits = commits.size();
         current.copyFrom(durable);
         if (rolledBack && outcome == CrashOutcome.ROLLED_BACK_UNDETECTED) {

@@ -38,7 +38,7 @@ public final class SimNetwork<P extends SimNetwork.Packet> {
     }
 
     /** Receives the packets that the network delivers. */
-    public interface Receiver<P> {
+    public interface PacketReceiver<P> {
         void receive(int from, int to, P packet);
     }
 
@@ -57,7 +57,7 @@ public final class SimNetwork<P extends SimNetwork.Packet> {
 
     private final Simulation simulation;
     private final RandomGenerator random;
-    private final Receiver<P> receiver;
+    private final PacketReceiver<P> receiver;
     private final SendListener<P> listener;
     private final int nodes;
     private final List<List<Link<P>>> links = new ArrayList<>();
@@ -66,7 +66,7 @@ public final class SimNetwork<P extends SimNetwork.Packet> {
     private double bitFlipRate;
     private long bitFlipCount;
 
-    public SimNetwork(Simulation simulation, int nodes, SendListener<P> listener, Receiver<P> receiver) {
+    public SimNetwork(Simulation simulation, int nodes, SendListener<P> listener, PacketReceiver<P> receiver) {
         this.simulation = simulation;
         this.random = simulation.newRandom("network");
         this.nodes = nodes;
@@ -89,7 +89,7 @@ public final class SimNetwork<P extends SimNetwork.Packet> {
      * Returns the number of messages sent so far, including dropped ones but excluding duplicates created by the
      * network.
      */
-    public long sentMessages() {
+    public long sentMessageCount() {
         return sentMessages;
     }
 
@@ -121,11 +121,11 @@ public final class SimNetwork<P extends SimNetwork.Packet> {
     }
 
     /** Cuts the link from one node to another, leaving the opposite direction unchanged. */
-    public void cut(int from, int to) {
+    public void cutLink(int from, int to) {
         link(from, to).cut = true;
     }
 
-    public void heal(int from, int to) {
+    public void healLink(int from, int to) {
         link(from, to).cut = false;
     }
 
@@ -169,8 +169,8 @@ public final class SimNetwork<P extends SimNetwork.Packet> {
     public void isolate(int nodeId) {
         for (int other = 1; other <= nodes; other++) {
             if (other != nodeId) {
-                cut(nodeId, other);
-                cut(other, nodeId);
+                cutLink(nodeId, other);
+                cutLink(other, nodeId);
             }
         }
     }
@@ -178,8 +178,8 @@ public final class SimNetwork<P extends SimNetwork.Packet> {
     /** Heals the links between a node and the given other nodes, in both directions. */
     public void reconnectNode(int nodeId, List<Integer> others) {
         for (int other : others) {
-            heal(nodeId, other);
-            heal(other, nodeId);
+            healLink(nodeId, other);
+            healLink(other, nodeId);
         }
     }
 

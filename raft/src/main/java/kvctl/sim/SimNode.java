@@ -54,7 +54,7 @@ public final class SimNode extends SimProcess {
 
     /** Returns the status of this node's replica of a group. The node must be up. */
     public RaftStatus status(int groupId) {
-        return multiRaft.status(groupId);
+        return multiRaft.replicaStatus(groupId);
     }
 
     /** Returns this node's replicas, for inspection only. The node must be up. */
@@ -68,7 +68,7 @@ public final class SimNode extends SimProcess {
     }
 
     /** Returns the risks of changing a group's membership to {@code next}; see {@link MultiRaft#assessMembershipRisks}. */
-    Set<MembershipRisk> membershipRisks(int groupId, Members next) {
+    Set<MembershipRisk> assessMembershipRisks(int groupId, Members next) {
         return multiRaft.assessMembershipRisks(groupId, members -> next, nowMs());
     }
 
@@ -112,7 +112,7 @@ public final class SimNode extends SimProcess {
     }
 
     /** Runs a client request in the next event-loop iteration. The request is dropped if the process is down. */
-    public void execute(Consumer<MultiRaft> request) {
+    public void submitClientRequest(Consumer<MultiRaft> request) {
         enqueueInput(nowMs -> request.accept(multiRaft));
     }
 

@@ -91,12 +91,12 @@ public abstract class SimProcess {
     }
 
     /** Returns true if the process is up and not paused. */
-    public final boolean isRunning() {
+    public final boolean isUpAndNotPaused() {
         return isUp() && !paused;
     }
 
     /** Returns the number of times the process has been started. */
-    public final int incarnation() {
+    public final int startCount() {
         return incarnation;
     }
 

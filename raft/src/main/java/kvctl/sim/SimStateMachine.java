@@ -28,7 +28,7 @@ public final class SimStateMachine implements StateMachine {
         static final State EMPTY = new State(0, 0, 0, 0);
 
         State afterApplying(Entry entry) {
-            boolean command = entry.kind() == Entry.Kind.COMMAND;
+            boolean command = entry.kind() == Entry.EntryKind.COMMAND;
             return new State(
                     entry.index(),
                     entry.term(),
@@ -100,7 +100,7 @@ public final class SimStateMachine implements StateMachine {
                     entry.index() == state.index() + 1, "entries are applied in order", entry.index(), state.index());
             state = state.afterApplying(entry);
             listener.onEntryApplied(groupId, nodeId, entry, state);
-            replies.add(entry.kind() == Entry.Kind.COMMAND ? replyFor(entry.command()) : null);
+            replies.add(entry.kind() == Entry.EntryKind.COMMAND ? replyFor(entry.command()) : null);
         }
         listener.onBatchApplied(groupId, nodeId, entries);
         disk.writeAppliedState(groupId, state, null);
@@ -119,7 +119,7 @@ public final class SimStateMachine implements StateMachine {
     }
 
     @Override
-    public SnapshotSink receiveSnapshot(long lastIncludedIndex, long lastIncludedTerm) {
+    public SnapshotSink startReceivingSnapshot(long lastIncludedIndex, long lastIncludedTerm) {
         return new InMemorySnapshotSink(lastIncludedIndex, lastIncludedTerm);
     }
 

@@ -62,12 +62,13 @@ public final class Simulation {
      * Runs {@code action} repeatedly, at random intervals with mean {@code meanMs}, until {@code isStopped} returns
      * true. Does nothing if the mean is 0.
      */
-    public void scheduleRepeating(RandomGenerator random, int meanMs, BooleanSupplier isStopped, Runnable action) {
+    public void scheduleAtRandomIntervals(
+            RandomGenerator random, int meanMs, BooleanSupplier isStopped, Runnable action) {
         if (meanMs > 0) {
             schedule(sampleExponential(random, meanMs * 1000L), () -> {
                 if (!isStopped.getAsBoolean()) {
                     action.run();
-                    scheduleRepeating(random, meanMs, isStopped, action);
+                    scheduleAtRandomIntervals(random, meanMs, isStopped, action);
                 }
             });
         }
@@ -85,7 +86,7 @@ public final class Simulation {
         }
         nowUs = queue.nextTimeUs();
         eventCount++;
-        queue.remove().run();
+        queue.removeEarliest().run();
         afterEachEventHook.run();
         return true;
     }

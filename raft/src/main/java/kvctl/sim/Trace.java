@@ -47,7 +47,7 @@ public final class Trace {
     public void addEvent(long timeUs, int nodeId, long digest, Supplier<String> text) {
         hash = mixIntoHash(mixIntoHash(mixIntoHash(hash, timeUs), nodeId), digest);
         if (recording) {
-            addRow(timeUs, text.get());
+            recordTextRow(timeUs, text.get());
         }
     }
 
@@ -57,11 +57,11 @@ public final class Trace {
      */
     public void addComment(long timeUs, Supplier<String> text) {
         if (recording) {
-            addRow(timeUs, text.get());
+            recordTextRow(timeUs, text.get());
         }
     }
 
-    private void addRow(long timeUs, String text) {
+    private void recordTextRow(long timeUs, String text) {
         StringBuilder row = new StringBuilder(String.format("%6d.%03d ", timeUs / 1000, timeUs % 1000));
         for (int nodeId = 1; nodeId <= nodes; nodeId++) {
             String state = stateFormatter.apply(nodeId);
@@ -86,7 +86,7 @@ public final class Trace {
     }
 
     /** Removes and returns the trace rows recorded since the last call, without a header line. */
-    String drainRows() {
+    String drainTextRows() {
         StringBuilder text = new StringBuilder();
         rows.forEach(row -> text.append(row).append('\n'));
         rows.clear();
@@ -94,7 +94,7 @@ public final class Trace {
     }
 
     /** Discards all but the last {@code count} rows of the trace and returns those, preceded by the header line. */
-    public String truncateAndFormat(int count) {
+    public String keepLastRowsAndFormat(int count) {
         while (rows.size() > count) {
             rows.remove();
         }

@@ -33,7 +33,7 @@ class FollowerReadTest {
         return requests.get(requests.size() - 1);
     }
 
-    private static void sendReadIndexReply(RaftHarness harness, long token, long readIndex) {
+    private static void deliverReadIndexReply(RaftHarness harness, long token, long readIndex) {
         harness.receive(2, new ReadIndexReply(1, token, readIndex));
     }
 
@@ -43,7 +43,7 @@ class FollowerReadTest {
         RecordingCallback read = harness.readOnAnyReplica();
         assertThat(read.callCount).isZero();
         assertThat(harness.sent.get(harness.sent.size() - 1).to()).isEqualTo(2);
-        sendReadIndexReply(harness, lastReadIndexRequest(harness).token(), 3);
+        deliverReadIndexReply(harness, lastReadIndexRequest(harness).token(), 3);
         assertThat(read.callCount).as("only index 2 is applied").isZero();
         assertThat(harness.multiRaft.nextDeadlineMs())
                 .as("the next deadline is the read timeout")
@@ -73,20 +73,20 @@ class FollowerReadTest {
     @Test
     void C2_readIndexReplyCoversOnlyReadsQueuedBeforeRequest() {
         RaftHarness harness = startFollower();
-        harness.startBatch();
+        harness.startInputBatch();
         RecordingCallback one = harness.readOnAnyReplica();
         RecordingCallback two = harness.readOnAnyReplica();
-        harness.endBatch().runIteration();
+        harness.endInputBatch().runEventLoopIteration();
         long first = lastReadIndexRequest(harness).token();
         RecordingCallback late = harness.readOnAnyReplica();
         long second = lastReadIndexRequest(harness).token();
         assertThat(second).isGreaterThan(first);
         assertThat(messagesOfType(ReadIndex.class, harness.sent)).hasSize(2);
-        sendReadIndexReply(harness, first, 2);
+        deliverReadIndexReply(harness, first, 2);
         assertThat(one.hasSucceeded() && two.hasSucceeded()).isTrue();
         assertThat(late.callCount).isZero();
         RecordingCallback latest = harness.readOnAnyReplica();
-        sendReadIndexReply(harness, second, 2);
+        deliverReadIndexReply(harness, second, 2);
         assertThat(late.hasSucceeded()).isTrue();
         assertThat(latest.callCount).isZero();
     }
@@ -98,11 +98,12 @@ class FollowerReadTest {
         RecordingCallback one = harness.readOnAnyReplica();
         RecordingCallback two = harness.readOnAnyReplica();
         ReadIndex request = lastReadIndexRequest(harness);
-        assertThat(messagesOfType(ReadIndex.class, harness.runIteration())).isEmpty();
+        assertThat(messagesOfType(ReadIndex.class, harness.runEventLoopIteration()))
+                .isEmpty();
         assertThat(harness.multiRaft.nextDeadlineMs()).isEqualTo(harness.nowMs + RaftHarness.HEARTBEAT_MS);
         assertThat(expectSingleMessage(ReadIndex.class, harness.advanceTime(RaftHarness.HEARTBEAT_MS)))
                 .isEqualTo(request);
-        sendReadIndexReply(harness, request.token(), 2);
+        deliverReadIndexReply(harness, request.token(), 2);
         assertThat(one.hasSucceeded() && two.hasSucceeded()).isTrue();
         assertThat(messagesOfType(ReadIndex.class, harness.advanceTime(RaftHarness.HEARTBEAT_MS)))
                 .isEmpty();
@@ -117,11 +118,11 @@ class FollowerReadTest {
         RaftHarness harness = startFollower();
         RecordingCallback read = harness.readOnAnyReplica();
         long token = lastReadIndexRequest(harness).token();
-        sendReadIndexReply(harness, token - 1, 2);
-        sendReadIndexReply(harness, token + 1, 2);
+        deliverReadIndexReply(harness, token - 1, 2);
+        deliverReadIndexReply(harness, token + 1, 2);
         harness.receive(2, new ReadIndexReply(0, token, 2));
         assertThat(read.callCount).isZero();
-        sendReadIndexReply(harness, token, 2);
+        deliverReadIndexReply(harness, token, 2);
         assertThat(read.hasSucceeded()).isTrue();
     }
 
@@ -158,7 +159,7 @@ class FollowerReadTest {
         assertThat(messagesOfType(ReadIndexReply.class, harness.receiveFollowerAck(2, 1)))
                 .isEmpty();
         harness.receiveFollowerAck(2, 2);
-        harness.runIteration();
+        harness.runEventLoopIteration();
         assertThat(expectSingleMessage(ReadIndexReply.class, harness.receiveFollowerAck(2, 2))
                         .readIndex())
                 .isEqualTo(2);
@@ -246,7 +247,7 @@ class FollowerReadTest {
         RecordingCallback first = follower.readOnAnyReplica();
         follower.readOnAnyReplica();
         assertThat(follower.readOnAnyReplica().failure).isEqualTo(CompletionCallback.Failure.TOO_BUSY);
-        sendReadIndexReply(follower, lastReadIndexRequest(follower).token(), 2);
+        deliverReadIndexReply(follower, lastReadIndexRequest(follower).token(), 2);
         assertThat(first.hasSucceeded()).isTrue();
         assertThat(follower.readOnAnyReplica().callCount).isZero();
 
@@ -277,10 +278,10 @@ class FollowerReadTest {
     @Test
     void R1_readIndexRequestIsSentAfterNewTermIsPersisted() {
         RaftHarness harness = new RaftHarness(3).start();
-        harness.startBatch();
+        harness.startInputBatch();
         harness.receive(2, createAppendEntries(4, 0, 0, createEntries(1, 4), 1));
         RecordingCallback read = harness.readOnAnyReplica();
-        harness.endBatch().runIteration();
+        harness.endInputBatch().runEventLoopIteration();
         assertThat(read.callCount).isZero();
         assertThat(harness.events)
                 .filteredOn(event -> !(event instanceof Message.AppendEntriesReply))

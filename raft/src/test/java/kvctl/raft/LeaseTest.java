@@ -99,7 +99,8 @@ class LeaseTest {
         RaftHarness harness = startLeader();
         harness.multiRaft.transferLeadership(RaftHarness.GROUP, 2, harness.nowMs);
         assertThat(harness.tryLeaseRead()).as("not sent yet").isTrue();
-        assertThat(messagesOfType(TimeoutNow.class, harness.runIteration())).hasSize(1);
+        assertThat(messagesOfType(TimeoutNow.class, harness.runEventLoopIteration()))
+                .hasSize(1);
         assertThat(harness.tryLeaseRead()).isFalse();
         for (int i = 0; i < 30; i++) {
             harness.advanceTime(RaftHarness.HEARTBEAT_MS);
@@ -158,9 +159,10 @@ class LeaseTest {
         assertThat(messagesOfType(RequestVoteReply.class, later.receive(3, new RequestVote(2, 3, 0, 0, false))))
                 .isEmpty();
         later.nowMs++;
-        later.startBatch();
+        later.startInputBatch();
         later.receive(3, new RequestVote(2, 3, 0, 0, false));
-        assertThat(expectSingleMessage(RequestVoteReply.class, later.endBatch().runIteration())
+        assertThat(expectSingleMessage(
+                                RequestVoteReply.class, later.endInputBatch().runEventLoopIteration())
                         .voteGranted())
                 .isTrue();
     }
@@ -222,7 +224,7 @@ class LeaseTest {
      * previously applied entries may be missing from the state machine.
      */
     @Test
-    void C4_restartedReplicaIsNotFullyRestoredUntilLogIsReapplied() {
+    void C4_restartedReplicaReportsIncompleteStateUntilLogIsReapplied() {
         RaftHarness harness =
                 new RaftHarness(3).withLog(1, 1, 1).withHardState(1, 0).start();
         assertThat(harness.replicaFreshness().isFullyRestored()).isFalse();
@@ -251,7 +253,7 @@ class LeaseTest {
         RecordingCallback accepted = harness.proposeWithLeaderOnlyAck("x");
         assertThat(accepted.index).isEqualTo(2);
         assertThat(accepted.reply).as("the term").isEqualTo(1L);
-        assertThat(harness.savedTerms()).containsExactly(1L, 1L);
+        assertThat(harness.savedEntryTerms()).containsExactly(1L, 1L);
         RecordingCallback proposed = harness.propose("y");
         assertThat(harness.machine.applied).isEmpty();
         harness.receiveFollowerAck(2, 3);
@@ -276,13 +278,13 @@ class LeaseTest {
     @Test
     void R16_leaderOnlyAckWriteFailsIfLeadershipIsLostBeforeSave() {
         RaftHarness harness = startLeader();
-        harness.startBatch();
+        harness.startInputBatch();
         RecordingCallback accepted = harness.proposeWithLeaderOnlyAck("x");
-        harness.endBatch().receive(3, new PreVoteReply(7, false));
+        harness.endInputBatch().receive(3, new PreVoteReply(7, false));
         assertThat(accepted.failure).isEqualTo(CompletionCallback.Failure.LOST_LEADERSHIP);
         assertThat(harness.proposeWithLeaderOnlyAck("y").failure).isEqualTo(CompletionCallback.Failure.NOT_LEADER);
         RaftHarness stopping = startLeader();
-        stopping.startBatch();
+        stopping.startInputBatch();
         RecordingCallback waiting = stopping.proposeWithLeaderOnlyAck("x");
         stopping.multiRaft.stop();
         assertThat(waiting.failure).isEqualTo(CompletionCallback.Failure.STOPPED);

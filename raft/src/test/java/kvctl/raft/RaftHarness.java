@@ -16,9 +16,9 @@ import kvctl.raft.Message.RequestVoteReply;
 
 /**
  * A test harness for a single Raft replica, node 1 of n, with an in-memory store and state machine. The test plays all
- * other nodes. Each input runs its own event-loop iteration, except between {@link #startBatch} and {@link #endBatch}.
+ * other nodes. Each input runs its own event-loop iteration, except between {@link #startInputBatch} and {@link #endInputBatch}.
  */
-final class RaftHarness implements Outbox, Store {
+final class RaftHarness implements Outbox, RaftStore {
     static final int GROUP = 1;
     static final int HEARTBEAT_MS = 50;
     static final int ELECTION_MIN_MS = 300;
@@ -49,7 +49,7 @@ final class RaftHarness implements Outbox, Store {
                 Invariant.check(entry.index() == index + 1, "in order", entry.index(), index);
                 index = entry.index();
                 term = entry.term();
-                boolean command = entry.kind() == Entry.Kind.COMMAND;
+                boolean command = entry.kind() == Entry.EntryKind.COMMAND;
                 if (command) {
                     applied.add(new String(entry.command(), UTF_8));
                 }
@@ -108,7 +108,7 @@ final class RaftHarness implements Outbox, Store {
         }
 
         @Override
-        public SnapshotSink receiveSnapshot(long lastIncludedIndex, long lastIncludedTerm) {
+        public SnapshotSink startReceivingSnapshot(long lastIncludedIndex, long lastIncludedTerm) {
             StringBuilder received = new StringBuilder();
             return new SnapshotSink() {
                 @Override
@@ -208,7 +208,7 @@ final class RaftHarness implements Outbox, Store {
     /** Appends a membership configuration entry to the stored log. */
     RaftHarness withMembershipEntry(Members members) {
         long term = log.isEmpty() ? 1 : log.get(log.size() - 1).term();
-        log.add(Entry.members(log.size() + 1, term, members));
+        log.add(Entry.ofMembership(log.size() + 1, term, members));
         return this;
     }
 
@@ -258,7 +258,7 @@ final class RaftHarness implements Outbox, Store {
                 limits);
         // Start the replica with a start time in the past, so that its initial period of refusing votes is over. Its
         // first election timeout still expires as if it had started now.
-        multiRaft.addGroup(GROUP, config, machine, createMinTimeoutRandom(agoMs), nowMs - agoMs);
+        multiRaft.addGroup(GROUP, config, machine, createMinElectionTimeoutRandom(agoMs), nowMs - agoMs);
         return this;
     }
 
@@ -266,7 +266,7 @@ final class RaftHarness implements Outbox, Store {
      * Returns a random source that always picks the minimum election timeout, except that the first one is longer by
      * {@code firstExtraMs}.
      */
-    private static RandomGenerator createMinTimeoutRandom(int firstExtraMs) {
+    private static RandomGenerator createMinElectionTimeoutRandom(int firstExtraMs) {
         return new RandomGenerator() {
             private int extraMs = firstExtraMs;
 
@@ -292,7 +292,7 @@ final class RaftHarness implements Outbox, Store {
         List<Entry> entries = new ArrayList<>();
         for (int i = 0; i < terms.length; i++) {
             long index = first + i;
-            entries.add(Entry.command(index, terms[i], (index + ":" + terms[i]).getBytes(UTF_8)));
+            entries.add(Entry.ofCommand(index, terms[i], (index + ":" + terms[i]).getBytes(UTF_8)));
         }
         return entries;
     }
@@ -301,25 +301,25 @@ final class RaftHarness implements Outbox, Store {
 
     List<SentMessage> receive(int from, Message message) {
         multiRaft.receive(GROUP, from, message, nowMs);
-        return runIteration();
+        return runEventLoopIteration();
     }
 
     List<SentMessage> advanceTime(long ms) {
         nowMs += ms;
-        return runIteration();
+        return runEventLoopIteration();
     }
 
     RecordingCallback propose(String command) {
         RecordingCallback callback = new RecordingCallback();
         multiRaft.propose(GROUP, command.getBytes(UTF_8), callback);
-        runIteration();
+        runEventLoopIteration();
         return callback;
     }
 
     RecordingCallback read() {
         RecordingCallback callback = new RecordingCallback();
-        multiRaft.read(GROUP, callback);
-        runIteration();
+        multiRaft.readLinearizableOnLeader(GROUP, callback);
+        runEventLoopIteration();
         return callback;
     }
 
@@ -327,7 +327,7 @@ final class RaftHarness implements Outbox, Store {
     RecordingCallback changeMembers(UnaryOperator<Members> change) {
         RecordingCallback callback = new RecordingCallback();
         multiRaft.changeMembers(GROUP, change, callback, nowMs);
-        runIteration();
+        runEventLoopIteration();
         return callback;
     }
 
@@ -343,7 +343,7 @@ final class RaftHarness implements Outbox, Store {
     RecordingCallback proposeWithLeaderOnlyAck(String command) {
         RecordingCallback callback = new RecordingCallback();
         multiRaft.proposeWithLeaderOnlyAck(GROUP, command.getBytes(UTF_8), callback);
-        runIteration();
+        runEventLoopIteration();
         return callback;
     }
 
@@ -354,8 +354,8 @@ final class RaftHarness implements Outbox, Store {
     /** Requests a linearizable read on this replica, whether it is the leader or a follower. */
     RecordingCallback readOnAnyReplica() {
         RecordingCallback callback = new RecordingCallback();
-        multiRaft.readOnAnyReplica(GROUP, callback);
-        runIteration();
+        multiRaft.readLinearizableOnAnyReplica(GROUP, callback);
+        runEventLoopIteration();
         return callback;
     }
 
@@ -373,19 +373,19 @@ final class RaftHarness implements Outbox, Store {
     }
 
     /**
-     * Suspends event-loop iterations until {@link #endBatch}, so that the following inputs are processed as one batch.
+     * Suspends event-loop iterations until {@link #endInputBatch}, so that the following inputs are processed as one batch.
      */
-    RaftHarness startBatch() {
+    RaftHarness startInputBatch() {
         batching = true;
         return this;
     }
 
-    RaftHarness endBatch() {
+    RaftHarness endInputBatch() {
         batching = false;
         return this;
     }
 
-    List<SentMessage> runIteration() {
+    List<SentMessage> runEventLoopIteration() {
         if (batching) {
             return List.of();
         }
@@ -445,11 +445,11 @@ final class RaftHarness implements Outbox, Store {
     // --- outputs ---
 
     RaftStatus status() {
-        return multiRaft.status(GROUP);
+        return multiRaft.replicaStatus(GROUP);
     }
 
     /** Returns the term of each entry in the persisted log. */
-    List<Long> savedTerms() {
+    List<Long> savedEntryTerms() {
         return log.stream().map(Entry::term).toList();
     }
 
@@ -485,21 +485,21 @@ final class RaftHarness implements Outbox, Store {
     }
 
     @Override
-    public RestoredState restore(int groupId) {
+    public RestoredState loadRaftState(int groupId) {
         return new RestoredState(hardState, logStart, List.copyOf(log), recovering, replicaId, commitIndex);
     }
 
     @Override
-    public void markRecovered(int groupId) {
+    public void markReplicaRecovered(int groupId) {
         recovered = true;
     }
 
     @Override
-    public void save(List<StateUpdate> saves) {
+    public void save(List<RaftStateUpdate> saves) {
         if (failsToSave) {
             throw new IllegalStateException("disk failed");
         }
-        for (StateUpdate save : saves) {
+        for (RaftStateUpdate save : saves) {
             events.add(save);
             if (save.hardState() != null) {
                 hardState = save.hardState();

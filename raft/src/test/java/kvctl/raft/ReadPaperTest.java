@@ -41,7 +41,7 @@ class ReadPaperTest {
         harness.advanceTime(RaftHarness.HEARTBEAT_MS);
         assertThat(read.callCount).as("commit index 0 may be stale").isZero();
         harness.receiveFollowerAck(2, 2);
-        harness.runIteration();
+        harness.runEventLoopIteration();
         harness.receiveFollowerAck(2, 2);
         assertThat(read.hasSucceeded()).isTrue();
         assertThat(read.index).isEqualTo(2);
@@ -107,16 +107,16 @@ class ReadPaperTest {
                 new RaftConfig.Limits(1 << 20, 64, 8 << 20, 1 << 20, 10, 1, 10_000, 16 << 20, 1_000, 256 << 10);
         RaftHarness harness = new RaftHarness(3, oneByOne).start().electAsLeader();
         harness.receiveFollowerAck(2, 1);
-        harness.startBatch();
+        harness.startInputBatch();
         harness.propose("a");
         harness.propose("b");
         harness.propose("c");
-        harness.endBatch().runIteration();
+        harness.endInputBatch().runEventLoopIteration();
         harness.receiveFollowerAck(2, 4);
         RecordingCallback read = harness.read();
         harness.receiveFollowerAck(2, 4);
         for (int i = 0; i < 10 && !read.hasSucceeded(); i++) {
-            harness.runIteration();
+            harness.runEventLoopIteration();
         }
         assertThat(read.hasSucceeded()).isTrue();
         assertThat(harness.machine.applied).containsExactly("a", "b", "c");
@@ -128,9 +128,9 @@ class ReadPaperTest {
         harness.receiveFollowerAck(2, 1);
         harness.receiveFollowerAck(3, 1);
         int before = harness.sent.size();
-        harness.startBatch();
+        harness.startInputBatch();
         List<RecordingCallback> reads = List.of(harness.read(), harness.read(), harness.read());
-        harness.endBatch().runIteration();
+        harness.endInputBatch().runEventLoopIteration();
         assertThat(messagesOfType(AppendEntries.class, harness.sent.subList(before, harness.sent.size())))
                 .hasSize(2);
         harness.receiveFollowerAck(2, 1);
@@ -148,7 +148,7 @@ class ReadPaperTest {
     }
 
     @Test
-    void followerRejectsLeaderOnlyReadAndSingleVoterReadsWithoutPeers() {
+    void leaderOnlyReadFailsOnFollowerAndSucceedsOnSoleVoter() {
         assertThat(new RaftHarness(3).start().read().failure).isEqualTo(CompletionCallback.Failure.NOT_LEADER);
         RaftHarness alone = new RaftHarness(1).start();
         alone.advanceTime(RaftHarness.ELECTION_MIN_MS);

@@ -83,7 +83,7 @@ class ReplicationPaperTest {
         harness.receiveFollowerAck(2, 2);
         assertThat(harness.multiRaft.hasUnannouncedCommits()).isTrue();
         harness.multiRaft.announceCommits(harness.nowMs);
-        assertThat(messagesOfType(AppendEntries.class, harness.runIteration()))
+        assertThat(messagesOfType(AppendEntries.class, harness.runEventLoopIteration()))
                 .hasSize(2)
                 .allSatisfy(append -> assertThat(append.leaderCommit()).isEqualTo(2));
         assertThat(harness.multiRaft.hasUnannouncedCommits()).isFalse();
@@ -104,7 +104,7 @@ class ReplicationPaperTest {
         assertThat(other.conflictIndex())
                 .as("the last index whose term is at most 1")
                 .isEqualTo(2);
-        assertThat(harness.savedTerms()).containsExactly(1L, 1L, 2L, 2L);
+        assertThat(harness.savedEntryTerms()).containsExactly(1L, 1L, 2L, 2L);
     }
 
     /** "Conflicting entries in follower logs will be overwritten with entries from the leader's log." (§5.3) */
@@ -116,7 +116,7 @@ class ReplicationPaperTest {
                 AppendEntriesReply.class, harness.receive(2, createAppendEntries(3, 1, 1, createEntries(2, 3), 0)));
         assertThat(reply.success()).isTrue();
         assertThat(reply.matchIndex()).isEqualTo(2);
-        assertThat(harness.savedTerms()).containsExactly(1L, 3L);
+        assertThat(harness.savedEntryTerms()).containsExactly(1L, 3L);
     }
 
     /** "If the follower or candidate crashes ... Raft RPCs are idempotent, so this causes no harm." (§5.5) */
@@ -129,8 +129,8 @@ class ReplicationPaperTest {
         harness.events.clear();
         AppendEntriesReply again = expectSingleMessage(AppendEntriesReply.class, harness.receive(2, first));
         assertThat(again.matchIndex()).as("the match index does not decrease").isEqualTo(3);
-        assertThat(harness.savedTerms()).hasSize(3);
-        assertThat(harness.events).as("nothing to save").noneMatch(Store.StateUpdate.class::isInstance);
+        assertThat(harness.savedEntryTerms()).hasSize(3);
+        assertThat(harness.events).as("nothing to save").noneMatch(RaftStore.RaftStateUpdate.class::isInstance);
     }
 
     /** Figure 8: "raft never commits log entries from previous terms by counting replicas." (§5.4.2) */
@@ -154,7 +154,7 @@ class ReplicationPaperTest {
     void R3_leaderAppendsNoopAtStartOfTerm() {
         RaftHarness harness =
                 new RaftHarness(3).withLog(1).withHardState(1, 0).start().electAsLeader();
-        assertThat(harness.savedTerms()).containsExactly(1L, 2L);
+        assertThat(harness.savedEntryTerms()).containsExactly(1L, 2L);
         harness.receiveFollowerAck(2, 2);
         assertThat(harness.machine.applied)
                 .as("committed without a client proposal")
@@ -185,7 +185,7 @@ class ReplicationPaperTest {
     void R6_entriesAreOnDiskBeforeTheyAreAcknowledged() {
         RaftHarness harness = new RaftHarness(3).start();
         harness.receive(2, createAppendEntries(1, 0, 0, createEntries(1, 1, 1), 0));
-        assertThat(harness.events.get(0)).isInstanceOf(Store.StateUpdate.class);
+        assertThat(harness.events.get(0)).isInstanceOf(RaftStore.RaftStateUpdate.class);
         assertThat(harness.events.get(1)).isInstanceOf(AppendEntriesReply.class);
         harness.failsToSave = true;
         int sent = harness.sent.size();
@@ -242,16 +242,16 @@ class ReplicationPaperTest {
         harness.events.clear();
         harness.propose("a");
         assertThat(harness.events.get(0)).isInstanceOf(AppendEntries.class);
-        assertThat(harness.events.get(harness.events.size() - 1)).isInstanceOf(Store.StateUpdate.class);
+        assertThat(harness.events.get(harness.events.size() - 1)).isInstanceOf(RaftStore.RaftStateUpdate.class);
     }
 
     @Test
     void newLeadersTermIsDurableBeforeItSendsEntries() {
         RaftHarness harness = new RaftHarness(3).start();
         harness.advanceTime(RaftHarness.ELECTION_MIN_MS);
-        harness.startBatch();
+        harness.startInputBatch();
         harness.receive(2, new PreVoteReply(1, true));
-        harness.endBatch().runIteration();
+        harness.endInputBatch().runEventLoopIteration();
         harness.events.clear();
         harness.receive(2, new RequestVoteReply(1, true));
         assertThat(harness.events.get(0))
@@ -320,7 +320,7 @@ class ReplicationPaperTest {
         RecordingCallback lost = harness.propose("a");
         harness.receive(2, createAppendEntries(2, 1, 1, createEntries(2, 2), 2));
         assertThat(lost.failure).isEqualTo(CompletionCallback.Failure.LOST_LEADERSHIP);
-        assertThat(lost.failure.isDefinite()).isFalse();
+        assertThat(lost.failure.isDefinitelyNotApplied()).isFalse();
         assertThat(lost.callCount).isEqualTo(1);
         assertThat(harness.machine.applied).containsExactly("2:2");
     }
@@ -330,16 +330,16 @@ class ReplicationPaperTest {
      * in one batch.
      */
     @Test
-    void R16_proposalSkippedBySnapshotFailsWithUnknownOutcome() {
+    void R16_proposalCoveredBySnapshotFailsWithUnknownOutcome() {
         RaftHarness harness = new RaftHarness(3).start().electAsLeader();
         RecordingCallback lost = harness.propose("a");
         byte[] state = "x,y".getBytes(UTF_8);
         CRC32C digest = new CRC32C();
         digest.update(state, 0, state.length);
-        harness.startBatch();
+        harness.startInputBatch();
         harness.receive(2, new Message.InstallSnapshot(2, 2, 5, 2, 1, 0, state, true, (int) digest.getValue(), 1));
         harness.receive(2, createAppendEntries(2, 5, 2, createEntries(6, 2), 6));
-        harness.endBatch().runIteration();
+        harness.endInputBatch().runEventLoopIteration();
         assertThat(harness.machine.applied).containsExactly("x", "y", "6:2");
         assertThat(lost.failure).isEqualTo(CompletionCallback.Failure.LOST_LEADERSHIP);
         assertThat(lost.callCount).isEqualTo(1);
@@ -350,7 +350,7 @@ class ReplicationPaperTest {
         RaftHarness harness = new RaftHarness(3).start();
         RecordingCallback refused = harness.propose("a");
         assertThat(refused.failure).isEqualTo(CompletionCallback.Failure.NOT_LEADER);
-        assertThat(refused.failure.isDefinite()).isTrue();
+        assertThat(refused.failure.isDefinitelyNotApplied()).isTrue();
     }
 
     @Test
@@ -395,13 +395,13 @@ class ReplicationPaperTest {
         for (String command : List.of("a", "b", "c", "d")) {
             harness.propose(command);
         }
-        assertThat(indexesSentTo(harness, 2, before)).containsExactly(2L, 3L);
+        assertThat(entryIndexesSentTo(harness, 2, before)).containsExactly(2L, 3L);
         before = harness.sent.size();
         harness.receiveFollowerAck(2, 2);
-        assertThat(indexesSentTo(harness, 2, before)).containsExactly(4L);
+        assertThat(entryIndexesSentTo(harness, 2, before)).containsExactly(4L);
     }
 
-    private static List<Long> indexesSentTo(RaftHarness harness, int to, int from) {
+    private static List<Long> entryIndexesSentTo(RaftHarness harness, int to, int from) {
         return harness.sent.subList(from, harness.sent.size()).stream()
                 .filter(sent -> sent.to() == to && sent.message() instanceof AppendEntries)
                 .flatMap(sent -> ((AppendEntries) sent.message()).entries().stream())
@@ -443,7 +443,7 @@ class ReplicationPaperTest {
                         3,
                         1,
                         1,
-                        List.of(Entry.command(2, 1, "other".getBytes(UTF_8))),
+                        List.of(Entry.ofCommand(2, 1, "other".getBytes(UTF_8))),
                         2))) { // the appended entry has the index and term of a committed entry, but different content
             RaftHarness harness = new RaftHarness(3).start();
             harness.receive(2, createAppendEntries(1, 0, 0, createEntries(1, 1, 1), 2));
@@ -478,7 +478,7 @@ class ReplicationPaperTest {
         assertThat(harness.machine.applied).containsExactly("1:1", "2:1");
         assertThat(harness.receive(2, createAppendEntries(2, 1, 1, createEntries(2, 2), 2)))
                 .isEmpty();
-        assertThat(harness.savedTerms()).containsExactly(1L, 1L, 1L);
+        assertThat(harness.savedEntryTerms()).containsExactly(1L, 1L, 1L);
     }
 
     /**
@@ -486,7 +486,7 @@ class ReplicationPaperTest {
      * matching entry) resends an entry to let the follower compare its content.
      */
     @Test
-    void D20_probeResendsLastEntryExpectedToMatch() {
+    void D20_probeResendsEntrySoThatFollowerCanDetectDivergence() {
         RaftHarness harness = new RaftHarness(3).withLog(1, 1, 1).start().electAsLeader();
         assertThat(harness.sent)
                 .extracting(SentMessage::message)

@@ -58,8 +58,8 @@ class SnapshotPaperTest {
         for (int i = 0; i < 20; i++) {
             harness.propose("c" + i);
         }
-        harness.runIteration();
-        assertThat(harness.savedTerms()).hasSizeLessThanOrEqualTo(4);
+        harness.runEventLoopIteration();
+        assertThat(harness.savedEntryTerms()).hasSizeLessThanOrEqualTo(4);
         assertThat(harness.savedLogStart().index()).isGreaterThanOrEqualTo(17);
         harness.start();
         assertThat(harness.status().lastApplied())
@@ -78,7 +78,7 @@ class SnapshotPaperTest {
         String command = "x".repeat(300);
         for (int i = 0; i < 20; i++) {
             harness.propose(command);
-            harness.runIteration();
+            harness.runEventLoopIteration();
             assertThat(harness.status().logBytes()).isLessThanOrEqualTo(maxLogBytes);
         }
         assertThat(harness.savedLogStart().index()).isGreaterThanOrEqualTo(18);
@@ -95,7 +95,7 @@ class SnapshotPaperTest {
         for (int i = 0; i < 20; i++) {
             harness.propose("c" + i);
         }
-        harness.runIteration();
+        harness.runEventLoopIteration();
         harness.machine.index = harness.savedLogStart().index() - 1;
         assertThatThrownBy(harness::start).hasMessageContaining("applied state covers all compacted entries");
         harness.machine.index++;
@@ -112,8 +112,8 @@ class SnapshotPaperTest {
         AppendEntriesReply reply =
                 expectSingleMessage(AppendEntriesReply.class, harness.receive(2, singleChunkSnapshot(2, 1)));
         assertThat(reply.success()).isTrue();
-        assertThat(harness.savedTerms()).containsExactly(2L, 2L);
-        assertThat(harness.savedLogStart()).isEqualTo(new Store.LogStart(2, 1));
+        assertThat(harness.savedEntryTerms()).containsExactly(2L, 2L);
+        assertThat(harness.savedLogStart()).isEqualTo(new RaftStore.LogStart(2, 1));
         assertThat(harness.machine.applied).containsExactly("x", "y");
     }
 
@@ -123,7 +123,7 @@ class SnapshotPaperTest {
         RaftHarness harness =
                 new RaftHarness(3).withLog(1, 1, 1, 1).withHardState(2, 0).start();
         harness.receive(2, singleChunkSnapshot(2, 2));
-        assertThat(harness.savedTerms()).isEmpty();
+        assertThat(harness.savedEntryTerms()).isEmpty();
         assertThat(harness.status().lastLogIndex()).isEqualTo(2);
         assertThat(harness.status().commitIndex()).isEqualTo(2);
     }
@@ -174,7 +174,7 @@ class SnapshotPaperTest {
             harness.propose("c" + i);
             harness.receiveFollowerAck(2, i);
         }
-        harness.runIteration();
+        harness.runEventLoopIteration();
         return harness;
     }
 
@@ -203,7 +203,7 @@ class SnapshotPaperTest {
      * transfer, and the leader's in-memory log must stay short.
      */
     @Test
-    void S6_S12_writesDuringTransferAreSentAfterItWithoutGrowingLog() {
+    void S6_S12_followerCatchesUpAfterOneSnapshotAndLeaderLogStaysSmall() {
         int maxLogBytes = 2_000;
         RaftHarness harness = startLeaderWithCompactedLog(RaftConfig.Limits.DEFAULT
                 .withSnapshotThresholds(3, maxLogBytes, 1)
@@ -430,7 +430,7 @@ class SnapshotPaperTest {
         assertThat(harness.status().commitIndex()).isEqualTo(2);
         harness.advanceTime(RaftHarness.HEARTBEAT_MS);
         harness.receive(2, new AppendEntriesReply(1, false, 0, 0, 0, harness.lastHeartbeatRound(), true, 300));
-        RaftStatus.Peer peer = harness.status().peers().get(0);
+        RaftStatus.FollowerStatus peer = harness.status().peers().get(0);
         assertThat(peer.matchIndex()).isZero();
         harness.propose("b");
         harness.receiveFollowerAck(2, 1);
@@ -451,7 +451,7 @@ class SnapshotPaperTest {
             assertThat(reply.success()).as("entries behind %d", prev).isTrue();
             assertThat(reply.matchIndex()).isEqualTo(7);
         }
-        assertThat(harness.savedTerms()).containsExactly(3L, 3L);
+        assertThat(harness.savedEntryTerms()).containsExactly(3L, 3L);
     }
 
     private static List<Entry> entriesInRange(long first, long last) {
@@ -502,7 +502,7 @@ class SnapshotPaperTest {
     void snapshotIsPersistedBeforeItIsAcknowledged() {
         RaftHarness harness = new RaftHarness(3).withHardState(3, 0).start();
         harness.receive(2, singleChunkSnapshot(5, 2));
-        assertThat(harness.events.get(0)).isInstanceOf(Store.StateUpdate.class);
+        assertThat(harness.events.get(0)).isInstanceOf(RaftStore.RaftStateUpdate.class);
         assertThat(harness.events.get(1)).isInstanceOf(AppendEntriesReply.class);
     }
 
@@ -513,11 +513,11 @@ class SnapshotPaperTest {
     @Test
     void S3_snapshotBatchedWithEntriesDoesNotOverstateMatchIndex() {
         RaftHarness harness = new RaftHarness(3).withHardState(3, 0).start();
-        harness.startBatch();
+        harness.startInputBatch();
         harness.receive(2, createAppendEntries(3, 0, 0, createEntries(1, 2, 2, 2, 2, 2, 3, 3), 0));
         harness.receive(2, singleChunkSnapshot(5, 2));
-        harness.endBatch();
-        List<AppendEntriesReply> replies = messagesOfType(AppendEntriesReply.class, harness.runIteration());
+        harness.endInputBatch();
+        List<AppendEntriesReply> replies = messagesOfType(AppendEntriesReply.class, harness.runEventLoopIteration());
         assertThat(replies)
                 .allMatch(reply -> reply.matchIndex() <= harness.status().lastLogIndex());
     }

@@ -8,7 +8,8 @@ import org.junit.jupiter.api.Test;
 
 /** Tests how {@link RaftLog} summarizes its entries as runs of the same term. */
 class TermRunsTest {
-    private final RaftLog log = new RaftLog(new Store.LogStart(10, 2), List.of(), Members.ofInitialVoters(List.of(1)));
+    private final RaftLog log =
+            new RaftLog(new RaftStore.LogStart(10, 2), List.of(), Members.ofInitialVoters(List.of(1)));
 
     private void appendEntriesWithTerms(long... terms) {
         for (long term : terms) {

@@ -55,14 +55,14 @@ class ConnectivityTest {
         cluster.network()
                 .partition(others.stream().map(id -> List.of(id, middle)).toList());
         cluster.runFor(10 * ELECTION_TIMEOUT_MS);
-        assertThat(cluster.checker().highestCommittedIndex())
+        assertThat(cluster.invariantChecker().highestCommittedIndex())
                 .as("no new entries are committed")
                 .isEqualTo(committed);
         assertThat(cluster.leader()).isZero();
         int one = others.get(0);
         int two = others.get(1);
-        cluster.network().heal(one, two);
-        cluster.network().heal(two, one);
+        cluster.network().healLink(one, two);
+        cluster.network().healLink(two, one);
         assertThat(cluster.runUntil(() -> cluster.leader() == one || cluster.leader() == two, 20 * ELECTION_TIMEOUT_MS))
                 .as("a node that reaches a majority becomes leader: %s", cluster)
                 .isTrue();
@@ -71,7 +71,7 @@ class ConnectivityTest {
 
     /** The nodes are connected in a chain, S1-S2-S3-S4-S5, so only the three inner nodes can reach a majority. */
     @ForEachSeed
-    void R12_chainTopologyElectsStableInnerLeader(long seed) {
+    void R12_chainTopologyElectsInnerNodeAsStableLeader(long seed) {
         SimCluster cluster = startFiveNodeCluster(seed);
         cluster.network().partition(List.of(List.of(1, 2), List.of(2, 3), List.of(3, 4), List.of(4, 5)));
         assertThat(cluster.runUntil(() -> List.of(2, 3, 4).contains(cluster.leader()), 20 * ELECTION_TIMEOUT_MS))
@@ -91,7 +91,7 @@ class ConnectivityTest {
             SimCluster cluster = startFiveNodeCluster(seed);
             int leader = cluster.leader();
             for (int other : cluster.nodeIds()) {
-                cluster.network().cut(cutInbound ? other : leader, cutInbound ? leader : other);
+                cluster.network().cutLink(cutInbound ? other : leader, cutInbound ? leader : other);
             }
             assertThat(cluster.runUntil(
                             () -> cluster.leader() != leader && cluster.leader() != 0, 4 * ELECTION_TIMEOUT_MS))
@@ -116,7 +116,7 @@ class ConnectivityTest {
         int leader = cluster.leader();
         int follower = leader % 5 + 1;
         for (int other : cluster.nodeIds()) {
-            cluster.network().cut(other, follower);
+            cluster.network().cutLink(other, follower);
         }
         long term = highestTerm(cluster);
         cluster.runFor(60_000);
@@ -136,9 +136,9 @@ class ConnectivityTest {
         int other = leader % 5 + 1;
         long lastIndex = 0;
         for (int i = 0; i < 60; i++) {
-            cluster.network().cut(i % 2 == 0 ? leader : other, i % 2 == 0 ? other : leader);
+            cluster.network().cutLink(i % 2 == 0 ? leader : other, i % 2 == 0 ? other : leader);
             cluster.runFor(ELECTION_TIMEOUT_MS / 5 + i % 10 * ELECTION_TIMEOUT_MS / 5);
-            cluster.heal();
+            cluster.healAllLinks();
             lastIndex = cluster.commitCommand(8, 3, 4 * ELECTION_TIMEOUT_MS);
         }
         assertThat(lastIndex).isGreaterThanOrEqualTo(60);
@@ -212,7 +212,7 @@ class ConnectivityTest {
      */
     @ForEachSeed
     void S5_crashDuringSnapshotTransferLeavesOldOrNewState(long seed) {
-        SimCluster.Options options = new SimCluster.Options(
+        SimCluster.ClusterOptions options = new SimCluster.ClusterOptions(
                 3,
                 1,
                 50,
@@ -230,7 +230,7 @@ class ConnectivityTest {
             for (int i = 0; i < 12; i++) {
                 cluster.commitCommand(8, 2, 5_000);
             }
-            cluster.heal();
+            cluster.healAllLinks();
             cluster.runFor(50 + killedAtMs);
             cluster.restart(victim);
             cluster.commitCommand(8, 3, 10_000);

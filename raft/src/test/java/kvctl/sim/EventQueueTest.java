@@ -33,7 +33,7 @@ class EventQueueTest {
                 int removeCount = number == 19_999 ? expected.size() : expected.size() / 2;
                 for (int i = 0; i < removeCount; i++) {
                     assertThat(queue.nextTimeUs()).isEqualTo(expected.get(i).timeUs());
-                    queue.remove().run();
+                    queue.removeEarliest().run();
                 }
                 inOrder.addAll(expected.subList(0, removeCount));
                 expected.subList(0, removeCount).clear();

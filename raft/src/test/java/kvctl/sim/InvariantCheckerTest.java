@@ -104,7 +104,7 @@ class InvariantCheckerTest {
                     cluster.nodes().forEach(node -> cluster.isolate(node.nodeId()));
                     cluster.runFor(200);
                     forgeElection(cluster);
-                    cluster.heal();
+                    cluster.healAllLinks();
                 }))
                 .contains(RaftProperty.ELECTION_SAFETY);
     }
@@ -143,7 +143,7 @@ class InvariantCheckerTest {
                                 new AppendEntriesReply(term, true, last, 0, 0, 1_000, true, 300));
                     }
                     cluster.runFor(5);
-                    cluster.heal();
+                    cluster.healAllLinks();
                 }))
                 .contains(RaftProperty.COMMITTED_IS_DURABLE);
     }
@@ -160,7 +160,7 @@ class InvariantCheckerTest {
                     long term = follower.status(SimCluster.GROUP).currentTerm();
                     long lastTerm =
                             follower.disk().currentState(SimCluster.GROUP).lastTerm();
-                    Entry forged = Entry.command(last + 1, term, new byte[] {1, 2, 3});
+                    Entry forged = Entry.ofCommand(last + 1, term, new byte[] {1, 2, 3});
                     follower.receive(
                             SimCluster.GROUP,
                             leader,
@@ -170,7 +170,7 @@ class InvariantCheckerTest {
     }
 
     @Test
-    void forgedHeartbeatRepliesAreReportedAsStaleReads() {
+    void readsConfirmedByForgedHeartbeatRepliesAreReportedAsStale() {
         assertThat(violatedProperties(cluster -> {
                     int oldLeader = cluster.leader();
                     if (oldLeader == 0) {
@@ -180,7 +180,7 @@ class InvariantCheckerTest {
                     cluster.runUntil(() -> cluster.leader() != oldLeader && cluster.leader() != 0, 3_000);
                     cluster.propose(cluster.leader(), 8);
                     cluster.runFor(100);
-                    cluster.heal();
+                    cluster.healAllLinks();
                     cluster.runFor(100);
                 }))
                 .as("without forged replies, a deposed leader grants no reads")
@@ -208,7 +208,7 @@ class InvariantCheckerTest {
                 cluster.read(oldLeader, () -> {});
             }
         }
-        cluster.heal();
+        cluster.healAllLinks();
     }
 
     /**
@@ -216,7 +216,7 @@ class InvariantCheckerTest {
      * nodes elect a new leader and commit writes.
      */
     private static boolean servesStaleLeaseRead(long seed, double rate, double othersRate) {
-        SimCluster cluster = new SimCluster(new Simulation(seed), SimCluster.Options.withNodeCount(3));
+        SimCluster cluster = new SimCluster(new Simulation(seed), SimCluster.ClusterOptions.defaultsForNodeCount(3));
         cluster.nodeIds().forEach(id -> cluster.node(id).setClock(id == 1 ? rate : othersRate, 0));
         cluster.startAll();
         try {
@@ -234,7 +234,7 @@ class InvariantCheckerTest {
                     }
                     cluster.read(1, SimCluster.ReadMode.LEASE, () -> {});
                 }
-                cluster.heal();
+                cluster.healAllLinks();
             }
             return false;
         } catch (PropertyViolationException violation) {

@@ -30,7 +30,7 @@ class MembershipScenariosTest {
      * leadership to node {@code leader}.
      */
     private static SimCluster startCluster(long seed, int nodes, int initialMembers, int leader) {
-        SimCluster cluster = new SimCluster(new Simulation(seed), SimCluster.Options.withNodeCount(nodes))
+        SimCluster cluster = new SimCluster(new Simulation(seed), SimCluster.ClusterOptions.defaultsForNodeCount(nodes))
                 .withInitialMembers(initialMembers)
                 .startAll();
         cluster.awaitLeader(5 * ELECTION_TIMEOUT_MS);
@@ -50,7 +50,8 @@ class MembershipScenariosTest {
 
     private static void requestChange(SimCluster cluster, int nodeId, UnaryOperator<Members> change) {
         SimNode node = cluster.node(nodeId);
-        node.execute(multiRaft -> multiRaft.changeMembers(SimCluster.GROUP, change, NO_OP_CALLBACK, node.nowMs()));
+        node.submitClientRequest(
+                multiRaft -> multiRaft.changeMembers(SimCluster.GROUP, change, NO_OP_CALLBACK, node.nowMs()));
     }
 
     private static RaftStatus status(SimCluster cluster, int nodeId) {
@@ -110,7 +111,7 @@ class MembershipScenariosTest {
         awaitMembers(cluster, expectedMembers);
         cluster.network().partition(List.of(List.of(1, 5, 4), List.of(2, 3, 6)));
         cluster.runFor(10 * ELECTION_TIMEOUT_MS);
-        cluster.heal();
+        cluster.healAllLinks();
         cluster.commitCommand(COMMAND_BYTES, 3, 10 * ELECTION_TIMEOUT_MS);
         awaitMembers(cluster, expectedMembers);
     }
@@ -194,7 +195,7 @@ class MembershipScenariosTest {
         assertThat(List.of(3, 4, 5))
                 .allMatch(nodeId -> status(cluster, nodeId).role() != RaftStatus.Role.LEADER)
                 .allMatch(nodeId -> status(cluster, nodeId).leaderId() == 0);
-        cluster.heal();
+        cluster.healAllLinks();
         cluster.commitCommand(COMMAND_BYTES, 2, ELECTION_TIMEOUT_MS);
     }
 
@@ -213,7 +214,7 @@ class MembershipScenariosTest {
         cluster.runUntil(() -> cluster.leader() > 1, 10 * ELECTION_TIMEOUT_MS);
         cluster.commitCommand(COMMAND_BYTES, 4, 5 * ELECTION_TIMEOUT_MS);
         cluster.runFor(5 * ELECTION_TIMEOUT_MS);
-        cluster.heal();
+        cluster.healAllLinks();
         cluster.commitCommand(COMMAND_BYTES, 5, 5 * ELECTION_TIMEOUT_MS);
         awaitMembers(cluster, "1,2,3,4,5");
         cluster.awaitConvergence(5 * ELECTION_TIMEOUT_MS);
@@ -232,7 +233,7 @@ class MembershipScenariosTest {
         cluster.crash(1);
         cluster.crash(2, SimDisk.CrashOutcome.WIPED);
         cluster.start(2);
-        cluster.heal();
+        cluster.healAllLinks();
         cluster.runFor(20 * ELECTION_TIMEOUT_MS);
         assertThat(cluster.leader())
                 .as("S3 is the only running node with an intact disk")

@@ -29,7 +29,8 @@ final class MitLabCluster {
 
     MitLabCluster(long seed, int size, RaftConfig.Limits limits) {
         this.size = size;
-        cluster = new SimCluster(new Simulation(seed), new SimCluster.Options(size, 1, 100, 300, 600, limits, 200));
+        cluster = new SimCluster(
+                new Simulation(seed), new SimCluster.ClusterOptions(size, 1, 100, 300, 600, limits, 200));
         random = cluster.simulation().newRandom("scenario");
         connected = new TreeSet<>(cluster.nodeIds());
         cluster.startAll();
@@ -46,7 +47,7 @@ final class MitLabCluster {
     }
 
     /** Returns the id of the {@code n}-th server after {@code nodeId}, wrapping around. */
-    int nodeAfter(int nodeId, int n) {
+    int nthNodeAfter(int nodeId, int n) {
         return (nodeId - 1 + n) % size + 1;
     }
 
@@ -73,9 +74,9 @@ final class MitLabCluster {
         for (int from : cluster.nodeIds()) {
             for (int to : cluster.nodeIds()) {
                 if (connected.contains(from) && connected.contains(to)) {
-                    cluster.network().heal(from, to);
+                    cluster.network().healLink(from, to);
                 } else {
-                    cluster.network().cut(from, to);
+                    cluster.network().cutLink(from, to);
                 }
             }
         }
@@ -153,13 +154,13 @@ final class MitLabCluster {
     // --- submitting and committing commands ---
 
     /** Submits one command to a server, without retrying. */
-    SimCluster.Proposal submit(int nodeId) {
+    SimCluster.Proposal submitCommand(int nodeId) {
         return cluster.propose(nodeId, 8);
     }
 
     /** Submits {@code count} commands to a server at the same virtual time. */
-    List<SimCluster.Proposal> submit(int nodeId, int count) {
-        return Stream.generate(() -> submit(nodeId)).limit(count).toList();
+    List<SimCluster.Proposal> submitCommand(int nodeId, int count) {
+        return Stream.generate(() -> submitCommand(nodeId)).limit(count).toList();
     }
 
     /**

@@ -35,29 +35,29 @@ class MitRaftScenariosTest {
             MitLabCluster c = new MitLabCluster(seed, 5);
             c.commitCommand(5);
             int first = c.checkOneLeader();
-            c.disconnect(c.nodeAfter(first, 2), c.nodeAfter(first, 3), c.nodeAfter(first, 4));
-            c.submit(first, 50);
+            c.disconnect(c.nthNodeAfter(first, 2), c.nthNodeAfter(first, 3), c.nthNodeAfter(first, 4));
+            c.submitCommand(first, 50);
             c.sleep(500);
-            c.disconnect(first, c.nodeAfter(first, 1));
-            IntStream.rangeClosed(2, 4).forEach(n -> c.connect(c.nodeAfter(first, n)));
+            c.disconnect(first, c.nthNodeAfter(first, 1));
+            IntStream.rangeClosed(2, 4).forEach(n -> c.connect(c.nthNodeAfter(first, n)));
             c.commitCommands(3, 50);
             int second = c.checkOneLeader();
-            int other = c.nodeAfter(first, 2) == second ? c.nodeAfter(second, 1) : c.nodeAfter(first, 2);
+            int other = c.nthNodeAfter(first, 2) == second ? c.nthNodeAfter(second, 1) : c.nthNodeAfter(first, 2);
             c.disconnect(other);
-            c.submit(second, 50);
+            c.submitCommand(second, 50);
             c.sleep(500);
             IntStream.rangeClosed(1, 5).forEach(c::disconnect);
             c.connect(first);
-            c.connect(c.nodeAfter(first, 1));
+            c.connect(c.nthNodeAfter(first, 1));
             c.connect(other);
             c.commitCommands(3, 50);
-            long beforeHealing = c.cluster.network().sentMessages();
+            long beforeHealing = c.cluster.network().sentMessageCount();
             long healedUs = c.cluster.simulation().nowUs();
             c.connectAll();
             c.commitCommand(5);
             c.cluster.awaitConvergence(5_000);
             long heartbeats = 2 * 4 * (2 + (c.cluster.simulation().nowUs() - healedUs) / 100_000);
-            assertThat(c.cluster.network().sentMessages() - beforeHealing - heartbeats)
+            assertThat(c.cluster.network().sentMessageCount() - beforeHealing - heartbeats)
                     .as("R9: the messages needed for log backtracking depend on the number of terms, not of"
                             + " entries")
                     .isLessThan(60);
@@ -68,20 +68,20 @@ class MitRaftScenariosTest {
         void Count(long seed) {
             MitLabCluster c = new MitLabCluster(seed, 3);
             int leader = c.checkOneLeader();
-            assertThat(c.cluster.network().sentMessages())
+            assertThat(c.cluster.network().sentMessageCount())
                     .as("messages to elect")
                     .isBetween(1L, 30L);
             c.sleep(150);
-            long before = c.cluster.network().sentMessages();
-            List<SimCluster.Proposal> proposals = c.submit(leader, 10);
+            long before = c.cluster.network().sentMessageCount();
+            List<SimCluster.Proposal> proposals = c.submitCommand(leader, 10);
             assertThat(c.cluster.runUntil(() -> proposals.stream().allMatch(SimCluster.Proposal::isApplied), 2_000))
                     .isTrue();
-            assertThat(c.cluster.network().sentMessages() - before)
+            assertThat(c.cluster.network().sentMessageCount() - before)
                     .as("messages for 10 entries")
                     .isLessThanOrEqualTo(42);
-            before = c.cluster.network().sentMessages();
+            before = c.cluster.network().sentMessageCount();
             c.sleep(1_000);
-            assertThat(c.cluster.network().sentMessages() - before)
+            assertThat(c.cluster.network().sentMessageCount() - before)
                     .as("messages in an idle second")
                     .isLessThanOrEqualTo(60);
         }
@@ -99,11 +99,11 @@ class MitRaftScenariosTest {
             int leader = c.checkOneLeader();
             for (int round = 0; round < 30; round++) {
                 boolean leaderIsVictim = round % 3 == 1;
-                int victim = leaderIsVictim ? leader : c.nodeAfter(leader, 1);
-                int sender = leaderIsVictim ? c.nodeAfter(leader, 1) : leader;
+                int victim = leaderIsVictim ? leader : c.nthNodeAfter(leader, 1);
+                int sender = leaderIsVictim ? c.nthNodeAfter(leader, 1) : leader;
                 c.crash(victim);
                 c.commitCommand(2);
-                c.submit(sender, 5 + c.random.nextInt(10));
+                c.submitCommand(sender, 5 + c.random.nextInt(10));
                 c.commitCommand(2);
                 assertThat(c.maxRaftStateBytes()).as("bytes of log on disk").isLessThan(MAX_LOG_BYTES);
                 c.start(victim);

@@ -37,7 +37,7 @@ class RaftFaultsTest {
     }
 
     /** Returns the leader followed by the next {@code others} node ids, wrapping around. */
-    private static List<Integer> leaderAndFollowers(SimCluster cluster, int others) {
+    private static List<Integer> pickLeaderAndFollowers(SimCluster cluster, int others) {
         List<Integer> nodes = new ArrayList<>(List.of(cluster.leader()));
         while (nodes.size() <= others) {
             nodes.add(nodes.get(nodes.size() - 1) % cluster.nodeIds().size() + 1);
@@ -61,7 +61,7 @@ class RaftFaultsTest {
     void D2_groupRecoversFromCrashesWithinTwoElectionTimeouts(long seed) {
         SimCluster cluster = startFiveNodeCluster(seed);
         for (int killed : new int[] {1, 2, 5, 1, 2, 5}) {
-            List<Integer> victims = leaderAndFollowers(cluster, killed - 1);
+            List<Integer> victims = pickLeaderAndFollowers(cluster, killed - 1);
             cluster.propose(victims.get(0), COMMAND_BYTES);
             victims.forEach(cluster::crash);
             if (killed == 5) {
@@ -138,7 +138,7 @@ class RaftFaultsTest {
         int leader = cluster.leader();
         long term = highestTerm(cluster);
         long baselineMs = measureVirtualMs(cluster, () -> commitCommands(cluster, 50));
-        for (int slow : leaderAndFollowers(cluster, 2).subList(1, 3)) {
+        for (int slow : pickLeaderAndFollowers(cluster, 2).subList(1, 3)) {
             cluster.node(slow).disk().setLatency(5_000, 15_000);
         }
         assertThat(measureVirtualMs(cluster, () -> commitCommands(cluster, 50)))
@@ -198,7 +198,7 @@ class RaftFaultsTest {
     /** Every node's clock has a different offset and a different rate, from half to twice the normal speed. */
     @ForEachSeed
     void C8_clockDriftAndOffsetViolateNoProperty(long seed) {
-        SimCluster cluster = new SimCluster(new Simulation(seed), SimCluster.Options.withNodeCount(5));
+        SimCluster cluster = new SimCluster(new Simulation(seed), SimCluster.ClusterOptions.defaultsForNodeCount(5));
         double[] rates = {0.5, 0.75, 1, 1.5, 2};
         for (int nodeId : cluster.nodeIds()) {
             cluster.node(nodeId).setClock(rates[(nodeId + (int) seed) % 5], 3_600_000L * nodeId);
@@ -275,7 +275,7 @@ class RaftFaultsTest {
         for (int followersWithLeader : new int[] {0, 1, 2}) {
             SimCluster cluster = startFiveNodeCluster(seed);
             int leader = cluster.leader();
-            List<Integer> one = leaderAndFollowers(cluster, followersWithLeader);
+            List<Integer> one = pickLeaderAndFollowers(cluster, followersWithLeader);
             List<Integer> other = nodesExcept(cluster, one);
             boolean leaderIsInMinority = one.size() < other.size();
             List<Integer> minority = leaderIsInMinority ? one : other;
@@ -294,7 +294,7 @@ class RaftFaultsTest {
             assertThat(findLeaderAmong(cluster, minority))
                     .as("n%d and %s", leader, minority)
                     .isZero();
-            cluster.heal();
+            cluster.healAllLinks();
             cluster.commitCommand(COMMAND_BYTES, 5, 2 * ELECTION_TIMEOUT_MS);
         }
     }
@@ -312,13 +312,13 @@ class RaftFaultsTest {
         SimCluster cluster = startFiveNodeCluster(seed);
         int leader = cluster.leader();
         int follower = leader % 5 + 1;
-        cluster.nodeIds().forEach(other -> cluster.network().cut(follower, other));
+        cluster.nodeIds().forEach(other -> cluster.network().cutLink(follower, other));
         long term = highestTerm(cluster);
         cluster.runFor(60_000);
         assertThat(cluster.leader()).isEqualTo(leader);
         assertThat(highestTerm(cluster)).isEqualTo(term);
         cluster.commitCommand(COMMAND_BYTES, 4, 2 * ELECTION_TIMEOUT_MS);
-        cluster.heal();
+        cluster.healAllLinks();
         cluster.commitCommand(COMMAND_BYTES, 5, 2 * ELECTION_TIMEOUT_MS);
     }
 
@@ -337,7 +337,7 @@ class RaftFaultsTest {
         cluster.runFor(60_000);
         assertThat(highestTerm(cluster) - term).as("new terms in one minute").isLessThanOrEqualTo(2);
         cluster.commitCommand(COMMAND_BYTES, 3, 2 * ELECTION_TIMEOUT_MS);
-        cluster.heal();
+        cluster.healAllLinks();
         cluster.commitCommand(COMMAND_BYTES, 5, 2 * ELECTION_TIMEOUT_MS);
     }
 
@@ -357,10 +357,10 @@ class RaftFaultsTest {
     private static long countWritesInHalfAMinute(SimCluster cluster, boolean flaps) {
         int one = cluster.leader();
         int two = one % 5 + 1;
-        long before = cluster.checker().clientResultChecker().successfulProposalCount();
+        long before = cluster.invariantChecker().clientResultChecker().successfulProposalCount();
         for (int i = 0; i < 50; i++) {
             if (flaps) {
-                cluster.network().cut(i % 2 == 0 ? one : two, i % 2 == 0 ? two : one);
+                cluster.network().cutLink(i % 2 == 0 ? one : two, i % 2 == 0 ? two : one);
             }
             int durationMs = ELECTION_TIMEOUT_MS / 5 + i % 10 * ELECTION_TIMEOUT_MS / 5;
             for (int ms = 0; ms < durationMs; ms += 10) {
@@ -369,9 +369,9 @@ class RaftFaultsTest {
                 }
                 cluster.runFor(10);
             }
-            cluster.heal();
+            cluster.healAllLinks();
         }
-        return cluster.checker().clientResultChecker().successfulProposalCount() - before;
+        return cluster.invariantChecker().clientResultChecker().successfulProposalCount() - before;
     }
 
     /**
@@ -383,7 +383,7 @@ class RaftFaultsTest {
         SimCluster cluster = startFiveNodeCluster(seed);
         cluster.network().setFaults(new LinkFaults(200, 3_000, 0.3, 0.5, 1, 0.1, 0.3));
         for (int second = 0; second < 30; second += 5) {
-            long before = cluster.checker().clientResultChecker().successfulProposalCount();
+            long before = cluster.invariantChecker().clientResultChecker().successfulProposalCount();
             for (int ms = 0; ms < 5_000; ms += 25) {
                 if (cluster.leader() != 0) {
                     cluster.propose(cluster.leader(), COMMAND_BYTES);
@@ -391,7 +391,7 @@ class RaftFaultsTest {
                 }
                 cluster.runFor(25);
             }
-            assertThat(cluster.checker().clientResultChecker().successfulProposalCount() - before)
+            assertThat(cluster.invariantChecker().clientResultChecker().successfulProposalCount() - before)
                     .as("successful proposals in the 5 s after second %d: %s", second, cluster)
                     .isPositive();
         }
@@ -411,7 +411,7 @@ class RaftFaultsTest {
         RaftConfig.Limits limits = RaftConfig.Limits.DEFAULT.withSnapshotThresholds(10_000, limit, 20);
         SimCluster cluster = new SimCluster(
                         new Simulation(seed),
-                        SimCluster.Options.withNodeCount(3).withLimits(limits))
+                        SimCluster.ClusterOptions.defaultsForNodeCount(3).withLimits(limits))
                 .startAll();
         int leader = cluster.awaitLeader(5 * ELECTION_TIMEOUT_MS);
         long baselineMs = measureVirtualMs(cluster, () -> commitCommands(cluster, 100, 2));
@@ -419,13 +419,13 @@ class RaftFaultsTest {
         assertThat(measureVirtualMs(cluster, () -> commitCommands(cluster, 100, 2)))
                 .as("the baseline is %d ms", baselineMs)
                 .isLessThan(2 * baselineMs);
-        long sent = cluster.network().sentMessages();
+        long sent = cluster.network().sentMessageCount();
         for (int ms = 0; ms < 60_000; ms += 50) {
             cluster.propose(leader, 400);
             cluster.runFor(50);
             assertThat(cluster.node(leader).status(SimCluster.GROUP).logBytes()).isLessThanOrEqualTo(limit + 1_000);
         }
-        assertThat(cluster.network().sentMessages() - sent)
+        assertThat(cluster.network().sentMessageCount() - sent)
                 .as("only heartbeats, and one message in each direction per command")
                 .isLessThan(1_200 * 3 * 3);
         cluster.resume(leader % 3 + 1);
@@ -460,7 +460,7 @@ class RaftFaultsTest {
                 defaults.chunkBytes());
         SimCluster cluster = new SimCluster(
                         new Simulation(seed),
-                        SimCluster.Options.withNodeCount(3).withLimits(limits))
+                        SimCluster.ClusterOptions.defaultsForNodeCount(3).withLimits(limits))
                 .startAll();
         int leader = cluster.awaitLeader(5 * ELECTION_TIMEOUT_MS);
         long term = highestTerm(cluster);
@@ -514,10 +514,10 @@ class RaftFaultsTest {
      * restarts.
      */
     @Test
-    void A7_manyGroupsElectLeadersInTimeAndSpreadAcrossNodes() {
+    void A7_manyGroupsElectLeadersQuicklyAndLeadersAreSpreadAcrossNodes() {
         int groups = 200;
-        SimCluster.Options options =
-                new SimCluster.Options(3, groups, 50, 300, ELECTION_TIMEOUT_MS, RaftConfig.Limits.DEFAULT, 100);
+        SimCluster.ClusterOptions options =
+                new SimCluster.ClusterOptions(3, groups, 50, 300, ELECTION_TIMEOUT_MS, RaftConfig.Limits.DEFAULT, 100);
         SimCluster cluster = new SimCluster(new Simulation(1), options).startAll();
         assertThat(cluster.runUntil(() -> countGroupsLedBy(cluster, 0) == groups, 3 * ELECTION_TIMEOUT_MS))
                 .as("%d of %d groups have a leader", countGroupsLedBy(cluster, 0), groups)

@@ -35,11 +35,11 @@ final class ScenarioScript {
     private final StringBuilder logOutput = new StringBuilder();
 
     /** Runs a block of scenario script commands and returns the resulting trace. */
-    String run(List<String> commands) {
+    String runCommandBlock(List<String> commands) {
         for (String command : commands) {
             executeCommand(command.trim().split("\\s+"));
         }
-        String rows = cluster.simulation().trace().drainRows() + logOutput;
+        String rows = cluster.simulation().trace().drainTextRows() + logOutput;
         logOutput.setLength(0);
         return rows;
     }
@@ -48,17 +48,17 @@ final class ScenarioScript {
         switch (args[0]) {
             case "nodes" -> createCluster(Integer.parseInt(args[1]), args.length > 2);
             case "log" -> preloadLog(args);
-            case "start" -> start(args);
+            case "start" -> startNodes(args);
             case "elect" -> runUntilElected(parseServerId(args[1]));
             case "first" -> preferredNodeId = parseServerId(args[1]);
             case "propose" -> propose(args);
             case "crash" -> cluster.crash(parseServerId(args[1]));
             case "isolate" -> cluster.isolate(parseServerId(args[1]));
-            case "cut" -> cluster.network().cut(parseServerId(args[1]), parseServerId(args[2]));
+            case "cut" -> cluster.network().cutLink(parseServerId(args[1]), parseServerId(args[2]));
             case "lose" -> cluster.network().dropNextMessage(parseServerId(args[1]), parseServerId(args[2]));
-            case "heal" -> cluster.heal();
+            case "heal" -> cluster.healAllLinks();
             case "run" -> cluster.runFor(Long.parseLong(args[1]));
-            case "until" -> executeUntilCommand(args);
+            case "until" -> runUntilScriptCondition(args);
             case "show" -> printLogs();
             default -> throw new IllegalArgumentException("no such command: " + args[0]);
         }
@@ -81,18 +81,18 @@ final class ScenarioScript {
                 defaults.snapshotBytes(),
                 defaults.retainedEntries(),
                 defaults.chunkBytes());
-        cluster = new SimCluster(new Simulation(1), new SimCluster.Options(nodes, 1, 100, 300, 600, limits, 0));
-        cluster.setTimeoutSource(this::scriptedTimeoutSource);
+        cluster = new SimCluster(new Simulation(1), new SimCluster.ClusterOptions(nodes, 1, 100, 300, 600, limits, 0));
+        cluster.setElectionTimeoutSource(this::scriptedElectionTimeoutSource);
         cluster.network().setFaults(new LinkFaults(1_000, 0, 0, 0, 0, 0, 0));
         cluster.nodes().forEach(node -> node.disk().setLatency(200, 0));
-        cluster.recordTrace();
+        cluster.enableTraceRecording();
     }
 
     /**
      * Returns a deterministic source of election timeouts, with which the preferred node times out first and the others
      * time out much later, one after another.
      */
-    private RandomGenerator scriptedTimeoutSource(SimNode node) {
+    private RandomGenerator scriptedElectionTimeoutSource(SimNode node) {
         return new RandomGenerator() {
             @Override
             public long nextLong() {
@@ -113,13 +113,13 @@ final class ScenarioScript {
             long term = Long.parseLong(args[i]);
             byte[] command =
                     ByteBuffer.allocate(8).putLong(-(1_000L * index + term)).array();
-            entries.add(Entry.command(index, term, command));
+            entries.add(Entry.ofCommand(index, term, command));
         }
         long term = Long.parseLong(args[2].replace(":", ""));
-        cluster.node(parseServerId(args[1])).disk().preload(SimCluster.GROUP, new HardState(term, 0), entries);
+        cluster.node(parseServerId(args[1])).disk().preloadRaftState(SimCluster.GROUP, new HardState(term, 0), entries);
     }
 
-    private void start(String[] args) {
+    private void startNodes(String[] args) {
         if (args.length > 1) {
             cluster.start(parseServerId(args[1]));
         } else {
@@ -139,7 +139,7 @@ final class ScenarioScript {
         }
     }
 
-    private void executeUntilCommand(String[] args) {
+    private void runUntilScriptCondition(String[] args) {
         String goal = String.join(" ", args);
         if (args[1].equals("equal")) {
             cluster.awaitConvergence(WAIT_LIMIT_MS);
@@ -162,11 +162,11 @@ final class ScenarioScript {
 
     private void printLogs() {
         for (SimNode node : cluster.nodes()) {
-            DiskImage.GroupState log = node.disk().currentState(SimCluster.GROUP);
+            DiskImage.GroupDiskState log = node.disk().currentState(SimCluster.GROUP);
             StringBuilder line = new StringBuilder(String.format("     log of S%d  ", node.nodeId()));
             long committed = node.isUp() ? node.status(SimCluster.GROUP).commitIndex() : 0;
             for (long index = log.start.index() + 1; index <= log.lastIndex(); index++) {
-                line.append(String.format("%3d%s", log.term(index), index <= committed ? "*" : " "));
+                line.append(String.format("%3d%s", log.termAt(index), index <= committed ? "*" : " "));
             }
             logOutput
                     .append(line.toString().stripTrailing())

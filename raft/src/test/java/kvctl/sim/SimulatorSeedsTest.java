@@ -121,8 +121,8 @@ class SimulatorSeedsTest {
             List<Callable<SeedResult>> runs = seeds.mapToObj(seed -> (Callable<SeedResult>) () -> run.apply(seed))
                     .toList();
             List<SeedResult> results = new ArrayList<>();
-            for (Future<SeedResult> result : threads.invokeAll(runs)) {
-                results.add(result.get());
+            for (Future<SeedResult> future : threads.invokeAll(runs)) {
+                results.add(future.get());
             }
             return results;
         } finally {

@@ -35,10 +35,10 @@ final class BallastFile {
      *
      * @param freeBytes the free disk space, excluding the space that the ballast file occupies
      */
-    synchronized void adjustToFreeSpace(long freeBytes) {
+    synchronized void createOrDeleteForFreeSpace(long freeBytes) {
         if (exists ? freeBytes < DELETE_THRESHOLD_BYTES : freeBytes > CREATE_THRESHOLD_BYTES) {
             try {
-                toggleExistence();
+                createOrDeleteFile();
             } catch (IOException e) {
                 // Reserving disk space is best effort: without the ballast file, a full disk merely stops the node
                 // sooner.
@@ -47,7 +47,7 @@ final class BallastFile {
         }
     }
 
-    private void toggleExistence() throws IOException {
+    private void createOrDeleteFile() throws IOException {
         if (exists) {
             Files.deleteIfExists(file);
         } else {

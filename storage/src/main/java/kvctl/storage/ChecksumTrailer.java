@@ -133,11 +133,11 @@ final class ChecksumTrailer {
      * Returns the length up to the end of the last page whose checksum matches. All synced pages beyond that length are
      * corrupt.
      */
-    int validLength(Path path) throws IOException {
+    int lengthThroughLastValidPage(Path path) throws IOException {
         return Math.min(length, findValidPages(path).length() * PAGE_BYTES);
     }
 
-    boolean matchesFile(Path path) throws IOException {
+    boolean allPageChecksumsMatch(Path path) throws IOException {
         return findValidPages(path).cardinality() == (length + PAGE_BYTES - 1) / PAGE_BYTES;
     }
 
@@ -158,7 +158,7 @@ final class ChecksumTrailer {
     }
 
     /** Returns true if a full page matches its recorded checksum. */
-    boolean matchesPage(int page, byte[] bytes, int offset) {
+    boolean pageChecksumMatches(int page, byte[] bytes, int offset) {
         return pageChecksums.get(page) == computeChecksum(bytes, offset, PAGE_BYTES);
     }
 

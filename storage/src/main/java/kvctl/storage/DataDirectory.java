@@ -42,12 +42,13 @@ final class DataDirectory implements AutoCloseable {
         return open(dir, config, files, directory -> {
             HardStateFile hardStateFile = directory.hardStateFile;
             createDirectory(env);
-            Format2Upgrader.addTrailers(
+            FromFormat2Upgrader.addChecksumTrailers(
                     env,
                     dir.resolve("mark"),
-                    hardStateFile == null || hardStateFile.formatVersion() <= Format2Upgrader.FORMAT);
+                    hardStateFile == null || hardStateFile.formatVersion() <= FromFormat2Upgrader.FORMAT);
             files.recoverLogEnd();
-            boolean hasLogsInEngine = hardStateFile != null && hardStateFile.formatVersion() <= Format3Upgrader.FORMAT;
+            boolean hasLogsInEngine =
+                    hardStateFile != null && hardStateFile.formatVersion() <= FromFormat3Upgrader.FORMAT;
             if (hasLogsInEngine && files.hasCorruptTail()) {
                 // Mark the replicas as recovering before opening Xodus, which truncates its corrupt log and so makes
                 // the data loss undetectable.
@@ -56,14 +57,14 @@ final class DataDirectory implements AutoCloseable {
             XodusEngine engine = new XodusEngine(env, config, files);
             directory.engine = engine;
             directory.resources.push(engine);
-            if (hasLogsInEngine && engine.logEndAddress() < directory.metadataStore.readDurableMark()) {
+            if (hasLogsInEngine && engine.logEndAddress() < directory.metadataStore.readSyncedWalPosition()) {
                 hardStateFile.markAllRecovering();
             }
             createDirectory(dir.resolve("journal"));
             directory.segments = new FileWalSegments(dir.resolve("journal"), config.segmentBytes(), files);
             directory.resources.push(directory.segments);
-            directory.worker = createWorker(dir);
-            directory.resources.push(directory::stopWorker);
+            directory.worker = createBackgroundExecutor(dir);
+            directory.resources.push(directory::stopBackgroundExecutor);
         });
     }
 
@@ -76,7 +77,7 @@ final class DataDirectory implements AutoCloseable {
         });
     }
 
-    private static ExecutorService createWorker(Path dir) {
+    private static ExecutorService createBackgroundExecutor(Path dir) {
         return Executors.newSingleThreadExecutor(task -> {
             Thread thread = new Thread(task, "storage " + dir.getFileName());
             thread.setDaemon(true);
@@ -85,7 +86,7 @@ final class DataDirectory implements AutoCloseable {
     }
 
     /** Shuts down the background thread and waits for its tasks, which must not be interrupted (HAZARDS D3). */
-    private void stopWorker() throws InterruptedException {
+    private void stopBackgroundExecutor() throws InterruptedException {
         worker.shutdown();
         worker.awaitTermination(1, TimeUnit.MINUTES);
     }
@@ -111,8 +112,8 @@ final class DataDirectory implements AutoCloseable {
         }
     }
 
-    Storage.Backend backend() {
-        return new Storage.Backend(engine, segments, metadataStore, worker);
+    Storage.BackendComponents storageBackend() {
+        return new Storage.BackendComponents(engine, segments, metadataStore, worker);
     }
 
     /** Returns the hard state file, or null if it is missing or unreadable. */

@@ -51,7 +51,7 @@ final class FileMetadataStore implements MetadataStore {
     }
 
     @Override
-    public byte @Nullable [] readSlot(int slot) {
+    public byte @Nullable [] readHardStateSlot(int slot) {
         try {
             byte[] slotBytes = new byte[SLOT_BYTES];
             file.seek((long) slot * SLOT_BYTES);
@@ -71,7 +71,7 @@ final class FileMetadataStore implements MetadataStore {
     }
 
     @Override
-    public void writeSlot(int slot, byte[] content) {
+    public void writeHardStateSlot(int slot, byte[] content) {
         if (content.length > SLOT_BYTES - 8) {
             throw new StorageException(hardStatePath + " has no space for this many groups");
         }
@@ -122,13 +122,13 @@ final class FileMetadataStore implements MetadataStore {
     }
 
     @Override
-    public long readDurableMark() {
+    public long readSyncedWalPosition() {
         mappedMark.get(0, markBytes);
         return markBuffer.getInt(12) == computeCrc(markBytes, 0, 12) ? markBuffer.getLong(0) : 0;
     }
 
     @Override
-    public void writeDurableMark(long position) {
+    public void recordSyncedWalPosition(long position) {
         markBuffer.putLong(0, position);
         markBuffer.putInt(8, 0);
         markBuffer.putInt(12, computeCrc(markBytes, 0, 12));

@@ -40,7 +40,7 @@ final class FileWalSegments implements WalSegments {
         }
     }
 
-    private Path path(int number) {
+    private Path segmentFilePath(int number) {
         return dir.resolve(Integer.toString(number));
     }
 
@@ -49,7 +49,7 @@ final class FileWalSegments implements WalSegments {
      * full size with its remaining content intact.
      */
     private void openNextFile() throws IOException {
-        Path path = path(files.size());
+        Path path = segmentFilePath(files.size());
         if (!Files.exists(path)) {
             preallocate(path);
         }
@@ -93,26 +93,26 @@ final class FileWalSegments implements WalSegments {
     }
 
     @Override
-    public int read(int file, byte[] target) {
+    public int read(int fileIndex, byte[] target) {
         try {
-            files.get(file).seek(0);
-            files.get(file).readFully(target);
+            files.get(fileIndex).seek(0);
+            files.get(fileIndex).readFully(target);
             return target.length;
         } catch (IOException e) {
-            throw new StorageException("can't read " + path(file) + ": " + e.getMessage(), e);
+            throw new StorageException("can't read " + segmentFilePath(fileIndex) + ": " + e.getMessage(), e);
         }
     }
 
     @Override
-    public void write(int file, int offset, byte[] batch, int length) {
+    public void write(int fileIndex, int offset, byte[] batch, int length) {
         try {
             faults.beforeIo("writeJournal");
             faults.interceptIo("syncJournal", () -> {
-                files.get(file).seek(offset);
-                files.get(file).write(batch, 0, length);
+                files.get(fileIndex).seek(offset);
+                files.get(fileIndex).write(batch, 0, length);
             });
         } catch (IOException e) {
-            throw new StorageException("can't write " + path(file) + ": " + e.getMessage(), e);
+            throw new StorageException("can't write " + segmentFilePath(fileIndex) + ": " + e.getMessage(), e);
         }
     }
 
@@ -127,7 +127,7 @@ final class FileWalSegments implements WalSegments {
             openNextFile();
             return files.size() - 1;
         } catch (IOException e) {
-            throw new StorageException("can't create " + path(files.size()) + ": " + e.getMessage(), e);
+            throw new StorageException("can't create " + segmentFilePath(files.size()) + ": " + e.getMessage(), e);
         }
     }
 
@@ -135,9 +135,9 @@ final class FileWalSegments implements WalSegments {
     public void deleteLastFile() {
         try {
             files.remove(files.size() - 1).close();
-            Files.delete(path(files.size()));
+            Files.delete(segmentFilePath(files.size()));
         } catch (IOException e) {
-            throw new StorageException("can't delete " + path(files.size()) + ": " + e.getMessage(), e);
+            throw new StorageException("can't delete " + segmentFilePath(files.size()) + ": " + e.getMessage(), e);
         }
     }
 
@@ -147,7 +147,7 @@ final class FileWalSegments implements WalSegments {
         try {
             for (int number = files.size() - 1; number >= 0; number--) {
                 // Delete in reverse order, so that a crash leaves no gap in the segment file numbers.
-                Files.delete(path(number));
+                Files.delete(segmentFilePath(number));
             }
             files.clear();
             DataDirectory.syncDirectory(dir);

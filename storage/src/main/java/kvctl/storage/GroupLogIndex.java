@@ -8,7 +8,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import kvctl.raft.Entry;
 import kvctl.raft.Invariant;
-import kvctl.raft.Store.LogStart;
+import kvctl.raft.RaftStore.LogStart;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -83,7 +83,7 @@ final class GroupLogIndex {
     /**
      * Drops the entries up to {@code applied} from the index, now that they are durable in the state machine tables.
      */
-    void trimApplied(long applied) {
+    void dropAppliedEntries(long applied) {
         if (replayedEntries == null && applied > start.index() && applied <= lastIndex) {
             dropEntriesUpTo(applied);
         }
@@ -121,7 +121,7 @@ final class GroupLogIndex {
      * Appends entries to the write-ahead log a second time, so that the old segments that contain them can be released.
      * The entries must extend to the end of the group's log.
      */
-    void rewriteEntries(int groupId, Collection<Entry> toRewrite, WriteAheadLog wal) {
+    void reappendEntriesToWal(int groupId, Collection<Entry> toRewrite, WriteAheadLog wal) {
         for (Entry entry : toRewrite) {
             append(entry, wal.appendEntry(groupId, termAt(entry.index() - 1), entry));
         }

@@ -25,7 +25,7 @@ public final class GroupTables {
      * Returns the generation (version number) of the tables, which changes whenever an installed snapshot replaces
      * their content.
      */
-    public long generation() {
+    public long snapshotGeneration() {
         return group.stateGeneration;
     }
 
@@ -53,7 +53,7 @@ public final class GroupTables {
      * Records that all entries up to this one have been applied, in the same transaction as their effects (HAZARDS D1).
      */
     public void setLastApplied(long index, long term) {
-        storage.beforeTableWrite(group);
+        storage.prepareTableWrite(group);
         storage.saveLastApplied(group, index, term);
     }
 
@@ -74,8 +74,8 @@ public final class GroupTables {
     }
 
     /** Starts receiving a snapshot. The current tables are unchanged until the snapshot is installed. */
-    public StateMachine.SnapshotSink receiveSnapshot(long lastIncludedIndex, long lastIncludedTerm) {
-        return storage.receiveSnapshot(group, lastIncludedIndex, lastIncludedTerm);
+    public StateMachine.SnapshotSink startReceivingSnapshot(long lastIncludedIndex, long lastIncludedTerm) {
+        return storage.startReceivingSnapshot(group, lastIncludedIndex, lastIncludedTerm);
     }
 
     /** A table of byte-array rows, sorted by key in unsigned byte order. */
@@ -102,7 +102,7 @@ public final class GroupTables {
             try {
                 return storage.stateStore().get(resolveQualifiedName(), key);
             } catch (RuntimeException e) {
-                throw storage.fail(e);
+                throw storage.recordFatalFailure(e);
             }
         }
 
@@ -113,7 +113,7 @@ public final class GroupTables {
             try {
                 return storage.stateStore().valueLength(resolveQualifiedName(), key);
             } catch (RuntimeException e) {
-                throw storage.fail(e);
+                throw storage.recordFatalFailure(e);
             }
         }
 
@@ -123,11 +123,11 @@ public final class GroupTables {
          * @throws IllegalStateException if called outside {@link Storage#applyAtomically}
          */
         public void put(byte[] key, byte[] value) {
-            storage.beforeTableWrite(group);
+            storage.prepareTableWrite(group);
             try {
                 storage.stateStore().put(resolveQualifiedName(), key, value);
             } catch (RuntimeException e) {
-                throw storage.fail(e);
+                throw storage.recordFatalFailure(e);
             }
         }
 
@@ -138,11 +138,11 @@ public final class GroupTables {
          * @throws IllegalStateException if called outside {@link Storage#applyAtomically}
          */
         public boolean delete(byte[] key) {
-            storage.beforeTableWrite(group);
+            storage.prepareTableWrite(group);
             try {
                 return storage.stateStore().delete(resolveQualifiedName(), key);
             } catch (RuntimeException e) {
-                throw storage.fail(e);
+                throw storage.recordFatalFailure(e);
             }
         }
 
@@ -154,7 +154,7 @@ public final class GroupTables {
             try {
                 storage.stateStore().scan(resolveQualifiedName(), from, visitor);
             } catch (RuntimeException e) {
-                throw storage.fail(e);
+                throw storage.recordFatalFailure(e);
             }
         }
 

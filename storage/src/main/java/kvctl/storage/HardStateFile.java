@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
 final class HardStateFile {
     static final int FORMAT = 4;
 
-    /** The oldest on-disk format that can still be read; see {@link Format2Upgrader} and {@link Format3Upgrader}. */
+    /** The oldest on-disk format that can still be read; see {@link FromFormat2Upgrader} and {@link FromFormat3Upgrader}. */
     private static final int MIN_SUPPORTED_FORMAT = 2;
 
     /**
@@ -39,7 +39,7 @@ final class HardStateFile {
      * The latest hard state of one replica, with its recovery flag and replica id.
      *
      * @param recovering true if entries that the replica acknowledged may be missing from storage
-     * @param replicaId the replica id; see {@link kvctl.raft.Store.RestoredState}
+     * @param replicaId the replica id; see {@link kvctl.raft.RaftStore.RestoredState}
      */
     record ReplicaRecord(HardState hardState, boolean recovering, long replicaId) {}
 
@@ -51,7 +51,7 @@ final class HardStateFile {
     static @Nullable HardStateFile read(MetadataStore metadataStore) {
         HardStateFile newest = null;
         for (int slot = 0; slot < 2; slot++) {
-            byte[] content = metadataStore.readSlot(slot);
+            byte[] content = metadataStore.readHardStateSlot(slot);
             HardStateFile candidate = content == null ? null : decode(metadataStore, content);
             if (candidate != null && (newest == null || candidate.sequenceNumber > newest.sequenceNumber)) {
                 newest = candidate;
@@ -76,7 +76,7 @@ final class HardStateFile {
         return identity;
     }
 
-    long incarnation() {
+    long dataDirectoryIncarnation() {
         return incarnation;
     }
 
@@ -111,7 +111,7 @@ final class HardStateFile {
     }
 
     /** Records that the whole directory has been upgraded to the current format. The change is durable on return. */
-    void markUpgraded() {
+    void markFormatUpgraded() {
         if (format < FORMAT) {
             format = FORMAT;
             write();
@@ -186,7 +186,7 @@ final class HardStateFile {
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
-        metadataStore.writeSlot((int) (sequenceNumber & 1), bytes.toByteArray());
+        metadataStore.writeHardStateSlot((int) (sequenceNumber & 1), bytes.toByteArray());
     }
 
     /**

@@ -31,7 +31,7 @@ final class LegacyLogReader implements RowVisitor {
 
     @Override
     public boolean visitRow(byte[] key, byte[] value) {
-        long index = RecordCodec.decodeIndexKey(key);
+        long index = RecordCodec.decodeLogIndexKey(key);
         if (index <= start) {
             return true;
         }

@@ -7,8 +7,8 @@ import java.util.Map;
 import kvctl.raft.Entry;
 import kvctl.raft.HardState;
 import kvctl.raft.Invariant;
-import kvctl.raft.Store.LogStart;
-import kvctl.raft.Store.StateUpdate;
+import kvctl.raft.RaftStore.LogStart;
+import kvctl.raft.RaftStore.RaftStateUpdate;
 
 /**
  * Manages the Raft logs of all groups in the shared {@link WriteAheadLog} (WAL). It bounds the size of the WAL by
@@ -44,7 +44,7 @@ final class LogManager {
         this.state = state;
         this.hardStateFile = hardStateFile;
         this.groups = groups;
-        wal.setPreambleWriter(this::appendPreamble);
+        wal.setSegmentPreambleWriter(this::appendSegmentPreamble);
         state.setCheckpointHook(this::startCheckpoint);
     }
 
@@ -54,7 +54,7 @@ final class LogManager {
         wal.appendHardState(groupId, hardState);
     }
 
-    void appendChanges(StoredGroup group, StateUpdate save) {
+    void appendLogUpdate(StoredGroup group, RaftStateUpdate save) {
         LogStart start = save.logStart();
         if (start != null) {
             Invariant.check(
@@ -98,19 +98,19 @@ final class LogManager {
      * Records, outside the WAL, the position up to which the WAL is durable (the durability mark). This must be the
      * last step, so that a crash cannot hide data loss that was detected at startup.
      */
-    void updateDurableMark() {
-        metadataStore.writeDurableMark(wal.durablePosition());
+    void recordSyncedWalPosition() {
+        metadataStore.recordSyncedWalPosition(wal.durablePosition());
     }
 
     /**
      * Writes the commit indexes to the WAL, appends an empty batch that proves the last batch durable, and records the
      * WAL's durable position. Periodic maintenance calls this, so that it also happens when nothing is being appended.
      */
-    void finalizeWalWrites() {
+    void persistCommitIndexesAndWalEnd() {
         groups.forEach(this::recordCommitIndex);
         flush();
-        wal.sealLastBatch();
-        updateDurableMark();
+        wal.confirmLastBatchDurable();
+        recordSyncedWalPosition();
     }
 
     /** Returns all entries of a group after its log start. */
@@ -150,12 +150,12 @@ final class LogManager {
         Map<StoredGroup, Long> applied = new HashMap<>();
         groups.forEach(group -> applied.put(group, group.lastApplied));
         return () -> {
-            applied.forEach((group, index) -> group.log.trimApplied(index));
+            applied.forEach((group, index) -> group.log.dropAppliedEntries(index));
             wal.releaseSegmentsBefore(firstNeededSegment());
             if (wal.segmentCount() > MAX_SEGMENTS) {
-                groups.forEach(this::rewriteUnappliedEntries);
+                groups.forEach(this::reappendOldUnappliedEntries);
                 flush();
-                updateDurableMark();
+                recordSyncedWalPosition();
             }
         };
     }
@@ -172,16 +172,16 @@ final class LogManager {
      * Rewrites a group's unapplied entries if they are in an old segment. Entries that wait for a majority would
      * otherwise pin their segment and all later ones.
      */
-    private void rewriteUnappliedEntries(StoredGroup group) {
+    private void reappendOldUnappliedEntries(StoredGroup group) {
         long applied = group.log.logStart().index();
         if (applied == group.lastApplied
                 && group.log.firstNeededSegment(wal.currentSegment()) <= wal.currentSegment() - MAX_SEGMENTS / 2) {
-            group.log.rewriteEntries(group.id, wal.readEntries(group.id, applied + 1), wal);
+            group.log.reappendEntriesToWal(group.id, wal.readEntries(group.id, applied + 1), wal);
         }
     }
 
     /** Appends the hard state and log start of every group, which must survive when earlier segments are released. */
-    private void appendPreamble() {
+    private void appendSegmentPreamble() {
         hardStateFile.replicaRecords().forEach((groupId, stored) -> wal.appendHardState(groupId, stored.hardState()));
         for (StoredGroup group : groups) {
             if (group.log.logStart().index() > 0) {

@@ -22,7 +22,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class MemoryDisk {
     private final NavigableMap<String, NavigableMap<byte[], byte[]>> tables = new TreeMap<>();
-    private final MemoryWalSegments segments = new MemoryWalSegments(this::beforeWrite, this::beforeSync);
+    private final MemoryWalSegments segments =
+            new MemoryWalSegments(this::countWriteAndMaybeFail, this::countSyncAndMaybeFail);
     private final MemoryMetadataStore metadataStore = new MemoryMetadataStore();
     private final List<MemoryTablesView> views = new ArrayList<>();
 
@@ -58,7 +59,7 @@ public final class MemoryDisk {
      */
     public MemoryDisk copy() {
         MemoryDisk copy = new MemoryDisk();
-        tables.forEach((name, table) -> table.forEach((key, value) -> copy.setRow(name, key, value)));
+        tables.forEach((name, table) -> table.forEach((key, value) -> copy.putOrDeleteRow(name, key, value)));
         segments.copyTo(copy.segments);
         metadataStore.copyTo(copy.metadataStore);
         return copy;
@@ -107,14 +108,14 @@ public final class MemoryDisk {
         for (int i = 0; i < completedTasks && !pendingTasks.isEmpty(); i++) {
             pendingTasks.removeFirst().run();
         }
-        reboot();
+        resetVolatileState();
     }
 
     /**
      * Simulates a power failure during the next write to the write-ahead log. The write throws, and its data ends up
      * complete, missing or torn. Call {@link #crash} afterwards.
      */
-    public void tearNextWrite(RandomGenerator random) {
+    public void tearNextWalWrite(RandomGenerator random) {
         segments.tearNextWrite(random);
     }
 
@@ -124,7 +125,7 @@ public final class MemoryDisk {
      *
      * @return the number of writes lost
      */
-    public int crashAndLoseWrites(int maxWrites) {
+    public int crashAndLoseWalWrites(int maxWrites) {
         crash(0);
         int lost = 0;
         while (lost < maxWrites && segments.undoLastWrite()) {
@@ -139,11 +140,11 @@ public final class MemoryDisk {
      * @param fromLast 0 for the last write, 1 for the one before it, and so on
      * @return false if that write is no longer in the history
      */
-    public boolean corruptWrite(int fromLast) {
-        return segments.corruptWrite(fromLast);
+    public boolean corruptRecentWalWrite(int fromLast) {
+        return segments.corruptRecentWrite(fromLast);
     }
 
-    private void reboot() {
+    private void resetVolatileState() {
         epoch++;
         pendingTasks.clear();
         views.clear();
@@ -152,20 +153,20 @@ public final class MemoryDisk {
         segments.tearNextWrite(null);
     }
 
-    private void beforeWrite() {
+    private void countWriteAndMaybeFail() {
         if (++writes == failingWrite) {
             throw new IllegalStateException("injected failure of write " + writes);
         }
     }
 
-    private void beforeSync() {
+    private void countSyncAndMaybeFail() {
         if (++syncs == failingSync) {
             throw new IllegalStateException("injected failure of sync " + syncs);
         }
     }
 
     /** Stores a row, or deletes it if {@code value} is null. */
-    private void setRow(String name, byte[] key, byte @Nullable [] value) {
+    private void putOrDeleteRow(String name, byte[] key, byte @Nullable [] value) {
         NavigableMap<byte[], byte[]> table = tables.get(name);
         byte[] old;
         if (value != null) {
@@ -180,12 +181,12 @@ public final class MemoryDisk {
                 tables.remove(name);
             }
         }
-        updateRowStats(key, old, -1);
-        updateRowStats(key, value, 1);
+        adjustRowAndByteCounts(key, old, -1);
+        adjustRowAndByteCounts(key, value, 1);
         views.forEach(view -> view.saveOldValue(name, key, old));
     }
 
-    private void updateRowStats(byte[] key, byte @Nullable [] value, int sign) {
+    private void adjustRowAndByteCounts(byte[] key, byte @Nullable [] value, int sign) {
         if (value != null) {
             rows += sign;
             bytes += sign * (long) (key.length + value.length);
@@ -200,15 +201,15 @@ public final class MemoryDisk {
     }
 
     StorageEngine openEngine() {
-        reboot();
+        resetVolatileState();
         return new MemoryEngine(epoch);
     }
 
-    WalSegments segments() {
+    WalSegments walSegments() {
         return segments;
     }
 
-    WalSegments segmentsSizedTo(int bytes) {
+    WalSegments walSegmentsWithSize(int bytes) {
         segments.setSegmentBytes(bytes);
         return segments;
     }
@@ -289,17 +290,17 @@ public final class MemoryDisk {
         @Override
         public void write(Memtable changes) {
             checkNotCrashed();
-            beforeWrite();
+            countWriteAndMaybeFail();
             changes.tables()
                     .forEach((table, rows) -> rows.forEach((key, value) -> {
-                        setRow(table, key, value == Memtable.TOMBSTONE ? null : value);
+                        putOrDeleteRow(table, key, value == Memtable.TOMBSTONE ? null : value);
                     }));
         }
 
         @Override
         public void sync() {
             checkNotCrashed();
-            beforeSync();
+            countSyncAndMaybeFail();
         }
 
         @Override
@@ -316,14 +317,14 @@ public final class MemoryDisk {
         }
 
         @Override
-        public DiskUsage usage() {
+        public DiskUsage diskUsage() {
             return new DiskUsage(durable, bytes, 100, 0);
         }
 
         @Override
         public void close() {
             if (createdEpoch == epoch) {
-                reboot();
+                resetVolatileState();
             }
         }
     }
@@ -341,12 +342,12 @@ public final class MemoryDisk {
         }
 
         @Override
-        public byte[] readSlot(int slot) {
+        public byte[] readHardStateSlot(int slot) {
             return slots[slot];
         }
 
         @Override
-        public void writeSlot(int slot, byte[] content) {
+        public void writeHardStateSlot(int slot, byte[] content) {
             slots[slot] = content.clone();
         }
 
@@ -361,12 +362,12 @@ public final class MemoryDisk {
         }
 
         @Override
-        public long readDurableMark() {
+        public long readSyncedWalPosition() {
             return mark;
         }
 
         @Override
-        public void writeDurableMark(long position) {
+        public void recordSyncedWalPosition(long position) {
             mark = position;
         }
 

@@ -74,7 +74,7 @@ final class MemoryWalSegments implements WalSegments {
      *
      * @return false if that write is no longer in the history
      */
-    boolean corruptWrite(int fromLast) {
+    boolean corruptRecentWrite(int fromLast) {
         List<UndoRecord> writes = List.copyOf(writeHistory);
         if (fromLast >= writes.size()) {
             return false;

@@ -53,8 +53,8 @@ final class MemtableMergingVisitor implements RowVisitor {
      *
      * @param changes the memtables, newest first
      */
-    static List<String> mergeTableNames(Collection<Memtable> changes, List<String> base) {
-        TreeSet<String> names = new TreeSet<>(base);
+    static List<String> mergeTableNames(Collection<Memtable> changes, List<String> baseNames) {
+        TreeSet<String> names = new TreeSet<>(baseNames);
         List<Memtable> all = List.copyOf(changes);
         for (int i = all.size() - 1; i >= 0; i--) {
             names.addAll(all.get(i).tables().keySet());

@@ -9,13 +9,13 @@ import org.jspecify.annotations.Nullable;
  */
 interface MetadataStore extends AutoCloseable {
     /** Returns the content of hard state slot 0 or 1, or null if the slot was never written or is unreadable. */
-    byte @Nullable [] readSlot(int slot);
+    byte @Nullable [] readHardStateSlot(int slot);
 
     /**
      * Durably replaces the content of one of the two hard state slots. A crash can leave this slot unreadable, but
      * never the other one.
      */
-    void writeSlot(int slot, byte[] content);
+    void writeHardStateSlot(int slot, byte[] content);
 
     /** Returns the value stored under the name, or null if there is none. */
     byte @Nullable [] readValue(String name);
@@ -24,16 +24,16 @@ interface MetadataStore extends AutoCloseable {
     void writeValue(String name, byte[] content);
 
     /**
-     * Returns the last position passed to {@link #writeDurableMark(long)}. After a power failure, the result may be an
+     * Returns the last position passed to {@link #recordSyncedWalPosition(long)}. After a power failure, the result may be an
      * older position or 0.
      */
-    long readDurableMark();
+    long readSyncedWalPosition();
 
     /**
      * Records the position up to which the write-ahead log is durable. The mark survives a process crash, but not
      * necessarily a power failure.
      */
-    void writeDurableMark(long position);
+    void recordSyncedWalPosition(long position);
 
     @Override
     void close();

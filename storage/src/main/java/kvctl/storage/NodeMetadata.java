@@ -38,7 +38,7 @@ public final class NodeMetadata {
         byte[] value = decode(name, first);
         value = value == null ? decode(name, second) : value;
         if (value == null) {
-            throw storage.fail(storage.newLostFileException(name));
+            throw storage.recordFatalFailure(storage.newLostFileException(name));
         }
         if (!Arrays.equals(first, second)) {
             put(name, value);
@@ -66,7 +66,7 @@ public final class NodeMetadata {
             metadataStore.writeValue(name, encode(name, value));
             metadataStore.writeValue(name + COPY_SUFFIX, encode(name, value));
         } catch (RuntimeException e) {
-            throw storage.fail(e);
+            throw storage.recordFatalFailure(e);
         }
     }
 

@@ -24,13 +24,13 @@ final class RecordCodec {
     private final CRC32C crc = new CRC32C();
     private final byte[] scratch = new byte[8];
 
-    static byte[] encodeIndexKey(long index) {
+    static byte[] encodeLogIndexKey(long index) {
         byte[] key = new byte[8];
         LONG.set(key, 0, index);
         return key;
     }
 
-    static long decodeIndexKey(byte[] indexKey) {
+    static long decodeLogIndexKey(byte[] indexKey) {
         return (long) LONG.get(indexKey, 0);
     }
 
@@ -54,7 +54,7 @@ final class RecordCodec {
         if (value.length < ENTRY_HEADER_BYTES || (int) INT.get(value, 0) != computeCrc(index, value, 4)) {
             return null;
         }
-        Entry.Kind kind = Entry.Kind.fromCode(value[4]);
+        Entry.EntryKind kind = Entry.EntryKind.fromCode(value[4]);
         return new Entry(
                 index, (long) LONG.get(value, 5), kind, Arrays.copyOfRange(value, ENTRY_HEADER_BYTES, value.length));
     }
@@ -129,7 +129,7 @@ final class RecordCodec {
      *
      * @throws StorageException if the record is corrupt, or its format is too new or too old
      */
-    void checkFormat(byte[] value, String location, String remedy) {
+    void checkIdentityRecordFormat(byte[] value, String location, String remedy) {
         int format =
                 value.length < 8 || (int) INT.get(value, 0) != computeCrc(0, value, 4) ? 0 : (int) INT.get(value, 4);
         if (format == 0) {
@@ -138,7 +138,7 @@ final class RecordCodec {
         HardStateFile.checkFormat(format, location);
     }
 
-    int decodeFormat(byte[] identityRecord) {
+    int decodeFormatVersion(byte[] identityRecord) {
         return (int) INT.get(identityRecord, 4);
     }
 

@@ -60,19 +60,19 @@ final class RowSizeCache {
         if (usedSlots > capacity() / 2 && capacity() < maxCapacity) {
             grow();
         }
-        put(hash, length);
+        putEvictingIfFull(hash, length);
     }
 
     private int capacity() {
         return hashes.length - ASSOCIATIVITY;
     }
 
-    private int firstSlot(long hash) {
+    private int firstCandidateSlot(long hash) {
         return (int) (hash & capacity() - 1);
     }
 
     private int findSlot(long hash) {
-        int first = firstSlot(hash);
+        int first = firstCandidateSlot(hash);
         for (int slot = first; slot < first + ASSOCIATIVITY; slot++) {
             if (hashes[slot] == hash) {
                 return slot;
@@ -82,8 +82,8 @@ final class RowSizeCache {
     }
 
     /** Stores an entry in a free slot, or evicts an arbitrary entry if all candidate slots are in use. */
-    private void put(long hash, int length) {
-        int first = firstSlot(hash);
+    private void putEvictingIfFull(long hash, int length) {
+        int first = firstCandidateSlot(hash);
         int slot = first + (int) (hash >>> Long.SIZE - 2);
         for (int each = first; each < first + ASSOCIATIVITY; each++) {
             if (hashes[each] == 0) {
@@ -104,7 +104,7 @@ final class RowSizeCache {
         usedSlots = 0;
         for (int slot = 0; slot < oldHashes.length; slot++) {
             if (oldHashes[slot] != 0) {
-                put(oldHashes[slot], oldLengths[slot]);
+                putEvictingIfFull(oldHashes[slot], oldLengths[slot]);
             }
         }
     }

@@ -26,12 +26,12 @@ final class SnapshotChunk {
     private SnapshotChunk() {}
 
     /** Receives the decoded records of a snapshot chunk. */
-    interface RecordListener {
-        void onTable(String name);
+    interface SnapshotRecordListener {
+        void onTableStart(String name);
 
         void onRow(byte[] key, byte[] value);
 
-        void onEnd(long rowCount, long lastIncludedIndex, long lastIncludedTerm);
+        void onSnapshotEnd(long rowCount, long lastIncludedIndex, long lastIncludedTerm);
     }
 
     /**
@@ -46,15 +46,15 @@ final class SnapshotChunk {
     }
 
     /** Decodes a verified chunk and passes its records to the listener. */
-    static void decode(long chunkNumber, byte[] chunk, RecordListener listener) {
+    static void decode(long chunkNumber, byte[] chunk, SnapshotRecordListener listener) {
         ByteBuffer in = ByteBuffer.wrap(chunk, 4, chunk.length - 4);
         try {
             while (in.hasRemaining()) {
                 switch (in.get()) {
                     case RECORD_TABLE ->
-                        listener.onTable(new String(readBytes(in, in.getShort()), StandardCharsets.UTF_8));
+                        listener.onTableStart(new String(readBytes(in, in.getShort()), StandardCharsets.UTF_8));
                     case RECORD_ROW -> decodeRow(in, listener);
-                    case RECORD_END -> listener.onEnd(in.getLong(), in.getLong(), in.getLong());
+                    case RECORD_END -> listener.onSnapshotEnd(in.getLong(), in.getLong(), in.getLong());
                     default ->
                         throw new StorageException("chunk " + chunkNumber + " of a snapshot has an unknown record");
                 }
@@ -64,7 +64,7 @@ final class SnapshotChunk {
         }
     }
 
-    private static void decodeRow(ByteBuffer in, RecordListener listener) {
+    private static void decodeRow(ByteBuffer in, SnapshotRecordListener listener) {
         int keyLength = in.getInt();
         int valueLength = in.getInt();
         listener.onRow(readBytes(in, keyLength), readBytes(in, valueLength));
@@ -99,7 +99,7 @@ final class SnapshotChunk {
             return out.position();
         }
 
-        void writeTable(String name) {
+        void writeTableName(String name) {
             byte[] bytes = name.getBytes(StandardCharsets.UTF_8);
             ensureCapacity(3 + bytes.length);
             out.put(RECORD_TABLE).putShort((short) bytes.length).put(bytes);
@@ -110,7 +110,7 @@ final class SnapshotChunk {
             out.put(RECORD_ROW).putInt(key.length).putInt(value.length).put(key).put(value);
         }
 
-        void writeEnd(long rowCount, long index, long term) {
+        void writeEndRecord(long rowCount, long index, long term) {
             ensureCapacity(25);
             out.put(RECORD_END).putLong(rowCount).putLong(index).putLong(term);
         }

@@ -8,7 +8,7 @@ import kvctl.raft.StateMachine;
  * separately. Nothing refers to the staged tables until {@link #install}, so a crash leaves the old state intact, and
  * the next startup deletes them (HAZARDS S5).
  */
-final class SnapshotSink implements StateMachine.SnapshotSink, SnapshotChunk.RecordListener {
+final class SnapshotSink implements StateMachine.SnapshotSink, SnapshotChunk.SnapshotRecordListener {
     private final Storage storage;
     private final StoredGroup group;
     private final long index;
@@ -48,14 +48,14 @@ final class SnapshotSink implements StateMachine.SnapshotSink, SnapshotChunk.Rec
                 SnapshotChunk.decode(chunkCount, chunk, this);
                 // Delete more rows of abandoned tables than were received, or repeatedly restarted snapshot transfers
                 // would fill the disk.
-                storage.garbageCollector.deleteBatch((int) (2 * (receivedRows - rowsBefore)));
+                storage.garbageCollector.deleteRowBatch((int) (2 * (receivedRows - rowsBefore)));
             });
             chunkCount++;
         }
     }
 
     @Override
-    public void onTable(String name) {
+    public void onTableStart(String name) {
         table = group.tablePrefix(generation) + name;
         stagedTables.add(table);
     }
@@ -67,7 +67,7 @@ final class SnapshotSink implements StateMachine.SnapshotSink, SnapshotChunk.Rec
     }
 
     @Override
-    public void onEnd(long rowCount, long lastIncludedIndex, long lastIncludedTerm) {
+    public void onSnapshotEnd(long rowCount, long lastIncludedIndex, long lastIncludedTerm) {
         if (rowCount != receivedRows || lastIncludedIndex != index || lastIncludedTerm != term) {
             throw new StorageException("a received snapshot has " + receivedRows + " of " + rowCount
                     + " rows and ends at index " + lastIncludedIndex + ", expected " + index);
@@ -93,7 +93,7 @@ final class SnapshotSink implements StateMachine.SnapshotSink, SnapshotChunk.Rec
     public void abort() {
         if (!closed) {
             closed = true;
-            stagedTables.forEach(storage::discardTable);
+            stagedTables.forEach(storage::scheduleTableDeletion);
         }
     }
 }

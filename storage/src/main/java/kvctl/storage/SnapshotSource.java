@@ -83,7 +83,7 @@ final class SnapshotSource implements StateMachine.SnapshotSource {
         try {
             fillChunk(maxBytes);
         } catch (RuntimeException e) {
-            throw storage.fail(e);
+            throw storage.recordFatalFailure(e);
         }
         return chunkWriter.finishChunk();
     }
@@ -92,7 +92,7 @@ final class SnapshotSource implements StateMachine.SnapshotSource {
         chunkWriter.startChunk();
         while (tableIndex < tables.size()) {
             String name = tables.get(tableIndex);
-            chunkWriter.writeTable(name.substring(prefixLength));
+            chunkWriter.writeTableName(name.substring(prefixLength));
             boolean[] full = {false};
             view.scan(name, from, (key, value) -> {
                 chunkWriter.writeRow(key, value);
@@ -109,7 +109,7 @@ final class SnapshotSource implements StateMachine.SnapshotSource {
             tableIndex++;
             from = EMPTY;
         }
-        chunkWriter.writeEnd(rowCount, index, term);
+        chunkWriter.writeEndRecord(rowCount, index, term);
         isFullyRead = true;
     }
 
@@ -118,7 +118,10 @@ final class SnapshotSource implements StateMachine.SnapshotSource {
         if (!closed) {
             hasRetainedEntries = true;
             storage.applyAtomically(() -> entries.forEach(entry -> storage.stateStore()
-                    .put(retainedEntriesTable, RecordCodec.encodeIndexKey(entry.index()), codec.encodeEntry(entry))));
+                    .put(
+                            retainedEntriesTable,
+                            RecordCodec.encodeLogIndexKey(entry.index()),
+                            codec.encodeEntry(entry))));
         }
     }
 
@@ -128,10 +131,11 @@ final class SnapshotSource implements StateMachine.SnapshotSource {
         List<Entry> found = new ArrayList<>();
         long[] bytes = {0};
         if (!closed) {
-            storage.stateStore().scan(retainedEntriesTable, RecordCodec.encodeIndexKey(from), (key, row) -> {
-                Entry entry = codec.decodeEntry(RecordCodec.decodeIndexKey(key), row);
+            storage.stateStore().scan(retainedEntriesTable, RecordCodec.encodeLogIndexKey(from), (key, row) -> {
+                Entry entry = codec.decodeEntry(RecordCodec.decodeLogIndexKey(key), row);
                 if (entry == null) {
-                    throw storage.fail(new StorageException("a log entry that was retained for a follower is corrupt"));
+                    throw storage.recordFatalFailure(
+                            new StorageException("a log entry that was retained for a follower is corrupt"));
                 }
                 bytes[0] += entry.sizeBytes();
                 boolean fits = found.isEmpty() || bytes[0] <= maxBytes;
@@ -165,7 +169,7 @@ final class SnapshotSource implements StateMachine.SnapshotSource {
         view.close();
         if (hasRetainedEntries) {
             hasRetainedEntries = false;
-            storage.discardTable(retainedEntriesTable);
+            storage.scheduleTableDeletion(retainedEntriesTable);
         }
     }
 }

@@ -7,7 +7,7 @@ import java.util.TreeSet;
 import java.util.function.IntFunction;
 import kvctl.raft.Entry;
 import kvctl.raft.HardState;
-import kvctl.raft.Store.LogStart;
+import kvctl.raft.RaftStore.LogStart;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -119,7 +119,7 @@ final class StartupRecovery implements WriteAheadLog.ReplayListener {
             hardStateFile.write();
         }
         if (wal != null) {
-            latest.forEach((groupId, hardState) -> updateWal(wal, groupId, hardState));
+            latest.forEach((groupId, hardState) -> appendMissingWalRecords(wal, groupId, hardState));
             if (walLostData) {
                 rewriteWal(wal);
             }
@@ -136,7 +136,7 @@ final class StartupRecovery implements WriteAheadLog.ReplayListener {
      * Brings a group's records in the WAL up to date. If the log does not contain the last applied entry, which happens
      * when a snapshot was installed just before a crash, the log restarts after that entry.
      */
-    private void updateWal(WriteAheadLog wal, int groupId, HardState latest) {
+    private void appendMissingWalRecords(WriteAheadLog wal, int groupId, HardState latest) {
         StoredGroup group = groups.apply(groupId);
         LogStart applied = new LogStart(group.lastApplied, group.lastAppliedTerm);
         if (!group.log.containsEntry(applied)) {
@@ -157,7 +157,7 @@ final class StartupRecovery implements WriteAheadLog.ReplayListener {
         wal.rollSegment();
         long first = wal.currentSegment();
         groupIds.forEach(groupId -> getOrCreateLogIndex(groupId)
-                .rewriteEntries(groupId, getOrCreateLogIndex(groupId).replayedEntries(), wal));
+                .reappendEntriesToWal(groupId, getOrCreateLogIndex(groupId).replayedEntries(), wal));
         wal.flush();
         wal.releaseSegmentsBefore(first);
     }

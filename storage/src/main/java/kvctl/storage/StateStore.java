@@ -78,13 +78,13 @@ final class StateStore {
         long hash = RowSizeCache.hash(table, key);
         int length = sizeCache.get(hash);
         if (length == RowSizeCache.UNKNOWN) {
-            length = lookUpLength(table, key);
+            length = uncachedValueLength(table, key);
             sizeCache.insert(hash, length);
         }
         return length;
     }
 
-    private int lookUpLength(String table, byte[] key) {
+    private int uncachedValueLength(String table, byte[] key) {
         byte[] value = findInMemtables(table, key);
         return value == null ? engine.valueLength(table, key) : value == Memtable.TOMBSTONE ? -1 : value.length;
     }
@@ -115,7 +115,7 @@ final class StateStore {
 
     /** Deletes a row. Returns false if the row did not exist. */
     boolean delete(String table, byte[] key) {
-        boolean exists = lookUpLength(table, key) >= 0;
+        boolean exists = uncachedValueLength(table, key) >= 0;
         if (exists) {
             sizeCache.updateIfPresent(RowSizeCache.hash(table, key), -1);
             active.put(table, key, Memtable.TOMBSTONE);

@@ -13,8 +13,8 @@ import java.util.concurrent.Executor;
 import kvctl.raft.HardState;
 import kvctl.raft.Invariant;
 import kvctl.raft.Members;
+import kvctl.raft.RaftStore;
 import kvctl.raft.StateMachine;
-import kvctl.raft.Store;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  * call throws {@link StorageException}, and nothing is retried (HAZARDS D8). A pending interrupt of the calling thread
  * is preserved, and neither aborts nor corrupts a save (D3).
  */
-public final class Storage implements Store {
+public final class Storage implements RaftStore {
     static final String META_TABLE = "meta";
     static final byte[] IDENTITY_KEY = {0};
     static final byte GROUP_ROW = 1;
@@ -60,7 +60,7 @@ public final class Storage implements Store {
     private boolean hardStateChanged;
     private @Nullable Throwable failure;
 
-    private Storage(String location, StorageConfig config, Backend backend, AutoCloseable resources) {
+    private Storage(String location, StorageConfig config, BackendComponents backend, AutoCloseable resources) {
         this.location = location;
         this.config = config;
         this.engine = backend.engine();
@@ -79,7 +79,7 @@ public final class Storage implements Store {
      * @param segments the files of the write-ahead log, or null if logs are not persisted
      * @param worker the background thread, or null to run background work synchronously
      */
-    record Backend(
+    record BackendComponents(
             StorageEngine engine,
             @Nullable WalSegments segments,
             MetadataStore metadataStore,
@@ -119,7 +119,7 @@ public final class Storage implements Store {
     private static Storage openDirectory(
             Path dir, StorageIdentity identity, StorageConfig config, DataDirectory directory) {
         try {
-            Storage storage = new Storage(dir.toString(), config, directory.backend(), directory);
+            Storage storage = new Storage(dir.toString(), config, directory.storageBackend(), directory);
             storage.initialize(directory.hardStateFile(), identity, new SecureRandom().nextLong());
             return storage;
         } catch (RuntimeException e) {
@@ -139,8 +139,11 @@ public final class Storage implements Store {
     public static Storage openSimulated(
             MemoryDisk disk, StorageIdentity identity, long incarnation, StorageConfig config) {
         StorageEngine engine = disk.openEngine();
-        Backend backend = new Backend(
-                engine, disk.segmentsSizedTo(config.segmentBytes()), disk.metadataStore(), disk.backgroundExecutor());
+        BackendComponents backend = new BackendComponents(
+                engine,
+                disk.walSegmentsWithSize(config.segmentBytes()),
+                disk.metadataStore(),
+                disk.backgroundExecutor());
         Storage storage = new Storage("memory", config, backend, engine);
         storage.initialize(HardStateFile.read(disk.metadataStore()), identity, incarnation);
         return storage;
@@ -155,9 +158,9 @@ public final class Storage implements Store {
             if (existingFile == null) {
                 throw StorageException.forLostFile(identity.nodeName(), Path.of(location, "promises"));
             }
-            codec.checkFormat(row, location, repairHint());
+            codec.checkIdentityRecordFormat(row, location, repairHint());
             codec.decodeIdentity(row).checkMatches(identity, location);
-            if (existingFile.incarnation() != codec.decodeIncarnation(row)) {
+            if (existingFile.dataDirectoryIncarnation() != codec.decodeIncarnation(row)) {
                 throw new StorageException(
                         location + " contains files from two different data directories; restore the 'env' that"
                                 + " belongs to its 'promises' file");
@@ -168,15 +171,17 @@ public final class Storage implements Store {
             hardStateFile.write();
         }
         hardStateFile.identity().checkMatches(identity, location);
-        if (row != null && codec.decodeFormat(row) <= Format3Upgrader.FORMAT) {
-            new Format3Upgrader(state, codec, hardStateFile).upgrade(segments, metadataStore.readDurableMark());
+        if (row != null && codec.decodeFormatVersion(row) <= FromFormat3Upgrader.FORMAT) {
+            new FromFormat3Upgrader(state, codec, hardStateFile)
+                    .upgrade(segments, metadataStore.readSyncedWalPosition());
         }
         // Mark the upgrade complete last: until then, a restart repeats all upgrade steps.
-        hardStateFile.markUpgraded();
+        hardStateFile.markFormatUpgraded();
         loadGroups();
         recover();
         if (row == null) {
-            state.put(META_TABLE, IDENTITY_KEY, codec.encodeIdentity(identity, hardStateFile.incarnation()));
+            state.put(
+                    META_TABLE, IDENTITY_KEY, codec.encodeIdentity(identity, hardStateFile.dataDirectoryIncarnation()));
             state.flushAndWait();
         }
     }
@@ -185,7 +190,7 @@ public final class Storage implements Store {
         state.scan(META_TABLE, new byte[] {GROUP_ROW}, (key, value) -> {
             if (key[0] == GROUP_ROW) {
                 StoredGroup group = getOrCreateGroup(RecordCodec.decodeGroupId(key));
-                group.stateGeneration = requireIntact(codec.decodeLongs(group.id, 1, value), group.id)[0];
+                group.stateGeneration = requireIntactGroupRecord(codec.decodeLongs(group.id, 1, value), group.id)[0];
                 group.dirty = false;
                 nextGeneration = Math.max(nextGeneration, group.stateGeneration + 1);
             }
@@ -194,16 +199,16 @@ public final class Storage implements Store {
         for (StoredGroup group : groups.values()) {
             byte[] applied = state.get(META_TABLE, RecordCodec.encodeGroupKey(APPLIED_ROW, group.id));
             if (applied != null) {
-                long[] numbers = requireIntact(codec.decodeLongs(group.id, 2, applied), group.id);
+                long[] numbers = requireIntactGroupRecord(codec.decodeLongs(group.id, 2, applied), group.id);
                 group.lastApplied = numbers[0];
                 group.lastAppliedTerm = numbers[1];
             }
         }
         for (String name : state.tableNames()) {
-            if (StoredGroup.parseGeneration(name) >= 0) {
-                nextGeneration = Math.max(nextGeneration, StoredGroup.parseGeneration(name) + 1);
+            if (StoredGroup.parseTableGeneration(name) >= 0) {
+                nextGeneration = Math.max(nextGeneration, StoredGroup.parseTableGeneration(name) + 1);
                 if (!StoredGroup.isLiveTable(name, groups.get(StoredGroup.parseGroupId(name)))) {
-                    garbageCollector.add(name);
+                    garbageCollector.enqueueTable(name);
                 }
             }
         }
@@ -214,19 +219,19 @@ public final class Storage implements Store {
         if (segments == null) {
             recovery.reconcileHardStateAndWal(hardStateFile, false, null);
         } else {
-            WriteAheadLog wal = new WriteAheadLog(segments, hardStateFile.incarnation(), worker);
-            boolean isWalIntact = wal.recover(recovery, metadataStore.readDurableMark())
-                    && wal.durablePosition() >= metadataStore.readDurableMark();
+            WriteAheadLog wal = new WriteAheadLog(segments, hardStateFile.dataDirectoryIncarnation(), worker);
+            boolean isWalIntact = wal.recover(recovery, metadataStore.readSyncedWalPosition())
+                    && wal.durablePosition() >= metadataStore.readSyncedWalPosition();
             logs = new LogManager(wal, metadataStore, state, hardStateFile, groups.values());
             recovery.reconcileHardStateAndWal(hardStateFile, !isWalIntact, wal);
-            logs.updateDurableMark();
+            logs.recordSyncedWalPosition();
         }
         groups.values()
                 .removeIf(group ->
                         group.dirty && group.log.lastIndex() == 0 && hardStateFile.replicaRecord(group.id) == null);
     }
 
-    private long[] requireIntact(long[] numbers, int groupId) {
+    private long[] requireIntactGroupRecord(long[] numbers, int groupId) {
         if (numbers == null) {
             throw new StorageException(
                     "a record of group " + groupId + " in " + location + " is corrupt" + repairHint());
@@ -251,20 +256,21 @@ public final class Storage implements Store {
     // ---- restoring groups at startup
 
     @Override
-    public RestoredState restore(int groupId) {
+    public RestoredState loadRaftState(int groupId) {
         checkNotFailed();
         HardStateFile.ReplicaRecord stored = hardStateFile.replicaRecord(groupId);
         HardState hardState = stored == null ? HardState.INITIAL : stored.hardState();
         StoredGroup group = groups.get(groupId);
         long replicaId = hardStateFile.replicaId(groupId);
         if (group == null || logs == null) {
-            return new RestoredState(hardState, LogStart.INITIAL, List.of(), isRecovering(groupId), replicaId, 0);
+            return new RestoredState(
+                    hardState, LogStart.INITIAL, List.of(), isReplicaRecovering(groupId), replicaId, 0);
         }
         return new RestoredState(
                 hardState,
                 group.log.logStart(),
                 logs.loadEntries(group),
-                isRecovering(groupId),
+                isReplicaRecovering(groupId),
                 replicaId,
                 group.commitIndex);
     }
@@ -272,12 +278,12 @@ public final class Storage implements Store {
     // ---- writing
 
     @Override
-    public void save(List<StateUpdate> saves) {
+    public void save(List<RaftStateUpdate> saves) {
         checkNotFailed();
         Invariant.check(!inTransaction, "save inside a transaction");
         runWriteUninterruptibly(() -> {
             installSnapshots(saves);
-            saves.forEach(this::saveGroup);
+            saves.forEach(this::saveGroupUpdate);
             if (logs != null) {
                 logs.flush();
             }
@@ -286,7 +292,7 @@ public final class Storage implements Store {
                 hardStateChanged = false;
             }
             if (logs != null) {
-                logs.updateDurableMark();
+                logs.recordSyncedWalPosition();
                 logs.checkpointIfSegmentRolled();
             }
         });
@@ -297,7 +303,7 @@ public final class Storage implements Store {
         try {
             work.run();
         } catch (RuntimeException | Error e) {
-            throw fail(e);
+            throw recordFatalFailure(e);
         } finally {
             if (interrupted) {
                 Thread.currentThread().interrupt();
@@ -309,7 +315,7 @@ public final class Storage implements Store {
      * Installs the received snapshots and makes them durable. This must happen before the WAL records the new start of
      * each group's log.
      */
-    private void installSnapshots(List<StateUpdate> saves) {
+    private void installSnapshots(List<RaftStateUpdate> saves) {
         if (saves.stream().anyMatch(save -> save.snapshot() != null)) {
             inTransaction = true;
             inSave = true;
@@ -322,18 +328,18 @@ public final class Storage implements Store {
         }
     }
 
-    private void saveGroup(StateUpdate save) {
+    private void saveGroupUpdate(RaftStateUpdate save) {
         StoredGroup group = getOrCreateGroup(save.groupId());
         HardStateFile.ReplicaRecord stored = hardStateFile.replicaRecord(group.id);
         if (save.hardState() != null && (stored == null || !save.hardState().equals(stored.hardState()))) {
-            hardStateFile.setHardState(group.id, save.hardState(), isRecovering(group.id));
+            hardStateFile.setHardState(group.id, save.hardState(), isReplicaRecovering(group.id));
             hardStateChanged = true;
             if (logs != null) {
                 logs.appendHardState(group.id, save.hardState());
             }
         }
         if (logs != null) {
-            logs.appendChanges(group, save);
+            logs.appendLogUpdate(group, save);
         }
     }
 
@@ -344,14 +350,14 @@ public final class Storage implements Store {
         runWriteUninterruptibly(() -> {
             inTransaction = true;
             effects.run();
-            garbageCollector.deleteBatch(config.dropRowsPerCommit());
+            garbageCollector.deleteRowBatch(config.dropRowsPerCommit());
             inTransaction = false;
             state.commit();
         });
     }
 
     /** Flushes all applied changes and waits until they are durable. */
-    void flush() {
+    void flushTables() {
         runWriteUninterruptibly(state::flushAndWait);
     }
 
@@ -367,7 +373,7 @@ public final class Storage implements Store {
         return group;
     }
 
-    private void saveGroupRow(StoredGroup group) {
+    private void saveGroupMetadataRow(StoredGroup group) {
         state.put(
                 META_TABLE,
                 RecordCodec.encodeGroupKey(GROUP_ROW, group.id),
@@ -392,7 +398,7 @@ public final class Storage implements Store {
      *
      * @param replicaId a random, nonzero id that no replica of this group has ever had on this node (HAZARDS M6)
      */
-    public void joinGroup(int groupId, long replicaId) {
+    public void createJoiningReplica(int groupId, long replicaId) {
         checkNotFailed();
         Invariant.check(
                 replicaId != 0 && hardStateFile.replicaRecord(groupId) == null,
@@ -402,7 +408,7 @@ public final class Storage implements Store {
         try {
             hardStateFile.addJoiningReplica(groupId, replicaId);
         } catch (RuntimeException e) {
-            throw fail(e);
+            throw recordFatalFailure(e);
         }
     }
 
@@ -414,7 +420,7 @@ public final class Storage implements Store {
 
     @Override
     public @Nullable Members loadMembers(int groupId) {
-        byte[] row = tables(groupId).table(MEMBERS_TABLE).get(IDENTITY_KEY);
+        byte[] row = groupTables(groupId).table(MEMBERS_TABLE).get(IDENTITY_KEY);
         if (row == null) {
             return null;
         }
@@ -429,7 +435,7 @@ public final class Storage implements Store {
     // ---- tables and snapshots
 
     /** Returns the tables of a group. The tables of a new group are empty. */
-    public GroupTables tables(int groupId) {
+    public GroupTables groupTables(int groupId) {
         checkNotFailed();
         return getOrCreateGroup(groupId).tables;
     }
@@ -442,13 +448,13 @@ public final class Storage implements Store {
      * Checks that a transaction is active, and writes the group's metadata row if it has changed. Called before each
      * write to the group's tables.
      */
-    void beforeTableWrite(StoredGroup group) {
+    void prepareTableWrite(StoredGroup group) {
         if (!inTransaction) {
             checkNotFailed();
             throw new IllegalStateException("tables can be written only inside apply");
         }
         if (group.dirty && !inSave) {
-            saveGroupRow(group);
+            saveGroupMetadataRow(group);
         }
     }
 
@@ -461,7 +467,7 @@ public final class Storage implements Store {
             openSnapshots.add(source);
             return source;
         } catch (RuntimeException e) {
-            throw fail(e);
+            throw recordFatalFailure(e);
         }
     }
 
@@ -472,11 +478,11 @@ public final class Storage implements Store {
         try {
             return new TablesView(this, state.openView(prefix), prefix);
         } catch (RuntimeException e) {
-            throw fail(e);
+            throw recordFatalFailure(e);
         }
     }
 
-    StateMachine.SnapshotSink receiveSnapshot(StoredGroup group, long index, long term) {
+    StateMachine.SnapshotSink startReceivingSnapshot(StoredGroup group, long index, long term) {
         checkNotFailed();
         return new SnapshotSink(this, group, nextGeneration++, index, term);
     }
@@ -490,17 +496,17 @@ public final class Storage implements Store {
         String oldPrefix = group.tablePrefix(group.stateGeneration);
         for (String name : state.tableNames()) {
             if (name.startsWith(oldPrefix)) {
-                discardTable(name);
+                scheduleTableDeletion(name);
             }
         }
         group.stateGeneration = generation;
-        saveGroupRow(group);
+        saveGroupMetadataRow(group);
         saveLastApplied(group, index, term);
     }
 
     /** Schedules a table for incremental deletion. Each {@link #applyAtomically} deletes some of its rows. */
-    void discardTable(String table) {
-        garbageCollector.add(table);
+    void scheduleTableDeletion(String table) {
+        garbageCollector.enqueueTable(table);
     }
 
     /**
@@ -521,10 +527,10 @@ public final class Storage implements Store {
             }
             state.runMaintenance();
             if (logs != null) {
-                logs.finalizeWalWrites();
+                logs.persistCommitIndexesAndWalEnd();
             }
         } catch (RuntimeException e) {
-            throw fail(e);
+            throw recordFatalFailure(e);
         }
     }
 
@@ -536,9 +542,9 @@ public final class Storage implements Store {
     }
 
     @Override
-    public void markRecovered(int groupId) {
+    public void markReplicaRecovered(int groupId) {
         checkNotFailed();
-        if (isRecovering(groupId)) {
+        if (isReplicaRecovering(groupId)) {
             hardStateFile.setHardState(
                     groupId, hardStateFile.replicaRecord(groupId).hardState(), false);
             hardStateChanged = true;
@@ -558,7 +564,7 @@ public final class Storage implements Store {
             if (group != null) {
                 state.tableNames().stream()
                         .filter(name -> StoredGroup.isLiveTable(name, group))
-                        .forEach(this::discardTable);
+                        .forEach(this::scheduleTableDeletion);
                 state.delete(META_TABLE, RecordCodec.encodeGroupKey(GROUP_ROW, groupId));
                 state.delete(META_TABLE, RecordCodec.encodeGroupKey(APPLIED_ROW, groupId));
                 state.flushAndWait();
@@ -566,10 +572,10 @@ public final class Storage implements Store {
             if (logs != null) {
                 logs.appendGroupReset(groupId);
                 logs.flush();
-                logs.updateDurableMark();
+                logs.recordSyncedWalPosition();
             }
         } catch (RuntimeException e) {
-            throw fail(e);
+            throw recordFatalFailure(e);
         }
     }
 
@@ -582,13 +588,13 @@ public final class Storage implements Store {
     }
 
     /** Returns true if the group's replica may have lost data that it acknowledged and has not caught up yet. */
-    public boolean isRecovering(int groupId) {
+    public boolean isReplicaRecovering(int groupId) {
         HardStateFile.ReplicaRecord stored = hardStateFile.replicaRecord(groupId);
         return stored != null && stored.recovering();
     }
 
     /** Returns the store for the node's own small metadata values. */
-    public NodeMetadata metadata() {
+    public NodeMetadata nodeMetadata() {
         return metadata;
     }
 
@@ -597,12 +603,12 @@ public final class Storage implements Store {
      * means a different replica (HAZARDS D11).
      */
     public long incarnation() {
-        return hardStateFile.incarnation();
+        return hardStateFile.dataDirectoryIncarnation();
     }
 
-    public DiskUsage usage() {
+    public DiskUsage diskUsage() {
         checkNotFailed();
-        DiskUsage usage = engine.usage();
+        DiskUsage usage = engine.diskUsage();
         return new DiskUsage(
                 usage.durable(),
                 usage.bytes() + (logs == null ? 0 : logs.diskUsageBytes()),
@@ -624,7 +630,7 @@ public final class Storage implements Store {
     }
 
     /** Records the first failure, after which every operation fails, and returns the exception to throw. */
-    StorageException fail(Throwable e) {
+    StorageException recordFatalFailure(Throwable e) {
         if (failure == null) {
             failure = Objects.requireNonNull(e);
             engine.disableWrites();
@@ -644,7 +650,7 @@ public final class Storage implements Store {
         openSnapshots.clear();
         if (failure == null && !inTransaction) {
             try {
-                flush();
+                flushTables();
             } catch (StorageException e) {
                 // The next startup restores the unflushed changes from the write-ahead log.
             }

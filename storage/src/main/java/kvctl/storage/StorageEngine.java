@@ -46,7 +46,7 @@ interface StorageEngine extends AutoCloseable {
     /** Disables all further writes, on every thread, after a fatal storage failure (HAZARDS D8). */
     void disableWrites();
 
-    DiskUsage usage();
+    DiskUsage diskUsage();
 
     /** Returns the free disk space in bytes. */
     long freeBytes();

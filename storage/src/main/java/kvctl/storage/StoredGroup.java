@@ -40,7 +40,7 @@ final class StoredGroup {
      * Returns the generation number (the version of a group's set of tables) in the name of a state machine table or of
      * a log table of on-disk format 3, or -1 for any other name.
      */
-    static long parseGeneration(String table) {
+    static long parseTableGeneration(String table) {
         String[] parts = table.split("/", 4);
         return parts.length < 3 ? -1 : Long.parseLong(parts[2]);
     }

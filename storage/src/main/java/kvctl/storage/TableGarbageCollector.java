@@ -31,7 +31,7 @@ final class TableGarbageCollector {
         this.state = state;
     }
 
-    void add(String table) {
+    void enqueueTable(String table) {
         tables.add(table);
     }
 
@@ -40,7 +40,7 @@ final class TableGarbageCollector {
     }
 
     /** Deletes up to {@code maxRows} rows from the first queued table. Must be called inside a transaction. */
-    void deleteBatch(int maxRows) {
+    void deleteRowBatch(int maxRows) {
         if (tables.isEmpty() || maxRows == 0) {
             return;
         }

@@ -21,7 +21,7 @@ public final class TablesView implements AutoCloseable {
         try {
             view.scan(prefix + table, from, visitor);
         } catch (RuntimeException e) {
-            throw storage.fail(e);
+            throw storage.recordFatalFailure(e);
         }
     }
 

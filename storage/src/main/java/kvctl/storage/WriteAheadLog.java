@@ -16,7 +16,7 @@ import java.util.zip.CRC32C;
 import kvctl.raft.Entry;
 import kvctl.raft.HardState;
 import kvctl.raft.Invariant;
-import kvctl.raft.Store.LogStart;
+import kvctl.raft.RaftStore.LogStart;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -124,17 +124,18 @@ public final class WriteAheadLog {
      */
     boolean recover(ReplayListener listener, long minPosition) {
         byte[] bytes = new byte[files.fileCount() == 0 ? 0 : files.segmentBytes()];
-        for (int file = 0; file < files.fileCount(); file++) {
-            int first = findValidBatch(bytes, 0, files.read(file, bytes), 0);
+        for (int fileIndex = 0; fileIndex < files.fileCount(); fileIndex++) {
+            int first = findValidBatch(bytes, 0, files.read(fileIndex, bytes), 0);
             if (first < 0
-                    || segments.putIfAbsent(readBatchPosition(bytes, first) / files.segmentBytes(), file) != null) {
-                freeFiles.add(file);
+                    || segments.putIfAbsent(readBatchPosition(bytes, first) / files.segmentBytes(), fileIndex)
+                            != null) {
+                freeFiles.add(fileIndex);
             }
         }
         if (segments.isEmpty()) {
             firstNeededSegment = minPosition / files.segmentBytes() + 1;
             startSegment(firstNeededSegment);
-            durablePosition = writePosition();
+            durablePosition = nextWritePosition();
             return true;
         }
         long corruptUpTo = replay(listener, bytes);
@@ -167,7 +168,7 @@ public final class WriteAheadLog {
                 firstNeededSegment = Math.max(firstNeededSegment, batchBytes.getLong(at + 24));
                 decodeRecords(batchBytes.position(at + HEADER_BYTES), listener);
                 offset = batchBytes.limit();
-                durablePosition = writePosition();
+                durablePosition = nextWritePosition();
             }
         }
         return corruptUpTo;
@@ -211,7 +212,7 @@ public final class WriteAheadLog {
             if (position == 0 && (long) LONG.get(bytes, at + 16) == 0) {
                 // Skip the run of zeros: a batch header there would have the log position 0, which is invalid.
                 at = Math.max(at + 9, skipZeros(bytes, at + 24, limit) - 15);
-            } else if (isExpectedPosition(position, number, at) && isValidBatch(bytes, at, limit)) {
+            } else if (isExpectedBatchPosition(position, number, at) && isValidBatch(bytes, at, limit)) {
                 return at;
             } else {
                 at++;
@@ -232,7 +233,7 @@ public final class WriteAheadLog {
         return at;
     }
 
-    private boolean isExpectedPosition(long position, long number, int at) {
+    private boolean isExpectedBatchPosition(long position, long number, int at) {
         return number > 0
                 ? position == number * files.segmentBytes() + at
                 : position >> 48 == 0 && position > at && (position - at) % files.segmentBytes() == 0;
@@ -292,7 +293,7 @@ public final class WriteAheadLog {
      * Sets the task that appends the preamble of each segment: the records that must survive when earlier segments are
      * released.
      */
-    void setPreambleWriter(Runnable task) {
+    void setSegmentPreambleWriter(Runnable task) {
         preambleWriter = task;
     }
 
@@ -332,7 +333,7 @@ public final class WriteAheadLog {
         return segment;
     }
 
-    private static byte toRecordType(Entry.Kind kind) {
+    private static byte toRecordType(Entry.EntryKind kind) {
         return switch (kind) {
             case NOOP -> RECORD_NOOP;
             case COMMAND -> RECORD_COMMAND;
@@ -340,10 +341,10 @@ public final class WriteAheadLog {
         };
     }
 
-    private static Entry.Kind toEntryKind(byte recordType) {
+    private static Entry.EntryKind toEntryKind(byte recordType) {
         return recordType == RECORD_NOOP
-                ? Entry.Kind.NOOP
-                : recordType == RECORD_COMMAND ? Entry.Kind.COMMAND : Entry.Kind.MEMBERS;
+                ? Entry.EntryKind.NOOP
+                : recordType == RECORD_COMMAND ? Entry.EntryKind.COMMAND : Entry.EntryKind.MEMBERS;
     }
 
     private ByteBuffer startRecord(byte kind, int groupId, int contentBytes) {
@@ -379,7 +380,7 @@ public final class WriteAheadLog {
      * Writes an empty batch to prove that the previous batch was durable. Without it, corruption of that batch would be
      * indistinguishable from a torn write.
      */
-    void sealLastBatch() {
+    void confirmLastBatchDurable() {
         if (!sealed && offset + HEADER_BYTES <= files.segmentBytes()) {
             writeBatch();
             sealed = true;
@@ -389,13 +390,13 @@ public final class WriteAheadLog {
     private void writeBatch() {
         int length = batch.position();
         batch.putInt(0, length)
-                .putLong(8, writePosition())
+                .putLong(8, nextWritePosition())
                 .putLong(16, durablePosition)
                 .putLong(24, firstNeededSegment);
         batch.putInt(4, computeChecksum(batch.array(), 0, length));
         files.write(segments.get(segment), offset, batch.array(), length);
         offset += length;
-        durablePosition = writePosition();
+        durablePosition = nextWritePosition();
         freeFiles.addAll(releasedFiles);
         releasedFiles.clear();
         if (batch.capacity() > MAX_IDLE_BUFFER_BYTES && length < batch.capacity() / 4) {
@@ -405,11 +406,11 @@ public final class WriteAheadLog {
     }
 
     private void startSegment(long number) {
-        Integer file = freeFiles.poll();
-        if (file == null) {
-            file = allocateFile();
+        Integer fileIndex = freeFiles.poll();
+        if (fileIndex == null) {
+            fileIndex = allocateFile();
         }
-        segments.put(number, file);
+        segments.put(number, fileIndex);
         segment = number;
         offset = 0;
         preallocateIfNeeded();
@@ -436,7 +437,7 @@ public final class WriteAheadLog {
         }
     }
 
-    private long writePosition() {
+    private long nextWritePosition() {
         return segment * files.segmentBytes() + offset;
     }
 

@@ -14,10 +14,10 @@ import jetbrains.exodus.ByteIterable;
 import jetbrains.exodus.ByteIterator;
 import jetbrains.exodus.ExodusException;
 import jetbrains.exodus.env.Cursor;
+import jetbrains.exodus.env.DiskSpillingEnvironment;
 import jetbrains.exodus.env.EnvironmentConfig;
 import jetbrains.exodus.env.EnvironmentImpl;
 import jetbrains.exodus.env.Environments;
-import jetbrains.exodus.env.SpillingEnvironment;
 import jetbrains.exodus.env.Store;
 import jetbrains.exodus.env.StoreConfig;
 import jetbrains.exodus.env.Transaction;
@@ -63,7 +63,7 @@ final class XodusEngine implements StorageEngine {
         try {
             EnvironmentConfig settings = createSettings(config, files.freeBytes() < LOW_SPACE_THRESHOLD_BYTES);
             Log log = Environments.newLogInstance(LogConfig.create(files, files), settings);
-            env = Environments.newInstance(() -> new SpillingEnvironment(log, settings));
+            env = Environments.newInstance(() -> new DiskSpillingEnvironment(log, settings));
         } catch (RuntimeException e) {
             files.closeReaders();
             throw e instanceof ExodusException ? toCorruptionError(dir, e) : e;
@@ -144,12 +144,12 @@ final class XodusEngine implements StorageEngine {
 
     @Override
     public List<String> tableNames() {
-        return translateErrors(() -> env.getAllStoreNames(readTransaction()));
+        return translateErrors(() -> env.getAllStoreNames(getOrBeginReadTransaction()));
     }
 
     /** Returns the Xodus store of a table, or null if the table does not exist. */
     private @Nullable Store findStore(String table) {
-        Transaction txn = readTransaction();
+        Transaction txn = getOrBeginReadTransaction();
         Store store = stores.get(table);
         if (store == null) {
             store = env.openStore(table, storeConfigFor(table), txn, false);
@@ -160,7 +160,7 @@ final class XodusEngine implements StorageEngine {
         return store;
     }
 
-    private Transaction readTransaction() {
+    private Transaction getOrBeginReadTransaction() {
         if (readTxn == null) {
             readTxn = env.beginReadonlyTransaction();
         }
@@ -187,7 +187,7 @@ final class XodusEngine implements StorageEngine {
     }
 
     @Override
-    public DiskUsage usage() {
+    public DiskUsage diskUsage() {
         int livePercent = env.getGC().getUtilizationProfile().totalUtilizationPercent();
         return new DiskUsage(true, env.getLog().getDiskUsage(), livePercent, files.deletedFileBytes());
     }
@@ -221,13 +221,13 @@ final class XodusEngine implements StorageEngine {
     @Override
     public synchronized void write(Memtable changes) {
         translateErrors(() -> {
-            commit(changes);
+            commitMemtable(changes);
             return null;
         });
         files.checkNotFailed();
     }
 
-    private void commit(Memtable changes) {
+    private void commitMemtable(Memtable changes) {
         Transaction txn = env.beginExclusiveTransaction();
         changes.tables().forEach((table, rows) -> writeRows(txn, table, rows));
         for (String table : changes.droppedTables()) {

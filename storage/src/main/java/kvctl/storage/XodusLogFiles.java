@@ -59,7 +59,7 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
 
     private @Nullable RandomAccessFile file;
     private @Nullable RandomAccessFile trailerFile;
-    private @Nullable FileBlock block;
+    private @Nullable LogFileBlock block;
     private @Nullable ChecksumTrailer trailer;
 
     /** The address after the last byte of the Xodus log. */
@@ -81,7 +81,7 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
         this.faults = faults;
     }
 
-    void setFaults(DiskFaultHook hook) {
+    void setFaultHook(DiskFaultHook hook) {
         faults = hook;
     }
 
@@ -109,7 +109,7 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
             boolean isReported =
                     free > 0 || dir.toFile().getTotalSpace() > 0; // Some file systems do not report their size.
             if (isReported) {
-                ballast.adjustToFreeSpace(free);
+                ballast.createOrDeleteForFreeSpace(free);
             }
             freeBytes = isReported ? free : Long.MAX_VALUE;
             // Update the cache timestamp after the value, so that another thread never takes the old free space for
@@ -147,7 +147,7 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
      */
     void recoverLogEnd() throws IOException {
         recheckCorruptPage();
-        List<Long> all = listFileAddresses(0);
+        List<Long> all = listFileStartAddresses(0);
         int last = all.size() - 1;
         ChecksumTrailer found = last < 0 ? null : findDurableTrailer(all.get(last));
         if (found == null && last > 0) {
@@ -155,8 +155,8 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
             if (found == null) {
                 // Xodus creates a log file only after syncing the previous one, so this file must have a checksum
                 // trailer.
-                throw new StorageException(path(all.get(last)) + " is not a complete file of this log; restore the "
-                        + dir + " that belongs here");
+                throw new StorageException(logFilePath(all.get(last))
+                        + " is not a complete file of this log; restore the " + dir + " that belongs here");
             }
         }
         boolean isLastSynced = found != null && last == all.size() - 1;
@@ -166,7 +166,7 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
         if (found != null) {
             trailers.put(all.get(last), found);
             endAddress = all.get(last) + found.syncedLength();
-            rewriteAndSync(all.get(last), found);
+            rewriteAndSyncLastFile(all.get(last), found);
         }
         syncDirectory();
     }
@@ -176,9 +176,10 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
      * page cache: either the previous process was killed, or its last sync failed and the operating system marked the
      * pages as clean.
      */
-    private void rewriteAndSync(long address, ChecksumTrailer last) {
+    private void rewriteAndSyncLastFile(long address, ChecksumTrailer last) {
         runIoRecordingFailure("sync", () -> {
-            try (RandomAccessFile logFile = new RandomAccessFile(path(address).toFile(), "rw")) {
+            try (RandomAccessFile logFile =
+                    new RandomAccessFile(logFilePath(address).toFile(), "rw")) {
                 byte[] bytes = new byte[last.syncedLength()];
                 logFile.readFully(bytes);
                 logFile.seek(0);
@@ -196,9 +197,9 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
      * never been synced.
      */
     private @Nullable ChecksumTrailer findDurableTrailer(long address) throws IOException {
-        List<ChecksumTrailer> readable = ChecksumTrailer.read(path(address), address);
+        List<ChecksumTrailer> readable = ChecksumTrailer.read(logFilePath(address), address);
         for (ChecksumTrailer each : readable) {
-            if (each.matchesFile(path(address))) {
+            if (each.allPageChecksumsMatch(logFilePath(address))) {
                 return each;
             }
         }
@@ -208,7 +209,7 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
         // No checksum trailer matches the file, although an older trailer was durable before the newest was written, so
         // synced data is corrupt.
         ChecksumTrailer newest = readable.get(0);
-        int validLength = newest.validLength(path(address));
+        int validLength = newest.lengthThroughLastValidPage(logFilePath(address));
         if (validLength < newest.syncedLength()) {
             hasCorruptTail = true;
             newest.reduceSyncedLength(validLength);
@@ -237,19 +238,19 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
 
     @Override
     public Iterable<Block> getBlocks(long fromAddress) {
-        return listFileAddresses(fromAddress).stream()
-                .<Block>map(FileBlock::new)
+        return listFileStartAddresses(fromAddress).stream()
+                .<Block>map(LogFileBlock::new)
                 .toList();
     }
 
-    private List<Long> listFileAddresses(long from) {
-        return listFileAddresses(dir).stream()
+    private List<Long> listFileStartAddresses(long from) {
+        return listFileStartAddresses(dir).stream()
                 .filter(address -> address >= from)
                 .toList();
     }
 
     /** Returns the start addresses of the Xodus log files in a directory, in ascending order. */
-    static List<Long> listFileAddresses(Path dir) {
+    static List<Long> listFileStartAddresses(Path dir) {
         try (Stream<Path> paths = Files.list(dir)) {
             return paths.map(p -> p.getFileName().toString())
                     .filter(LogUtil::isLogFileName)
@@ -261,14 +262,15 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
         }
     }
 
-    private Path path(long address) {
+    private Path logFilePath(long address) {
         return dir.resolve(LogUtil.getLogFilename(address));
     }
 
-    private ChecksumTrailer trailer(long address) {
+    private ChecksumTrailer checksumTrailerOf(long address) {
         return trailers.computeIfAbsent(address, a -> {
             try {
-                List<ChecksumTrailer> readable = Files.exists(path(a)) ? ChecksumTrailer.read(path(a), a) : List.of();
+                List<ChecksumTrailer> readable =
+                        Files.exists(logFilePath(a)) ? ChecksumTrailer.read(logFilePath(a), a) : List.of();
                 return readable.isEmpty() ? new ChecksumTrailer(a) : readable.get(0);
             } catch (IOException e) {
                 throw new UncheckedIOException(e.getMessage(), e);
@@ -279,7 +281,7 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
     private int readFully(long address, byte[] output, long position, int offset, int count) {
         RandomAccessFile source = openForRead.computeIfAbsent(address, a -> {
             try {
-                return new RandomAccessFile(path(a).toFile(), "r");
+                return new RandomAccessFile(logFilePath(a).toFile(), "r");
             } catch (IOException e) {
                 throw new UncheckedIOException(e.getMessage(), e);
             }
@@ -303,7 +305,7 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
     }
 
     private void verifyPage(long address, byte[] page, int offset, long position) {
-        if (!trailer(address).matchesPage((int) (position / PAGE_BYTES), page, offset)) {
+        if (!checksumTrailerOf(address).pageChecksumMatches((int) (position / PAGE_BYTES), page, offset)) {
             throw failOnCorruptPage(address, position);
         }
     }
@@ -321,7 +323,7 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
             // If the corruption marker file cannot be written, the corruption is detected again when the page is next
             // read.
         }
-        return failOnCorruption(path(address) + " is corrupt near byte " + position);
+        return failOnCorruption(logFilePath(address) + " is corrupt near byte " + position);
     }
 
     /** Records corruption as a fatal failure for all threads, and returns the exception to throw. */
@@ -345,9 +347,10 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
             long address = Long.parseLong(fields[0]);
             long position = Long.parseLong(fields[1]);
             byte[] page = new byte[PAGE_BYTES];
-            if (Files.exists(path(address))
+            if (Files.exists(logFilePath(address))
                     && (readFully(address, page, position, 0, PAGE_BYTES) < PAGE_BYTES
-                            || !trailer(address).matchesPage((int) (position / PAGE_BYTES), page, 0))) {
+                            || !checksumTrailerOf(address)
+                                    .pageChecksumMatches((int) (position / PAGE_BYTES), page, 0))) {
                 closeReaders();
                 throw failOnCorruptPage(address, position);
             }
@@ -402,18 +405,18 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
     @Override
     protected Block openOrCreateBlockImpl(long address, long length) {
         runIoRecordingFailure("open", () -> {
-            file = new RandomAccessFile(path(address).toFile(), "rw");
-            trailerFile = new RandomAccessFile(path(address).toFile(), "rw");
+            file = new RandomAccessFile(logFilePath(address).toFile(), "rw");
+            trailerFile = new RandomAccessFile(logFilePath(address).toFile(), "rw");
             if (file.length() != FILE_BYTES + ChecksumTrailer.BYTES) {
                 file.setLength(FILE_BYTES
                         + ChecksumTrailer.BYTES); // The file is sparse, so unwritten parts use no disk space.
             }
-            trailer = trailer(address);
+            trailer = checksumTrailerOf(address);
             pageCrc.reset();
             pageCrc.update(readPartialPage(file, length));
             endAddress = address + length;
         });
-        block = new FileBlock(address);
+        block = new LogFileBlock(address);
         return block;
     }
 
@@ -444,8 +447,8 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
     public void removeBlock(long blockAddress, RemoveBlockType type) {
         closeQuietly(openForRead.remove(blockAddress));
         runIoRecordingFailure("remove", () -> {
-            removedBytes.addAndGet(path(blockAddress).toFile().length());
-            Files.deleteIfExists(path(blockAddress));
+            removedBytes.addAndGet(logFilePath(blockAddress).toFile().length());
+            Files.deleteIfExists(logFilePath(blockAddress));
             trailers.remove(blockAddress);
         });
     }
@@ -456,9 +459,9 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
         syncDirectory(); // Sync the directory, so that deleted later log files do not reappear after a crash.
         runIoRecordingFailure("truncate", () -> {
             try (RandomAccessFile logFile =
-                    new RandomAccessFile(path(blockAddress).toFile(), "rw")) {
+                    new RandomAccessFile(logFilePath(blockAddress).toFile(), "rw")) {
                 byte[] tail = readPartialPage(logFile, length);
-                trailer(blockAddress)
+                checksumTrailerOf(blockAddress)
                         .writeNextVersion(logFile, (int) length, ChecksumTrailer.computeChecksum(tail, 0, tail.length));
                 logFile.getFD().sync();
             }
@@ -524,10 +527,10 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
         writesDisabled |= failure != null;
     }
 
-    private final class FileBlock implements Block {
+    private final class LogFileBlock implements Block {
         private final long address;
 
-        FileBlock(long address) {
+        LogFileBlock(long address) {
             this.address = address;
         }
 
@@ -546,7 +549,7 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
             int available = (int) Math.max(0, Math.min(count, length() - position));
             int bytesRead = readFully(address, output, position, offset, available);
             if (bytesRead < available) {
-                throw failOnCorruption(path(address) + " is truncated near byte " + (position + bytesRead));
+                throw failOnCorruption(logFilePath(address) + " is truncated near byte " + (position + bytesRead));
             }
             if (bytesRead == PAGE_BYTES && position % PAGE_BYTES == 0) {
                 verifyPage(address, output, offset, position);

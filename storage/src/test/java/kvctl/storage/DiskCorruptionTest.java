@@ -3,8 +3,8 @@ package kvctl.storage;
 import static kvctl.storage.StorageContract.bytes;
 import static kvctl.storage.StorageContract.describeLog;
 import static kvctl.storage.StorageContract.entries;
-import static kvctl.storage.StorageContract.saveEntries;
-import static kvctl.storage.StorageContract.saveHardState;
+import static kvctl.storage.StorageContract.updateWithEntries;
+import static kvctl.storage.StorageContract.updateWithHardState;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -19,9 +19,9 @@ import java.util.List;
 import java.util.stream.Stream;
 import kvctl.raft.Entry;
 import kvctl.raft.HardState;
-import kvctl.raft.Store.LogStart;
-import kvctl.raft.Store.RestoredState;
-import kvctl.raft.Store.StateUpdate;
+import kvctl.raft.RaftStore.LogStart;
+import kvctl.raft.RaftStore.RaftStateUpdate;
+import kvctl.raft.RaftStore.RestoredState;
 import org.junit.jupiter.api.Test;
 
 /** Tests recovery from files that were truncated, corrupted, replaced or rolled back (HAZARDS D4, D5, D10). */
@@ -33,12 +33,12 @@ class DiskCorruptionTest extends DiskFixture {
 
     /** Writes thirty batches for group 1 and the hard state of group 2, then closes the storage. */
     private void writeWalBatches() {
-        Storage storage = open(dir);
+        Storage storage = openStorage(dir);
         for (int i = 0; i < 30; i++) {
-            storage.save(
-                    List.of(new StateUpdate(1, new HardState(i + 1, 2), null, entries(i * 9 + 1, i * 9 + 9, 1), null)));
+            storage.save(List.of(
+                    new RaftStateUpdate(1, new HardState(i + 1, 2), null, entries(i * 9 + 1, i * 9 + 9, 1), null)));
         }
-        storage.save(saveHardState(2, 9, 3));
+        storage.save(updateWithHardState(2, 9, 3));
         storage.close();
     }
 
@@ -57,25 +57,25 @@ class DiskCorruptionTest extends DiskFixture {
                 file.seek(end - bytes);
                 file.write(new byte[bytes]);
             }
-            Storage reopened = open(copy);
-            RestoredState restored = reopened.restore(1);
+            Storage reopened = openStorage(copy);
+            RestoredState restored = reopened.loadRaftState(1);
             assertThat(restored.recovering()).isTrue();
-            assertThat(reopened.restore(2).recovering()).isTrue();
+            assertThat(reopened.loadRaftState(2).recovering()).isTrue();
             assertThat(restored.hardState()).isEqualTo(new HardState(30, 2));
-            assertThat(reopened.restore(2).hardState()).isEqualTo(new HardState(9, 3));
+            assertThat(reopened.loadRaftState(2).hardState()).isEqualTo(new HardState(9, 3));
             assertThat(describeLog(restored))
                     .isEqualTo(describeLog(entries(1, restored.entries().size(), 1)));
             reopened.close();
-            reopened = open(copy);
-            assertThat(reopened.restore(1).recovering())
+            reopened = openStorage(copy);
+            assertThat(reopened.loadRaftState(1).recovering())
                     .as("until it has caught up")
                     .isTrue();
-            reopened.markRecovered(1);
+            reopened.markReplicaRecovered(1);
             reopened.save(List.of());
             reopened.close();
-            reopened = open(copy);
-            assertThat(reopened.restore(1).recovering()).isFalse();
-            assertThat(reopened.restore(2).recovering()).isTrue();
+            reopened = openStorage(copy);
+            assertThat(reopened.loadRaftState(1).recovering()).isFalse();
+            assertThat(reopened.loadRaftState(2).recovering()).isTrue();
             reopened.close();
         }
     }
@@ -86,11 +86,11 @@ class DiskCorruptionTest extends DiskFixture {
         try (RandomAccessFile file = new RandomAccessFile(firstWalSegment(dir).toFile(), "rw")) {
             file.setLength(1_000);
         }
-        Storage reopened = open(dir);
-        assertThat(reopened.restore(1).recovering()).isTrue();
-        assertThat(reopened.restore(1).hardState()).isEqualTo(new HardState(30, 2));
-        reopened.save(saveEntries(
-                1, List.of(Entry.command(reopened.restore(1).entries().size() + 1, 31, new byte[1 << 20]))));
+        Storage reopened = openStorage(dir);
+        assertThat(reopened.loadRaftState(1).recovering()).isTrue();
+        assertThat(reopened.loadRaftState(1).hardState()).isEqualTo(new HardState(30, 2));
+        reopened.save(updateWithEntries(
+                1, List.of(Entry.ofCommand(reopened.loadRaftState(1).entries().size() + 1, 31, new byte[1 << 20]))));
     }
 
     /**
@@ -110,8 +110,8 @@ class DiskCorruptionTest extends DiskFixture {
             if (!keepsMark) {
                 Files.delete(copy.resolve("mark"));
             }
-            Storage reopened = open(copy);
-            RestoredState restored = reopened.restore(1);
+            Storage reopened = openStorage(copy);
+            RestoredState restored = reopened.loadRaftState(1);
             assertThat(restored.recovering()).as("byte " + at).isTrue();
             assertThat(restored.hardState()).as("byte " + at).isEqualTo(new HardState(30, 2));
             reopened.close();
@@ -130,22 +130,22 @@ class DiskCorruptionTest extends DiskFixture {
         assertThatThrownBy(() -> Storage.open(dir, StorageContract.DELHI_IDENTITY, CONFIG, failing))
                 .isInstanceOf(StorageException.class);
         for (int start = 0; start < 2; start++) {
-            Storage reopened = open(dir);
-            assertThat(reopened.restore(1).recovering()).isTrue();
+            Storage reopened = openStorage(dir);
+            assertThat(reopened.loadRaftState(1).recovering()).isTrue();
             reopened.close();
         }
     }
 
     @Test
     void D4_rolledBackWalMarksReplicaAsRecovering() throws IOException {
-        Storage storage = open(dir);
-        storage.save(saveEntries(1, entries(1, 10, 1)));
+        Storage storage = openStorage(dir);
+        storage.save(updateWithEntries(1, entries(1, 10, 1)));
         Path old = copyAsIfKilled();
-        storage.save(List.of(new StateUpdate(1, new HardState(2, 3), null, entries(11, 12, 2), null)));
+        storage.save(List.of(new RaftStateUpdate(1, new HardState(2, 3), null, entries(11, 12, 2), null)));
         storage.close();
         Files.copy(dir.resolve("promises"), old.resolve("promises"), StandardCopyOption.REPLACE_EXISTING);
         Files.delete(old.resolve("mark"));
-        RestoredState restored = open(old).restore(1);
+        RestoredState restored = openStorage(old).loadRaftState(1);
         assertThat(restored.recovering())
                 .as("detected by the hard state file alone")
                 .isTrue();
@@ -154,14 +154,14 @@ class DiskCorruptionTest extends DiskFixture {
     }
 
     @Test
-    void D4_durableMarkDetectsLostEntriesWhenHardStateIsUnchanged() throws IOException {
-        Storage storage = open(dir);
-        storage.save(saveEntries(1, entries(1, 10, 1)));
+    void D4_recordedWalPositionRevealsLostEntriesIfHardStateIsUnchanged() throws IOException {
+        Storage storage = openStorage(dir);
+        storage.save(updateWithEntries(1, entries(1, 10, 1)));
         Path old = copyAsIfKilled();
-        storage.save(saveEntries(1, entries(11, 12, 1)));
+        storage.save(updateWithEntries(1, entries(11, 12, 1)));
         storage.close();
         Files.copy(dir.resolve("mark"), old.resolve("mark"), StandardCopyOption.REPLACE_EXISTING);
-        assertThat(open(old).restore(1).recovering()).isTrue();
+        assertThat(openStorage(old).loadRaftState(1).recovering()).isTrue();
     }
 
     private static void deleteFilesIn(Path directory) throws IOException {
@@ -174,35 +174,35 @@ class DiskCorruptionTest extends DiskFixture {
 
     @Test
     void D4_deletedWalOrTablesMarkReplicaAsRecovering() throws IOException {
-        Storage storage = open(dir);
+        Storage storage = openStorage(dir);
         long incarnation = storage.incarnation();
-        storage.save(saveHardState(1, 2, 3));
-        storage.save(saveEntries(1, entries(1, 10, 2)));
+        storage.save(updateWithHardState(1, 2, 3));
+        storage.save(updateWithEntries(1, entries(1, 10, 2)));
         applyUpTo(storage, 1, 7, 2);
         storage.close();
         Path copy = copyAsIfKilled();
         deleteFilesIn(copy.resolve("journal"));
-        Storage reopened = open(copy);
-        assertThat(reopened.restore(1))
+        Storage reopened = openStorage(copy);
+        assertThat(reopened.loadRaftState(1))
                 .isEqualTo(new RestoredState(new HardState(2, 3), new LogStart(7, 2), List.of(), true));
         reopened.close();
         deleteFilesIn(copy.resolve("journal"));
         deleteFilesIn(copy.resolve("env"));
-        reopened = open(copy);
-        assertThat(reopened.restore(1))
+        reopened = openStorage(copy);
+        assertThat(reopened.loadRaftState(1))
                 .isEqualTo(new RestoredState(new HardState(2, 3), LogStart.INITIAL, List.of(), true));
         assertThat(reopened.incarnation()).isEqualTo(incarnation);
     }
 
     @Test
     void D4_lostTablesAreRestoredFromCompleteWal() throws IOException {
-        Storage storage = open(dir);
-        storage.save(saveHardState(1, 2, 3));
-        storage.save(saveEntries(1, entries(1, 10, 2)));
+        Storage storage = openStorage(dir);
+        storage.save(updateWithHardState(1, 2, 3));
+        storage.save(updateWithEntries(1, entries(1, 10, 2)));
         applyUpTo(storage, 1, 7, 2);
         storage.close();
         deleteFilesIn(dir.resolve("env"));
-        RestoredState restored = open(dir).restore(1);
+        RestoredState restored = openStorage(dir).loadRaftState(1);
         assertThat(restored.recovering()).isFalse();
         assertThat(describeLog(restored)).isEqualTo(describeLog(entries(1, 10, 2)));
     }
@@ -213,49 +213,49 @@ class DiskCorruptionTest extends DiskFixture {
      */
     @Test
     void D4_lostTablesAreDetectedWhenWalHasNoEntriesOfTheGroup() throws IOException {
-        Storage quiet = open(dir);
-        quiet.save(List.of(new StateUpdate(2, new HardState(4, 1), null, entries(1, 60, 4), null)));
+        Storage quiet = openStorage(dir);
+        quiet.save(List.of(new RaftStateUpdate(2, new HardState(4, 1), null, entries(1, 60, 4), null)));
         applyUpTo(quiet, 2, 60, 4);
-        flush(quiet);
+        flushTables(quiet);
         quiet.close();
         writeLargeEntries(1);
         writeLargeEntries(ENTRIES);
-        Storage intact = open(dir);
-        assertThat(intact.restore(2))
+        Storage intact = openStorage(dir);
+        assertThat(intact.loadRaftState(2))
                 .isEqualTo(new RestoredState(new HardState(4, 1), new LogStart(60, 4), List.of(), false, 0, 60));
         intact.close();
         deleteFilesIn(dir.resolve("env"));
-        assertThat(open(dir).restore(2).recovering()).isTrue();
+        assertThat(openStorage(dir).loadRaftState(2).recovering()).isTrue();
     }
 
     @Test
     void D4_D10_repairedCorruptionIsNotDetectedAgainOnRestart() throws IOException {
         writeWalBatches();
         flipBit(firstWalSegment(dir), findWalEnd(firstWalSegment(dir)) / 2);
-        Storage storage = open(dir);
-        assertThat(storage.restore(1).recovering()).isTrue();
-        storage.markRecovered(1);
-        storage.markRecovered(2);
-        storage.save(saveEntries(1, entries(1, 9, 31)));
+        Storage storage = openStorage(dir);
+        assertThat(storage.loadRaftState(1).recovering()).isTrue();
+        storage.markReplicaRecovered(1);
+        storage.markReplicaRecovered(2);
+        storage.save(updateWithEntries(1, entries(1, 9, 31)));
         storage.close();
-        Storage reopened = open(dir);
-        assertThat(reopened.restore(1).recovering()).isFalse();
-        assertThat(reopened.restore(2).recovering()).isFalse();
-        assertThat(describeLog(reopened.restore(1))).isEqualTo(describeLog(entries(1, 9, 31)));
+        Storage reopened = openStorage(dir);
+        assertThat(reopened.loadRaftState(1).recovering()).isFalse();
+        assertThat(reopened.loadRaftState(2).recovering()).isFalse();
+        assertThat(describeLog(reopened.loadRaftState(1))).isEqualTo(describeLog(entries(1, 9, 31)));
     }
 
     @Test
     void D4_crashBetweenWalAndHardStateFileWritesLosesNothing() throws IOException {
-        Storage storage = open(dir);
-        storage.save(saveHardState(1, 1, 1));
+        Storage storage = openStorage(dir);
+        storage.save(updateWithHardState(1, 1, 1));
         byte[] oldHardState = Files.readAllBytes(dir.resolve("promises"));
-        storage.save(saveHardState(1, 2, 3));
+        storage.save(updateWithHardState(1, 2, 3));
         storage.close();
         Files.write(dir.resolve("promises"), oldHardState);
         for (int pass = 0; pass < 2; pass++) {
-            Storage reopened = open(dir);
-            assertThat(reopened.restore(1).hardState()).isEqualTo(new HardState(2, 3));
-            assertThat(reopened.restore(1).recovering()).isFalse();
+            Storage reopened = openStorage(dir);
+            assertThat(reopened.loadRaftState(1).hardState()).isEqualTo(new HardState(2, 3));
+            assertThat(reopened.loadRaftState(1).recovering()).isFalse();
             reopened.close();
         }
     }
@@ -264,12 +264,12 @@ class DiskCorruptionTest extends DiskFixture {
     void D4_hardStateSurvivesOneCorruptSlot() throws IOException {
         for (int slot = 0; slot < 2; slot++) {
             Path at = temp.resolve("slot" + slot);
-            Storage storage = open(at);
-            storage.save(saveHardState(1, 1, 1));
-            storage.save(saveHardState(1, 2, 3));
+            Storage storage = openStorage(at);
+            storage.save(updateWithHardState(1, 1, 1));
+            storage.save(updateWithHardState(1, 2, 3));
             storage.close();
             flipBit(at.resolve("promises"), (long) slot * FileMetadataStore.SLOT_BYTES + 20);
-            RestoredState restored = open(at).restore(1);
+            RestoredState restored = openStorage(at).loadRaftState(1);
             assertThat(restored.hardState()).isEqualTo(new HardState(2, 3));
             assertThat(restored.recovering()).isFalse();
         }
@@ -277,19 +277,19 @@ class DiskCorruptionTest extends DiskFixture {
 
     @Test
     void D4_unreadableHardStateFilePreventsStartup() throws IOException {
-        Storage storage = open(dir);
-        storage.save(saveHardState(1, 2, 3));
+        Storage storage = openStorage(dir);
+        storage.save(updateWithHardState(1, 2, 3));
         storage.close();
         Path copy = copyAsIfKilled();
         flipBit(dir.resolve("promises"), 20);
         flipBit(dir.resolve("promises"), FileMetadataStore.SLOT_BYTES + 20);
-        assertThatThrownBy(() -> open(dir))
+        assertThatThrownBy(() -> openStorage(dir))
                 .isInstanceOf(StorageException.class)
                 .hasMessageContaining("promises is corrupt or missing")
                 .hasMessageContaining("'kvctl node replace delhi'")
                 .hasMessageNotContaining("\n");
         Files.delete(copy.resolve("promises"));
-        assertThatThrownBy(() -> open(copy)).hasMessageContaining("promises is corrupt or missing");
+        assertThatThrownBy(() -> openStorage(copy)).hasMessageContaining("promises is corrupt or missing");
     }
 
     /**
@@ -301,14 +301,14 @@ class DiskCorruptionTest extends DiskFixture {
         StorageConfig small = new StorageConfig(8 << 20, 0, 1_000, 64, 256 << 10);
         Storage storage = Storage.open(dir, StorageContract.DELHI_IDENTITY, small);
         opened.add(storage);
-        storage.save(saveHardState(1, 1, 1));
+        storage.save(updateWithHardState(1, 1, 1));
         byte[] command = new byte[50_000];
         Arrays.fill(command, (byte) 7);
-        storage.save(saveEntries(1, List.of(Entry.command(1, 1, command))));
+        storage.save(updateWithEntries(1, List.of(Entry.ofCommand(1, 1, command))));
         flipBit(firstWalSegment(dir), 1_000);
         assertThatThrownBy(() -> {
                     for (long index = 2; index < 100; index++) {
-                        storage.save(saveEntries(1, List.of(Entry.command(index, 1, command))));
+                        storage.save(updateWithEntries(1, List.of(Entry.ofCommand(index, 1, command))));
                         applyUpTo(storage, 2, index, 1);
                     }
                 })
@@ -316,7 +316,7 @@ class DiskCorruptionTest extends DiskFixture {
                 .hasMessageContaining(dir.resolve("journal") + " is corrupt; restart the node");
         storage.close();
         try (Storage reopened = Storage.open(dir, StorageContract.DELHI_IDENTITY, small)) {
-            assertThat(reopened.restore(1).recovering()).isTrue();
+            assertThat(reopened.loadRaftState(1).recovering()).isTrue();
         }
     }
 
@@ -326,8 +326,8 @@ class DiskCorruptionTest extends DiskFixture {
      */
     @Test
     void D11_corruptOrMissingMetadataIsRestoredFromItsCopy() throws IOException {
-        Storage storage = open(dir);
-        storage.metadata().put("map", bytes("news"));
+        Storage storage = openStorage(dir);
+        storage.nodeMetadata().put("map", bytes("news"));
         for (String file : List.of("map", "map.copy")) {
             for (int corruption = 0; corruption < 3; corruption++) {
                 Path path = dir.resolve(file);
@@ -336,13 +336,13 @@ class DiskCorruptionTest extends DiskFixture {
                     case 1 -> Files.write(path, new byte[0]);
                     default -> Files.delete(path);
                 }
-                assertThat(storage.metadata().get("map")).as(file).isEqualTo(bytes("news"));
+                assertThat(storage.nodeMetadata().get("map")).as(file).isEqualTo(bytes("news"));
                 assertThat(path).hasSameBinaryContentAs(dir.resolve(file.equals("map") ? "map.copy" : "map"));
             }
         }
         flipBit(dir.resolve("map"), 5);
         Files.delete(dir.resolve("map.copy"));
-        assertThatThrownBy(() -> storage.metadata().get("map"))
+        assertThatThrownBy(() -> storage.nodeMetadata().get("map"))
                 .isInstanceOf(StorageException.class)
                 .hasMessageContaining(dir.resolve("map") + " is corrupt or missing")
                 .hasMessageContaining("'kvctl node replace delhi'");
@@ -359,33 +359,33 @@ class DiskCorruptionTest extends DiskFixture {
     }
 
     private void writeLargeEntries(long first) {
-        Storage storage = open(dir);
-        storage.restore(1);
-        storage.restore(2);
-        storage.save(saveHardState(1, 4, 1));
+        Storage storage = openStorage(dir);
+        storage.loadRaftState(1);
+        storage.loadRaftState(2);
+        storage.save(updateWithHardState(1, 4, 1));
         for (long index = first; index < first + ENTRIES; index++) {
-            storage.save(saveEntries(1, List.of(Entry.command(index, 4, new byte[1 << 20]))));
+            storage.save(updateWithEntries(1, List.of(Entry.ofCommand(index, 4, new byte[1 << 20]))));
             if (index < first + ENTRIES - 1) {
                 long applied = index;
                 storage.applyAtomically(() -> {
                     for (int i = 0; i < ROWS / ENTRIES; i++) {
-                        storage.tables(1).table("rows").put(bytes("key" + applied + "." + i), new byte[1000]);
+                        storage.groupTables(1).table("rows").put(bytes("key" + applied + "." + i), new byte[1000]);
                     }
-                    storage.tables(1).setLastApplied(applied, 4);
+                    storage.groupTables(1).setLastApplied(applied, 4);
                 });
-                flush(storage);
+                flushTables(storage);
             }
         }
         storage.close();
     }
 
     @Test
-    void D5_corruptPageFailsAndReplicaIsRecoveringAfterRepair() throws IOException {
+    void D5_corruptPageReadFailsAndRepairMarksReplicaAsRecovering() throws IOException {
         writeLargeEntries();
         flipBit(lastXodusFile(dir), 30_000);
         assertThatThrownBy(() -> {
-                    Storage storage = open(dir);
-                    storage.tables(1).table("rows").scan(new byte[0], (key, value) -> true);
+                    Storage storage = openStorage(dir);
+                    storage.groupTables(1).table("rows").scan(new byte[0], (key, value) -> true);
                 })
                 .isInstanceOf(StorageException.class)
                 .hasMessageContaining("is corrupt near byte 0; 'kvctl cluster repair delhi' makes the node copy")
@@ -393,7 +393,7 @@ class DiskCorruptionTest extends DiskFixture {
                 .hasMessageNotContaining("\n");
         opened.forEach(Storage::close);
         Files.move(dir.resolve("env"), temp.resolve("damaged"));
-        RestoredState restored = open(dir).restore(1);
+        RestoredState restored = openStorage(dir).loadRaftState(1);
         assertThat(restored.recovering()).isTrue();
         assertThat(restored.entries()).as("the earlier entries are missing").isEmpty();
         assertThat(restored.hardState()).isEqualTo(new HardState(4, 1));
@@ -401,31 +401,31 @@ class DiskCorruptionTest extends DiskFixture {
 
     @Test
     void D5_corruptTableIsNeverServed() throws IOException {
-        Storage storage = open(dir);
-        storage.save(saveEntries(1, entries(1, 1, 3)));
+        Storage storage = openStorage(dir);
+        storage.save(updateWithEntries(1, entries(1, 1, 3)));
         storage.applyAtomically(() -> {
             for (int i = 0; i < 100_000; i++) {
-                storage.tables(1).table("rows").put(bytes("key" + i), new byte[100]);
+                storage.groupTables(1).table("rows").put(bytes("key" + i), new byte[100]);
             }
-            storage.tables(1).setLastApplied(1, 3);
+            storage.groupTables(1).setLastApplied(1, 3);
         });
         storage.close();
         Path first = dir.resolve("env/00000000000.xd");
         flipBit(first, 3 << 20);
-        Storage reopened = open(dir);
-        assertThat(reopened.restore(1).entries()).hasSize(1);
+        Storage reopened = openStorage(dir);
+        assertThat(reopened.loadRaftState(1).entries()).hasSize(1);
         int[] rows = {0};
-        assertThatThrownBy(() -> reopened.tables(1).table("rows").scan(new byte[0], (key, value) -> ++rows[0] > 0))
+        assertThatThrownBy(() -> reopened.groupTables(1).table("rows").scan(new byte[0], (key, value) -> ++rows[0] > 0))
                 .isInstanceOf(StorageException.class)
                 .hasMessageContaining(first + " is corrupt near byte " + (3 << 20));
         assertThat(rows[0]).isLessThan(100_000);
-        assertThatThrownBy(() -> reopened.tables(1)).isInstanceOf(StorageException.class);
+        assertThatThrownBy(() -> reopened.groupTables(1)).isInstanceOf(StorageException.class);
         reopened.close();
-        assertThatThrownBy(() -> open(dir))
+        assertThatThrownBy(() -> openStorage(dir))
                 .as("the node does not start until the page reads correctly")
                 .hasMessageContaining(first + " is corrupt near byte " + (3 << 20));
         flipBit(first, 3 << 20);
-        assertThat(open(dir).restore(1).recovering()).isFalse();
+        assertThat(openStorage(dir).loadRaftState(1).recovering()).isFalse();
     }
 
     /**
@@ -434,12 +434,12 @@ class DiskCorruptionTest extends DiskFixture {
      */
     private void assertIntactOrLossDetected(Path dataDir, String description) {
         try {
-            Storage storage = open(dataDir);
-            RestoredState restored = storage.restore(1);
+            Storage storage = openStorage(dataDir);
+            RestoredState restored = storage.loadRaftState(1);
             int[] rows = {0};
-            storage.tables(1).table("rows").scan(new byte[0], (key, value) -> ++rows[0] > 0);
+            storage.groupTables(1).table("rows").scan(new byte[0], (key, value) -> ++rows[0] > 0);
             long last = restored.logStart().index() + restored.entries().size();
-            long applied = storage.tables(1).lastApplied();
+            long applied = storage.groupTables(1).lastApplied();
             boolean intact =
                     last == ENTRIES && restored.logStart().index() <= applied && rows[0] == applied * (ROWS / ENTRIES);
             assertThat(intact || restored.recovering()).as(description).isTrue();

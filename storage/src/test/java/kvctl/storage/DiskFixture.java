@@ -41,18 +41,18 @@ abstract class DiskFixture {
     int failingCall = -1;
 
     @BeforeEach
-    void chooseDirectory() {
+    void initDataDirectoryPath() {
         dir = temp.resolve("data");
     }
 
     @AfterEach
-    void closeAll() {
+    void closeOpenedStorages() {
         opened.forEach(Storage::close);
     }
 
-    Storage open(Path dataDir) {
+    Storage openStorage(Path dataDir) {
         XodusLogFiles files = new XodusLogFiles(dataDir.resolve("env"));
-        files.setFaults(call -> {
+        files.setFaultHook(call -> {
             ioCalls.add(call);
             if (ioCalls.size() - 1 == failingCall) {
                 throw new IOException("injected EIO");
@@ -63,7 +63,7 @@ abstract class DiskFixture {
         return storage;
     }
 
-    void resetCalls(int failing) {
+    void resetIoCallsAndFailAt(int failing) {
         ioCalls.clear();
         failingCall = failing;
     }
@@ -93,15 +93,15 @@ abstract class DiskFixture {
     Path copyAsIfPowerFailed() throws IOException {
         Path cut = copyDirectory(dir);
         Path last = lastXodusFile(cut);
-        zeroLogFromOffset(last, syncedLength(last));
+        zeroXodusLogFromOffset(last, syncedXodusFileLength(last));
         return cut;
     }
 
     /** Flushes the storage until all applied changes are in the tables on disk. */
-    static void flush(Storage storage) {
+    static void flushTables(Storage storage) {
         for (int i = 0; i < 3; i++) {
             storage.runMaintenance(0);
-            storage.flush();
+            storage.flushTables();
         }
     }
 
@@ -147,13 +147,13 @@ abstract class DiskFixture {
     }
 
     /** Returns the offset at which the Xodus log ends in its last file, as of the last sync. */
-    static int syncedLength(Path lastFile) throws IOException {
+    static int syncedXodusFileLength(Path lastFile) throws IOException {
         long address = LogUtil.getAddress(lastFile.getFileName().toString());
         return ChecksumTrailer.read(lastFile, address).get(0).syncedLength();
     }
 
     /** Zeroes the log data of a Xodus file from the given offset on, leaving the checksum trailer intact. */
-    static void zeroLogFromOffset(Path file, long length) throws IOException {
+    static void zeroXodusLogFromOffset(Path file, long length) throws IOException {
         try (RandomAccessFile each = new RandomAccessFile(file.toFile(), "rw")) {
             int from = (int) Math.max(0, length);
             each.seek(from);
@@ -172,8 +172,8 @@ abstract class DiskFixture {
 
     static void applyUpTo(Storage storage, int group, long index, long term) {
         storage.applyAtomically(() -> {
-            storage.tables(group).table("rows").put(bytes("last"), RecordCodec.encodeIndexKey(index));
-            storage.tables(group).setLastApplied(index, term);
+            storage.groupTables(group).table("rows").put(bytes("last"), RecordCodec.encodeLogIndexKey(index));
+            storage.groupTables(group).setLastApplied(index, term);
         });
     }
 

@@ -4,8 +4,8 @@ import static kvctl.storage.StorageContract.DELHI_IDENTITY;
 import static kvctl.storage.StorageContract.bytes;
 import static kvctl.storage.StorageContract.describeLog;
 import static kvctl.storage.StorageContract.entries;
-import static kvctl.storage.StorageContract.saveEntries;
-import static kvctl.storage.StorageContract.saveLogStart;
+import static kvctl.storage.StorageContract.updateWithEntries;
+import static kvctl.storage.StorageContract.updateWithLogStart;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -21,9 +21,9 @@ import java.util.TreeSet;
 import java.util.concurrent.atomic.AtomicInteger;
 import kvctl.raft.Entry;
 import kvctl.raft.HardState;
-import kvctl.raft.Store.LogStart;
-import kvctl.raft.Store.RestoredState;
-import kvctl.raft.Store.StateUpdate;
+import kvctl.raft.RaftStore.LogStart;
+import kvctl.raft.RaftStore.RaftStateUpdate;
+import kvctl.raft.RaftStore.RestoredState;
 import org.junit.jupiter.api.Test;
 
 /** Tests the ordering of writes and syncs, I/O error handling and startup checks in a real data directory. */
@@ -34,16 +34,16 @@ class DiskHazardsTest extends DiskFixture {
     // ---- durability and atomicity (HAZARDS D1, D2, D6, D7)
 
     @Test
-    void D1_effectsAndAppliedIndexSurviveAKillTogether() throws IOException {
-        Storage storage = open(dir);
+    void D1_tableWritesAndAppliedIndexSurviveAKillTogether() throws IOException {
+        Storage storage = openStorage(dir);
         for (long index = 1; index <= 15; index++) {
-            storage.save(saveEntries(1, entries(index, index, 1)));
+            storage.save(updateWithEntries(1, entries(index, index, 1)));
             applyUpTo(storage, 1, index, 1);
-            Storage copy = open(copyAsIfKilled());
-            assertThat(copy.restore(1).entries()).hasSize((int) index);
-            byte[] last = copy.tables(1).table("rows").get(bytes("last"));
-            assertThat(last == null ? 0 : RecordCodec.decodeIndexKey(last))
-                    .isEqualTo(copy.tables(1).lastApplied());
+            Storage copy = openStorage(copyAsIfKilled());
+            assertThat(copy.loadRaftState(1).entries()).hasSize((int) index);
+            byte[] last = copy.groupTables(1).table("rows").get(bytes("last"));
+            assertThat(last == null ? 0 : RecordCodec.decodeLogIndexKey(last))
+                    .isEqualTo(copy.groupTables(1).lastApplied());
         }
     }
 
@@ -58,46 +58,46 @@ class DiskHazardsTest extends DiskFixture {
             lines.removeIf(line -> !line.matches("\\d+"));
             // Skip the last line of the killed process's output, which may be truncated.
             long acknowledged = Long.parseLong(lines.get(lines.size() - 2));
-            Storage storage = open(dir);
-            RestoredState restored = storage.restore(1);
+            Storage storage = openStorage(dir);
+            RestoredState restored = storage.loadRaftState(1);
             assertThat(restored.recovering()).isFalse();
             assertThat(restored.entries()).hasSizeGreaterThanOrEqualTo((int) acknowledged);
             assertThat(describeLog(restored))
                     .isEqualTo(describeLog(entries(1, restored.entries().size(), 1)));
-            byte[] last = storage.tables(1).table("rows").get(bytes("last"));
-            assertThat(last == null ? 0 : RecordCodec.decodeIndexKey(last))
-                    .isEqualTo(storage.tables(1).lastApplied());
+            byte[] last = storage.groupTables(1).table("rows").get(bytes("last"));
+            assertThat(last == null ? 0 : RecordCodec.decodeLogIndexKey(last))
+                    .isEqualTo(storage.groupTables(1).lastApplied());
             storage.close();
         }
     }
 
     @Test
     void D2_saveIsDurableBeforeItReturns() throws IOException {
-        Storage storage = open(dir);
+        Storage storage = openStorage(dir);
         for (int i = 1; i <= 20; i++) {
-            resetCalls(-1);
-            storage.save(saveEntries(1, entries(i, i, 1)));
+            resetIoCallsAndFailAt(-1);
+            storage.save(updateWithEntries(1, entries(i, i, 1)));
             assertThat(walSyncCount()).isEqualTo(1);
             assertThat(ioCallsExceptPreallocation()).containsExactly("writeJournal", "syncJournal");
-            resetCalls(-1);
+            resetIoCallsAndFailAt(-1);
             applyUpTo(storage, 1, i, 1);
             assertThat(ioCallsExceptPreallocation()).isEmpty();
         }
-        Storage copy = open(copyAsIfPowerFailed());
-        assertThat(describeLog(copy.restore(1))).isEqualTo(describeLog(entries(1, 20, 1)));
-        assertThat(copy.restore(1).recovering()).isFalse();
-        assertThat(copy.tables(1).lastApplied())
+        Storage copy = openStorage(copyAsIfPowerFailed());
+        assertThat(describeLog(copy.loadRaftState(1))).isEqualTo(describeLog(entries(1, 20, 1)));
+        assertThat(copy.loadRaftState(1).recovering()).isFalse();
+        assertThat(copy.groupTables(1).lastApplied())
                 .as("applied again from the log")
                 .isZero();
     }
 
     @Test
     void D2_saveOfManyGroupsUsesOneSync() {
-        Storage storage = open(dir);
-        resetCalls(-1);
-        List<StateUpdate> saves = new ArrayList<>();
+        Storage storage = openStorage(dir);
+        resetIoCallsAndFailAt(-1);
+        List<RaftStateUpdate> saves = new ArrayList<>();
         for (int group = 1; group <= 50; group++) {
-            saves.add(new StateUpdate(group, new HardState(1, 0), null, entries(1, 3, 1), null));
+            saves.add(new RaftStateUpdate(group, new HardState(1, 0), null, entries(1, 3, 1), null));
         }
         storage.save(saves);
         assertThat(walSyncCount()).isEqualTo(1);
@@ -105,62 +105,68 @@ class DiskHazardsTest extends DiskFixture {
 
     @Test
     void D2_segmentRolloverLosesNoEntries() throws IOException {
-        Storage storage = open(dir);
+        Storage storage = openStorage(dir);
         byte[] command = new byte[3 << 20];
         for (long index = 1; index <= 6; index++) {
-            storage.save(saveEntries(1, List.of(Entry.command(index, 1, command))));
+            storage.save(updateWithEntries(1, List.of(Entry.ofCommand(index, 1, command))));
         }
         assertThat(Files.exists(dir.resolve("journal/3"))).isTrue();
-        assertThat(open(copyAsIfPowerFailed()).restore(1).entries()).hasSize(6);
+        assertThat(openStorage(copyAsIfPowerFailed()).loadRaftState(1).entries())
+                .hasSize(6);
     }
 
     @Test
     void D6_eachTransactionRunsExactlyOnce() {
-        Storage storage = open(dir);
+        Storage storage = openStorage(dir);
         int[] runs = {0};
         for (int i = 1; i <= 200; i++) {
             storage.applyAtomically(() -> runs[0]++);
-            storage.save(saveEntries(1, entries(i, i, 1)));
+            storage.save(updateWithEntries(1, entries(i, i, 1)));
         }
         assertThat(runs[0]).isEqualTo(200);
     }
 
     @Test
     void D7_appliedStateIsDurableBeforeItsSegmentsAreReleased() throws IOException {
-        Storage storage = open(dir);
+        Storage storage = openStorage(dir);
         for (long index = 1; index <= 20; index++) {
-            storage.save(saveEntries(1, List.of(Entry.command(index, 1, new byte[1 << 20]))));
+            storage.save(updateWithEntries(1, List.of(Entry.ofCommand(index, 1, new byte[1 << 20]))));
             applyUpTo(storage, 1, index, 1);
             if (index % 3 == 0) {
                 storage.runMaintenance(0);
             }
-            Storage copy = open(copyAsIfPowerFailed());
-            RestoredState restored = copy.restore(1);
+            Storage copy = openStorage(copyAsIfPowerFailed());
+            RestoredState restored = copy.loadRaftState(1);
             assertThat(restored.recovering()).isFalse();
             assertThat(restored.logStart().index() + restored.entries().size()).isEqualTo(index);
-            assertThat(copy.tables(1).lastApplied())
+            assertThat(copy.groupTables(1).lastApplied())
                     .isBetween(restored.logStart().index(), index);
             copy.close();
         }
-        assertThat(open(copyAsIfPowerFailed()).restore(1).logStart().index()).isPositive();
+        assertThat(openStorage(copyAsIfPowerFailed())
+                        .loadRaftState(1)
+                        .logStart()
+                        .index())
+                .isPositive();
     }
 
     // ---- thread interrupts (HAZARDS D3)
 
     @Test
     void D3_interruptedSaveIsDurableAndPreservesInterruptStatus() throws IOException {
-        Storage storage = open(dir);
+        Storage storage = openStorage(dir);
         for (int i = 1; i <= 5; i++) {
-            resetCalls(-1);
+            resetIoCallsAndFailAt(-1);
             Thread.currentThread().interrupt();
-            storage.save(saveEntries(1, entries(i, i, 1)));
+            storage.save(updateWithEntries(1, entries(i, i, 1)));
             assertThat(Thread.interrupted()).isTrue();
             assertThat(walSyncCount()).isEqualTo(1);
             Thread.currentThread().interrupt();
             applyUpTo(storage, 1, i, 1);
             assertThat(Thread.interrupted()).isTrue();
         }
-        assertThat(open(copyAsIfPowerFailed()).restore(1).entries()).hasSize(5);
+        assertThat(openStorage(copyAsIfPowerFailed()).loadRaftState(1).entries())
+                .hasSize(5);
     }
 
     @Test
@@ -168,15 +174,15 @@ class DiskHazardsTest extends DiskFixture {
         XodusLogFiles files = new XodusLogFiles(dir.resolve("env"));
         Storage storage = Storage.open(dir, DELHI_IDENTITY, CONFIG, files);
         opened.add(storage);
-        files.setFaults(call -> {
+        files.setFaultHook(call -> {
             if (call.equals("syncJournal")) {
                 Thread.currentThread().interrupt();
             }
         });
-        storage.save(saveEntries(1, entries(1, 1, 1)));
-        storage.save(saveEntries(1, entries(2, 2, 1)));
+        storage.save(updateWithEntries(1, entries(1, 1, 1)));
+        storage.save(updateWithEntries(1, entries(2, 2, 1)));
         assertThat(Thread.interrupted()).isTrue();
-        assertThat(open(copyAsIfKilled()).restore(1).entries()).hasSize(2);
+        assertThat(openStorage(copyAsIfKilled()).loadRaftState(1).entries()).hasSize(2);
     }
 
     // ---- I/O errors and directory syncs (HAZARDS D8, D9)
@@ -188,20 +194,20 @@ class DiskHazardsTest extends DiskFixture {
     private static void exerciseAllIoOperations(Storage storage) {
         for (long index = 11; index <= 14; index++) {
             long applied = index;
-            storage.save(saveEntries(1, List.of(Entry.command(index, 1, new byte[4 << 20]))));
+            storage.save(updateWithEntries(1, List.of(Entry.ofCommand(index, 1, new byte[4 << 20]))));
             storage.applyAtomically(() -> {
-                storage.tables(1).table("rows").put(bytes("a" + applied), new byte[4 << 20]);
-                storage.tables(1).setLastApplied(applied, 1);
+                storage.groupTables(1).table("rows").put(bytes("a" + applied), new byte[4 << 20]);
+                storage.groupTables(1).setLastApplied(applied, 1);
             });
-            flush(storage);
+            flushTables(storage);
         }
     }
 
     @Test
     void D8_anyIoErrorIsFatalAndNeverRetried() throws IOException {
-        Storage healthy = open(temp.resolve("healthy"));
-        healthy.save(saveEntries(1, entries(1, 10, 1)));
-        resetCalls(-1);
+        Storage healthy = openStorage(temp.resolve("healthy"));
+        healthy.save(updateWithEntries(1, entries(1, 10, 1)));
+        resetIoCallsAndFailAt(-1);
         exerciseAllIoOperations(healthy);
         healthy.close();
         Set<String> operations = new TreeSet<>(ioCalls);
@@ -211,12 +217,12 @@ class DiskHazardsTest extends DiskFixture {
         operations.remove("allocateJournal");
         for (String operation : operations) {
             for (int nth = 1; nth <= 2; nth++) {
-                assertErrorIsFatal(operation, nth);
+                assertIoErrorIsFatal(operation, nth);
             }
         }
     }
 
-    private void assertErrorIsFatal(String operation, int nth) throws IOException {
+    private void assertIoErrorIsFatal(String operation, int nth) throws IOException {
         Path dataDir = temp.resolve(operation + nth);
         AtomicInteger callsUntilFailure = new AtomicInteger(Integer.MAX_VALUE);
         AtomicInteger callsAfterFailure = new AtomicInteger();
@@ -230,7 +236,7 @@ class DiskHazardsTest extends DiskFixture {
             }
         });
         opened.add(storage);
-        storage.save(saveEntries(1, entries(1, 10, 1)));
+        storage.save(updateWithEntries(1, entries(1, 10, 1)));
         callsUntilFailure.set(nth);
         try {
             exerciseAllIoOperations(storage);
@@ -244,13 +250,13 @@ class DiskHazardsTest extends DiskFixture {
         int before = callsAfterFailure.get();
         assertThatThrownBy(() -> storage.save(List.of())).isInstanceOf(StorageException.class);
         assertThatThrownBy(() -> storage.applyAtomically(() -> {})).isInstanceOf(StorageException.class);
-        assertThatThrownBy(() -> storage.restore(1)).isInstanceOf(StorageException.class);
+        assertThatThrownBy(() -> storage.loadRaftState(1)).isInstanceOf(StorageException.class);
         storage.close();
         assertThat(callsAfterFailure.get() - before)
                 .as("nothing more is written")
                 .isZero();
-        Storage reopened = open(dataDir);
-        RestoredState restored = reopened.restore(1);
+        Storage reopened = openStorage(dataDir);
+        RestoredState restored = reopened.loadRaftState(1);
         assertThat(restored.recovering()).as(operation + nth).isFalse();
         assertThat(restored.logStart().index() + restored.entries().size()).isBetween(10L, 14L);
         reopened.close();
@@ -261,15 +267,16 @@ class DiskHazardsTest extends DiskFixture {
         XodusLogFiles files = new XodusLogFiles(dir.resolve("env"));
         Storage storage = Storage.open(dir, DELHI_IDENTITY, CONFIG, files);
         opened.add(storage);
-        storage.save(saveEntries(1, entries(1, 1, 1)));
-        files.setFaults(call -> {
+        storage.save(updateWithEntries(1, entries(1, 1, 1)));
+        files.setFaultHook(call -> {
             throw new IOException("injected EIO");
         });
         assertThatThrownBy(files::syncDirectory).isInstanceOf(IllegalStateException.class);
-        files.setFaults(call -> {});
+        files.setFaultHook(call -> {});
         await().untilAsserted(() ->
                 assertThatThrownBy(() -> storage.runMaintenance(0)).isInstanceOf(StorageException.class));
-        assertThatThrownBy(() -> storage.save(saveEntries(1, entries(2, 2, 1)))).isInstanceOf(StorageException.class);
+        assertThatThrownBy(() -> storage.save(updateWithEntries(1, entries(2, 2, 1))))
+                .isInstanceOf(StorageException.class);
     }
 
     @Test
@@ -283,10 +290,10 @@ class DiskHazardsTest extends DiskFixture {
                 }
             });
             opened.add(storage);
-            storage.save(saveEntries(1, entries(1, 1, 1)));
+            storage.save(updateWithEntries(1, entries(1, 1, 1)));
             broken[0] = true;
             HardState vote = new HardState(7, 1);
-            assertThatThrownBy(() -> storage.save(List.of(new StateUpdate(1, vote, null, List.of(), null))))
+            assertThatThrownBy(() -> storage.save(List.of(new RaftStateUpdate(1, vote, null, List.of(), null))))
                     .isInstanceOf(StorageException.class)
                     .hasMessageContaining("injected EIO");
             broken[0] = false;
@@ -297,7 +304,7 @@ class DiskHazardsTest extends DiskFixture {
     @Test
     void D9_openFailsIfDirectoryCannotBeSynced() {
         XodusLogFiles files = new XodusLogFiles(dir.resolve("env"));
-        files.setFaults(call -> {
+        files.setFaultHook(call -> {
             if (call.equals("syncDirectory")) {
                 throw new IOException("not supported");
             }
@@ -310,9 +317,9 @@ class DiskHazardsTest extends DiskFixture {
 
     @Test
     void D9_directoryIsSyncedAfterCreatingAFile() throws IOException {
-        Storage storage = open(dir);
-        storage.save(saveEntries(1, entries(1, 10, 1)));
-        resetCalls(-1);
+        Storage storage = openStorage(dir);
+        storage.save(updateWithEntries(1, entries(1, 10, 1)));
+        resetIoCallsAndFailAt(-1);
         exerciseAllIoOperations(storage);
         assertThat(lastXodusFile(dir).getFileName()).as("a second file").isNotEqualTo(Path.of("00000000000.xd"));
         assertThat(ioCalls.indexOf("syncDirectory")).isGreaterThan(ioCalls.indexOf("open"));
@@ -322,37 +329,37 @@ class DiskHazardsTest extends DiskFixture {
 
     @Test
     void D14_logStartBeyondAppliedIndexIsRejected() {
-        Storage storage = open(dir);
-        storage.save(saveEntries(1, entries(1, 20, 1)));
+        Storage storage = openStorage(dir);
+        storage.save(updateWithEntries(1, entries(1, 20, 1)));
         applyUpTo(storage, 1, 10, 1);
-        assertThatThrownBy(() -> storage.save(saveLogStart(1, 11, 1))).isInstanceOf(StorageException.class);
+        assertThatThrownBy(() -> storage.save(updateWithLogStart(1, 11, 1))).isInstanceOf(StorageException.class);
         storage.close();
-        Storage reopened = open(dir);
-        assertThat(reopened.restore(1).entries()).as("nothing was cut").hasSize(20);
+        Storage reopened = openStorage(dir);
+        assertThat(reopened.loadRaftState(1).entries()).as("nothing was cut").hasSize(20);
     }
 
     /** Simulates a power failure after a snapshot was installed but before the log recorded its new start. */
     @Test
     void D14_logEndingBeforeAppliedIndexRestartsAfterThatIndex() {
-        Storage storage = open(dir);
-        storage.save(saveEntries(1, entries(1, 20, 1)));
+        Storage storage = openStorage(dir);
+        storage.save(updateWithEntries(1, entries(1, 20, 1)));
         applyUpTo(storage, 1, 25, 2);
         storage.close();
         for (long last = 25; last < 28; last++) {
-            Storage reopened = open(dir);
-            RestoredState restored = reopened.restore(1);
+            Storage reopened = openStorage(dir);
+            RestoredState restored = reopened.loadRaftState(1);
             assertThat(restored.logStart()).isEqualTo(new LogStart(25, 2));
             assertThat(describeLog(restored)).isEqualTo(describeLog(entries(26, last, 2)));
             assertThat(restored.recovering()).isFalse();
-            reopened.save(saveEntries(1, entries(last + 1, last + 1, 2)));
+            reopened.save(updateWithEntries(1, entries(last + 1, last + 1, 2)));
             reopened.close();
         }
     }
 
     @Test
     void D15_lockedDirectoryErrorReportsOwnerPid() throws Exception {
-        open(dir);
-        assertThatThrownBy(() -> open(dir))
+        openStorage(dir);
+        assertThatThrownBy(() -> openStorage(dir))
                 .isInstanceOf(StorageException.class)
                 .hasMessage(
                         dir + " is in use by process " + ProcessHandle.current().pid());
@@ -361,18 +368,18 @@ class DiskHazardsTest extends DiskFixture {
         Process child = StorageChildProcess.start(other, output);
         try {
             await().atMost(CHILD_TIMEOUT).until(() -> Files.readString(output).startsWith("ready"));
-            assertThatThrownBy(() -> open(other))
+            assertThatThrownBy(() -> openStorage(other))
                     .isInstanceOf(StorageException.class)
                     .hasMessage(other + " is in use by process " + child.pid());
         } finally {
             child.destroyForcibly().waitFor();
         }
-        assertThat(open(other).restore(1).recovering()).isFalse();
+        assertThat(openStorage(other).loadRaftState(1).recovering()).isFalse();
     }
 
     @Test
     void D15_failedOpenReleasesTheLock() {
-        open(dir).close();
+        openStorage(dir).close();
         StorageIdentity other = new StorageIdentity("c-1", "mumbai", 2);
         assertThatThrownBy(() -> Storage.open(dir, other, CONFIG))
                 .isInstanceOf(StorageException.class)
@@ -381,19 +388,19 @@ class DiskHazardsTest extends DiskFixture {
                                 + " choose another directory");
         assertThatThrownBy(() -> Storage.open(dir, new StorageIdentity("c-2", "delhi", 1), CONFIG))
                 .hasMessageContaining("belongs to");
-        open(dir);
+        openStorage(dir);
     }
 
     @Test
     void D15_unsupportedFormatIsRejected() throws IOException {
-        open(dir).close();
+        openStorage(dir).close();
         overwriteFormatVersion(HardStateFile.FORMAT_WITH_REPLICA_IDS + 1);
-        assertThatThrownBy(() -> open(dir))
+        assertThatThrownBy(() -> openStorage(dir))
                 .isInstanceOf(StorageException.class)
                 .hasMessageContaining("format " + (HardStateFile.FORMAT_WITH_REPLICA_IDS + 1))
                 .hasMessageContaining("use the newer release");
-        overwriteFormatVersion(Format2Upgrader.FORMAT - 1);
-        assertThatThrownBy(() -> open(dir))
+        overwriteFormatVersion(FromFormat2Upgrader.FORMAT - 1);
+        assertThatThrownBy(() -> openStorage(dir))
                 .isInstanceOf(StorageException.class)
                 .hasMessageContaining("start with an empty directory");
     }
@@ -401,10 +408,10 @@ class DiskHazardsTest extends DiskFixture {
     private void overwriteFormatVersion(int format) throws IOException {
         FileMetadataStore metadataStore = new FileMetadataStore(dir, DiskFaultHook.NONE);
         for (int slot = 0; slot < 2; slot++) {
-            byte[] content = metadataStore.readSlot(slot);
+            byte[] content = metadataStore.readHardStateSlot(slot);
             if (content != null) {
                 content[3] = (byte) format;
-                metadataStore.writeSlot(slot, content);
+                metadataStore.writeHardStateSlot(slot, content);
             }
         }
         metadataStore.close();
@@ -412,22 +419,22 @@ class DiskHazardsTest extends DiskFixture {
 
     @Test
     void D15_xodusPropertiesFileIsRejected() throws IOException {
-        open(dir).close();
+        openStorage(dir).close();
         Files.writeString(dir.resolve("env/exodus.properties"), "exodus.gc.enabled=false\n");
-        assertThatThrownBy(() -> open(dir)).hasMessageContaining("exodus.properties");
+        assertThatThrownBy(() -> openStorage(dir)).hasMessageContaining("exodus.properties");
     }
 
     @Test
     void S6_slowlyReadSnapshotDoesNotExpire() {
-        Storage storage = open(dir);
-        storage.save(saveEntries(1, entries(1, 10, 1)));
+        Storage storage = openStorage(dir);
+        storage.save(updateWithEntries(1, entries(1, 10, 1)));
         storage.applyAtomically(() -> {
             for (int i = 0; i < 5; i++) {
-                storage.tables(1).table("rows").put(bytes("key" + i), bytes("value"));
+                storage.groupTables(1).table("rows").put(bytes("key" + i), bytes("value"));
             }
-            storage.tables(1).setLastApplied(10, 1);
+            storage.groupTables(1).setLastApplied(10, 1);
         });
-        var slow = storage.tables(1).openSnapshot();
+        var slow = storage.groupTables(1).openSnapshot();
         for (int chunk = 0; chunk < 5; chunk++) {
             assertThat(slow.read(1)).as("chunk " + chunk).isNotEmpty();
             storage.runMaintenance(chunk * CONFIG.snapshotIdleTimeoutMs());
@@ -437,12 +444,12 @@ class DiskHazardsTest extends DiskFixture {
 
     @Test
     void D16_idleSnapshotExpires() {
-        Storage storage = open(dir);
-        storage.save(saveEntries(1, entries(1, 10, 1)));
+        Storage storage = openStorage(dir);
+        storage.save(updateWithEntries(1, entries(1, 10, 1)));
         applyUpTo(storage, 1, 10, 1);
-        var older = storage.tables(1).openSnapshot();
+        var older = storage.groupTables(1).openSnapshot();
         storage.runMaintenance(100);
-        var fresh = storage.tables(1).openSnapshot();
+        var fresh = storage.groupTables(1).openSnapshot();
         storage.runMaintenance(100 + CONFIG.snapshotIdleTimeoutMs() - 1);
         assertThat(older.read(1)).isNotEmpty();
         storage.runMaintenance(200 + CONFIG.snapshotIdleTimeoutMs());
@@ -452,6 +459,6 @@ class DiskHazardsTest extends DiskFixture {
         assertThat(older.read(1)).isNull();
         older.close();
         fresh.close();
-        storage.save(saveEntries(1, entries(11, 11, 1)));
+        storage.save(updateWithEntries(1, entries(11, 11, 1)));
     }
 }

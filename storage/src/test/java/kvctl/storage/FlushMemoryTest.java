@@ -75,7 +75,7 @@ class FlushMemoryTest extends DiskFixture {
         switch (args[1]) {
             case "insert" -> insertScatteredKeys(dir);
             case "delete" -> deleteScatteredKeys(dir);
-            default -> cleanFileWithScatteredParents(dir);
+            default -> garbageCollectScatteredTreeNodes(dir);
         }
     }
 
@@ -103,7 +103,7 @@ class FlushMemoryTest extends DiskFixture {
                     rowsTable(storage).delete(key(i / 2, "a"));
                 }
             });
-            storage.flush();
+            storage.flushTables();
             assertThat(countRows(storage)).isEqualTo(KEYS - KEYS / STRIDE);
         }
     }
@@ -112,7 +112,7 @@ class FlushMemoryTest extends DiskFixture {
      * Makes Xodus's log cleaner process a file whose only live rows are tree nodes with parents that are each on a
      * different page of a later file.
      */
-    private static void cleanFileWithScatteredParents(Path dir) {
+    private static void garbageCollectScatteredTreeNodes(Path dir) {
         try (Storage storage = Storage.open(dir, DELHI_IDENTITY, SMALL_CACHE, LOW_DISK_SPACE)) {
             putRows(storage, KEYS / STRIDE, i -> key(i * STRIDE, ""), 1);
             putRows(storage, KEYS / STRIDE, i -> key(i * STRIDE, "/child"), 1);
@@ -123,7 +123,7 @@ class FlushMemoryTest extends DiskFixture {
             putRows(storage, KEYS / 4, i -> key(i * 4 + 1, ""), VALUE_BYTES);
             await().atMost(Duration.ofSeconds(20)).until(() -> {
                 storage.runMaintenance(0);
-                return XodusLogFiles.listFileAddresses(dir.resolve("env")).get(0) > 0;
+                return XodusLogFiles.listFileStartAddresses(dir.resolve("env")).get(0) > 0;
             });
             assertThat(countRows(storage)).isEqualTo(KEYS + KEYS / STRIDE);
         }
@@ -134,10 +134,10 @@ class FlushMemoryTest extends DiskFixture {
             byte[] key = keys.apply(i);
             storage.applyAtomically(() -> rowsTable(storage).put(key, new byte[valueBytes]));
             if (i % 1_000 == 999) {
-                storage.flush();
+                storage.flushTables();
             }
         }
-        storage.flush();
+        storage.flushTables();
     }
 
     private static byte[] key(int number, String suffix) {
@@ -145,7 +145,7 @@ class FlushMemoryTest extends DiskFixture {
     }
 
     private static GroupTables.Table rowsTable(Storage storage) {
-        return storage.tables(1).table("rows");
+        return storage.groupTables(1).table("rows");
     }
 
     private static int countRows(Storage storage) {

@@ -1,9 +1,9 @@
 package kvctl.storage;
 
 import static kvctl.storage.StorageContract.bytes;
+import static kvctl.storage.StorageContract.decodeUtf8;
 import static kvctl.storage.StorageContract.describeLog;
 import static kvctl.storage.StorageContract.entries;
-import static kvctl.storage.StorageContract.text;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
@@ -17,8 +17,8 @@ import java.util.zip.ZipEntry;
 import java.util.zip.ZipInputStream;
 import jetbrains.exodus.log.LogUtil;
 import kvctl.raft.HardState;
-import kvctl.raft.Store.LogStart;
-import kvctl.raft.Store.RestoredState;
+import kvctl.raft.RaftStore.LogStart;
+import kvctl.raft.RaftStore.RestoredState;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -48,22 +48,23 @@ class Format2UpgradeTest extends DiskFixture {
     }
 
     private void assertDataIsIntact(Path dataDir) {
-        Storage storage = open(dataDir);
-        RestoredState first = storage.restore(1);
+        Storage storage = openStorage(dataDir);
+        RestoredState first = storage.loadRaftState(1);
         assertThat(first.recovering()).isFalse();
         assertThat(first.logStart()).isEqualTo(new LogStart(LAST - 1, 1));
         assertThat(describeLog(first)).isEqualTo(describeLog(entries(LAST, LAST, 1)));
-        assertThat(storage.tables(1).lastApplied()).isEqualTo(LAST - 1);
+        assertThat(storage.groupTables(1).lastApplied()).isEqualTo(LAST - 1);
         int[] rows = {0};
-        storage.tables(1).table("rows").scan(bytes("key"), (key, value) -> {
-            rows[0] += text(key).startsWith("key") && value.length == 2_000 ? 1 : 0;
+        storage.groupTables(1).table("rows").scan(bytes("key"), (key, value) -> {
+            rows[0] += decodeUtf8(key).startsWith("key") && value.length == 2_000 ? 1 : 0;
             return true;
         });
         assertThat(rows[0]).isEqualTo(ROWS);
-        RestoredState second = storage.restore(2);
+        RestoredState second = storage.loadRaftState(2);
         assertThat(second.hardState()).isEqualTo(new HardState(7, 3));
         assertThat(describeLog(second)).isEqualTo(describeLog(entries(1, 3, 7)));
-        assertThat(text(storage.tables(2).table("rows").get(bytes("city")))).isEqualTo("Delhi");
+        assertThat(decodeUtf8(storage.groupTables(2).table("rows").get(bytes("city"))))
+                .isEqualTo("Delhi");
         storage.close();
     }
 
@@ -75,21 +76,21 @@ class Format2UpgradeTest extends DiskFixture {
     }
 
     @Test
-    void D10_staleDurableMarkCausesNoDataLoss() throws IOException {
+    void D10_staleSyncedPositionFileCausesNoDataLoss() throws IOException {
         unzipDataDirectory("cleaned.zip");
         Files.move(temp.resolve("mark.stale"), dir.resolve("mark"), StandardCopyOption.REPLACE_EXISTING);
         assertDataIsIntact(dir);
     }
 
     @Test
-    void D10_missingDurableMarkCausesNoDataLoss() throws IOException {
+    void D10_missingSyncedPositionFileCausesNoDataLoss() throws IOException {
         unzipDataDirectory("cleaned.zip");
         Files.delete(dir.resolve("mark"));
         assertDataIsIntact(dir);
     }
 
     @Test
-    void D10_tornDurableMarkCausesNoDataLoss() throws IOException {
+    void D10_tornSyncedPositionFileCausesNoDataLoss() throws IOException {
         unzipDataDirectory("cleaned.zip");
         flipBit(dir.resolve("mark"), 3);
         assertDataIsIntact(dir);

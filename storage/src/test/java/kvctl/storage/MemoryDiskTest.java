@@ -2,13 +2,13 @@ package kvctl.storage;
 
 import static kvctl.storage.StorageContract.DELHI_IDENTITY;
 import static kvctl.storage.StorageContract.bytes;
+import static kvctl.storage.StorageContract.decodeUtf8;
 import static kvctl.storage.StorageContract.describeLog;
 import static kvctl.storage.StorageContract.entries;
 import static kvctl.storage.StorageContract.entry;
-import static kvctl.storage.StorageContract.readChunks;
-import static kvctl.storage.StorageContract.saveEntries;
-import static kvctl.storage.StorageContract.saveHardState;
-import static kvctl.storage.StorageContract.text;
+import static kvctl.storage.StorageContract.readSnapshotChunks;
+import static kvctl.storage.StorageContract.updateWithEntries;
+import static kvctl.storage.StorageContract.updateWithHardState;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -18,10 +18,10 @@ import java.util.List;
 import java.util.SplittableRandom;
 import kvctl.raft.Entry;
 import kvctl.raft.HardState;
+import kvctl.raft.RaftStore.LogStart;
+import kvctl.raft.RaftStore.RaftStateUpdate;
+import kvctl.raft.RaftStore.RestoredState;
 import kvctl.raft.StateMachine;
-import kvctl.raft.Store.LogStart;
-import kvctl.raft.Store.RestoredState;
-import kvctl.raft.Store.StateUpdate;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -31,25 +31,25 @@ import org.junit.jupiter.api.Test;
 class MemoryDiskTest {
     private final MemoryDisk disk = new MemoryDisk();
 
-    private Storage open(MemoryDisk memoryDisk) {
+    private Storage openStorage(MemoryDisk memoryDisk) {
         return Storage.openSimulated(
                 memoryDisk, DELHI_IDENTITY, 1, new StorageConfig(1 << 20, 0, 1_000, 256, 512 << 10));
     }
 
-    private static void apply(Storage storage, int group, long index, long term, String value) {
+    private static void applyRowWrite(Storage storage, int group, long index, long term, String value) {
         storage.applyAtomically(() -> {
-            storage.tables(group).table("rows").put(bytes("a"), bytes(value));
-            storage.tables(group).setLastApplied(index, term);
+            storage.groupTables(group).table("rows").put(bytes("a"), bytes(value));
+            storage.groupTables(group).setLastApplied(index, term);
         });
     }
 
-    private static String get(Storage storage, int group) {
-        return text(storage.tables(group).table("rows").get(bytes("a")));
+    private static String readRowValue(Storage storage, int group) {
+        return decodeUtf8(storage.groupTables(group).table("rows").get(bytes("a")));
     }
 
     /** Corrupts the given entry in the first segment of the write-ahead log. */
     private void corruptEntry(int group, long index) {
-        WalSegments segments = disk.segments();
+        WalSegments segments = disk.walSegments();
         byte[] file = new byte[segments.segmentBytes()];
         segments.read(0, file);
         for (int at = 0; at < file.length - 40; at++) {
@@ -69,50 +69,50 @@ class MemoryDiskTest {
      */
     @Test
     void formatIsUpgradedOnlyWhenAReplicaIdIsStored() {
-        Storage storage = open(disk);
-        storage.save(List.of(new StateUpdate(1, new HardState(3, 2), null, entries(1, 10, 1), null)));
+        Storage storage = openStorage(disk);
+        storage.save(List.of(new RaftStateUpdate(1, new HardState(3, 2), null, entries(1, 10, 1), null)));
         assertThat(HardStateFile.read(disk.metadataStore()).formatVersion()).isEqualTo(HardStateFile.FORMAT);
-        storage.joinGroup(2, 77);
+        storage.createJoiningReplica(2, 77);
         storage.close();
         assertThat(HardStateFile.read(disk.metadataStore()).formatVersion())
                 .isEqualTo(HardStateFile.FORMAT_WITH_REPLICA_IDS);
-        storage = open(disk);
-        assertThat(storage.restore(1).hardState()).isEqualTo(new HardState(3, 2));
-        assertThat(storage.restore(1).replicaId()).isZero();
-        assertThat(storage.restore(2).replicaId()).isEqualTo(77);
+        storage = openStorage(disk);
+        assertThat(storage.loadRaftState(1).hardState()).isEqualTo(new HardState(3, 2));
+        assertThat(storage.loadRaftState(1).replicaId()).isZero();
+        assertThat(storage.loadRaftState(2).replicaId()).isEqualTo(77);
     }
 
     @Test
     void crashLosesUnflushedStateButNotTheLog() {
-        Storage storage = open(disk);
-        storage.save(saveEntries(1, entries(1, 10, 1)));
-        apply(storage, 1, 3, 1, "v3");
+        Storage storage = openStorage(disk);
+        storage.save(updateWithEntries(1, entries(1, 10, 1)));
+        applyRowWrite(storage, 1, 3, 1, "v3");
         disk.crash(0);
-        Storage reopened = open(disk);
-        assertThat(describeLog(reopened.restore(1))).isEqualTo(describeLog(entries(1, 10, 1)));
-        assertThat(reopened.restore(1).recovering()).isFalse();
-        assertThat(reopened.tables(1).lastApplied()).isZero();
-        assertThat(get(reopened, 1)).isNull();
-        apply(reopened, 1, 3, 1, "v3");
+        Storage reopened = openStorage(disk);
+        assertThat(describeLog(reopened.loadRaftState(1))).isEqualTo(describeLog(entries(1, 10, 1)));
+        assertThat(reopened.loadRaftState(1).recovering()).isFalse();
+        assertThat(reopened.groupTables(1).lastApplied()).isZero();
+        assertThat(readRowValue(reopened, 1)).isNull();
+        applyRowWrite(reopened, 1, 3, 1, "v3");
         reopened.runMaintenance(0);
-        apply(reopened, 1, 5, 1, "v5");
+        applyRowWrite(reopened, 1, 5, 1, "v5");
         disk.crash(disk.pendingTaskCount());
-        assertThat(open(disk).tables(1).lastApplied()).isEqualTo(3);
-        assertThat(get(open(disk), 1)).isEqualTo("v3");
+        assertThat(openStorage(disk).groupTables(1).lastApplied()).isEqualTo(3);
+        assertThat(readRowValue(openStorage(disk), 1)).isEqualTo("v3");
     }
 
     @Test
     void D10_tornWriteIsDiscardedWithoutLosingEarlierData() {
         for (int seed = 0; seed < 50; seed++) {
             MemoryDisk testDisk = new MemoryDisk();
-            Storage storage = open(testDisk);
-            storage.save(saveHardState(1, 3, 1));
-            storage.save(saveEntries(1, entries(1, 5, 1)));
-            testDisk.tearNextWrite(new SplittableRandom(seed));
-            assertThatThrownBy(() -> storage.save(saveEntries(1, entries(6, 90, 2))))
+            Storage storage = openStorage(testDisk);
+            storage.save(updateWithHardState(1, 3, 1));
+            storage.save(updateWithEntries(1, entries(1, 5, 1)));
+            testDisk.tearNextWalWrite(new SplittableRandom(seed));
+            assertThatThrownBy(() -> storage.save(updateWithEntries(1, entries(6, 90, 2))))
                     .isInstanceOf(StorageException.class);
             testDisk.crash(0);
-            RestoredState restored = open(testDisk).restore(1);
+            RestoredState restored = openStorage(testDisk).loadRaftState(1);
             assertThat(restored.recovering()).isFalse();
             assertThat(restored.hardState()).isEqualTo(new HardState(3, 1));
             assertThat(restored.entries()).hasSizeBetween(5, 90);
@@ -121,83 +121,83 @@ class MemoryDiskTest {
 
     @Test
     void D4_lossOfSyncedWritesMarksReplicaAsRecovering() {
-        Storage storage = open(disk);
-        storage.save(saveHardState(1, 1, 1));
-        storage.save(saveEntries(1, entries(1, 5, 1)));
-        storage.save(saveEntries(1, entries(6, 9, 1)));
-        assertThat(disk.crashAndLoseWrites(1)).isEqualTo(1);
-        Storage reopened = open(disk);
-        assertThat(describeLog(reopened.restore(1))).isEqualTo(describeLog(entries(1, 5, 1)));
-        assertThat(reopened.restore(1).recovering()).isTrue();
+        Storage storage = openStorage(disk);
+        storage.save(updateWithHardState(1, 1, 1));
+        storage.save(updateWithEntries(1, entries(1, 5, 1)));
+        storage.save(updateWithEntries(1, entries(6, 9, 1)));
+        assertThat(disk.crashAndLoseWalWrites(1)).isEqualTo(1);
+        Storage reopened = openStorage(disk);
+        assertThat(describeLog(reopened.loadRaftState(1))).isEqualTo(describeLog(entries(1, 5, 1)));
+        assertThat(reopened.loadRaftState(1).recovering()).isTrue();
         disk.crash(0);
-        reopened = open(disk);
-        assertThat(reopened.restore(1).recovering()).isTrue();
-        reopened.markRecovered(1);
-        assertThat(open(disk).restore(1).recovering())
+        reopened = openStorage(disk);
+        assertThat(reopened.loadRaftState(1).recovering()).isTrue();
+        reopened.markReplicaRecovered(1);
+        assertThat(openStorage(disk).loadRaftState(1).recovering())
                 .as("not before the next save")
                 .isTrue();
-        reopened = open(disk);
-        reopened.restore(1);
-        reopened.markRecovered(1);
-        reopened.save(saveEntries(1, entries(6, 6, 2)));
+        reopened = openStorage(disk);
+        reopened.loadRaftState(1);
+        reopened.markReplicaRecovered(1);
+        reopened.save(updateWithEntries(1, entries(6, 6, 2)));
         disk.crash(0);
-        assertThat(open(disk).restore(1).recovering()).isFalse();
+        assertThat(openStorage(disk).loadRaftState(1).recovering()).isFalse();
     }
 
     @Test
     void D4_voteLostFromWalIsRestoredFromHardStateFile() {
-        Storage storage = open(disk);
-        storage.save(saveHardState(1, 1, 1));
-        storage.save(saveHardState(1, 2, 3));
-        disk.crashAndLoseWrites(1);
-        assertThat(open(disk).restore(1).hardState()).isEqualTo(new HardState(2, 3));
-        assertThat(open(disk).restore(1).recovering()).isTrue();
+        Storage storage = openStorage(disk);
+        storage.save(updateWithHardState(1, 1, 1));
+        storage.save(updateWithHardState(1, 2, 3));
+        disk.crashAndLoseWalWrites(1);
+        assertThat(openStorage(disk).loadRaftState(1).hardState()).isEqualTo(new HardState(2, 3));
+        assertThat(openStorage(disk).loadRaftState(1).recovering()).isTrue();
     }
 
     /** The entries after the corrupt one are still readable, but they are dropped because a log cannot have gaps. */
     @Test
     void D5_D10_corruptUnappliedEntryMarksReplicaAsRecovering() {
-        Storage storage = open(disk);
-        storage.save(saveHardState(1, 1, 1));
+        Storage storage = openStorage(disk);
+        storage.save(updateWithHardState(1, 1, 1));
         for (int i = 1; i <= 20; i++) {
-            storage.save(saveEntries(1, entries(i, i, 1)));
+            storage.save(updateWithEntries(1, entries(i, i, 1)));
         }
-        apply(storage, 1, 5, 1, "5");
+        applyRowWrite(storage, 1, 5, 1, "5");
         storage.close();
         corruptEntry(1, 12);
         for (int pass = 0; pass < 2; pass++) {
-            Storage reopened = open(disk);
-            RestoredState restored = reopened.restore(1);
+            Storage reopened = openStorage(disk);
+            RestoredState restored = reopened.loadRaftState(1);
             assertThat(restored.recovering()).isTrue();
             assertThat(restored.hardState()).isEqualTo(new HardState(1, 1));
             assertThat(restored.logStart()).isEqualTo(new LogStart(5, 1));
             assertThat(restored.entries()).isEmpty();
-            assertThat(get(reopened, 1)).isEqualTo("5");
+            assertThat(readRowValue(reopened, 1)).isEqualTo("5");
             reopened.close();
         }
-        Storage reopened = open(disk);
-        reopened.restore(1);
-        reopened.save(saveEntries(1, entries(6, 13, 2)));
+        Storage reopened = openStorage(disk);
+        reopened.loadRaftState(1);
+        reopened.save(updateWithEntries(1, entries(6, 13, 2)));
         reopened.close();
-        assertThat(describeLog(open(disk).restore(1))).isEqualTo(describeLog(entries(6, 13, 2)));
+        assertThat(describeLog(openStorage(disk).loadRaftState(1))).isEqualTo(describeLog(entries(6, 13, 2)));
     }
 
     /** The WAL segments are small in this test, so the first ones soon become obsolete. */
     @Test
     void D5_corruptAppliedEntryCausesNoDataLoss() {
-        Storage storage = open(disk);
-        storage.save(saveHardState(1, 1, 1));
+        Storage storage = openStorage(disk);
+        storage.save(updateWithHardState(1, 1, 1));
         long last = 0;
-        while (disk.segments().fileCount() < 4) {
-            storage.save(saveEntries(1, List.of(Entry.command(++last, 1, new byte[50_000]))));
+        while (disk.walSegments().fileCount() < 4) {
+            storage.save(updateWithEntries(1, List.of(Entry.ofCommand(++last, 1, new byte[50_000]))));
             if (last > 3) {
-                apply(storage, 1, last - 3, 1, "state");
+                applyRowWrite(storage, 1, last - 3, 1, "state");
             }
             storage.runMaintenance(0);
         }
         storage.close();
         corruptEntry(1, 2);
-        RestoredState restored = open(disk).restore(1);
+        RestoredState restored = openStorage(disk).loadRaftState(1);
         assertThat(restored.recovering()).isFalse();
         assertThat(restored.logStart().index()).isBetween(2L, last - 3);
         assertThat(restored.logStart().index() + restored.entries().size()).isEqualTo(last);
@@ -207,21 +207,21 @@ class MemoryDiskTest {
     void D8_failedWriteOrSyncIsFatal() {
         for (boolean write : new boolean[] {true, false}) {
             MemoryDisk testDisk = new MemoryDisk();
-            Storage storage = open(testDisk);
-            storage.save(saveEntries(1, entries(1, 1, 1)));
+            Storage storage = openStorage(testDisk);
+            storage.save(updateWithEntries(1, entries(1, 1, 1)));
             if (write) {
                 testDisk.failNthWrite(2);
             } else {
                 testDisk.failNthSync(2);
             }
-            storage.save(saveEntries(1, entries(2, 2, 1)));
-            assertThatThrownBy(() -> storage.save(saveEntries(1, entries(3, 3, 1))))
+            storage.save(updateWithEntries(1, entries(2, 2, 1)));
+            assertThatThrownBy(() -> storage.save(updateWithEntries(1, entries(3, 3, 1))))
                     .isInstanceOf(StorageException.class);
             long syncs = testDisk.syncCount();
             assertThatThrownBy(() -> storage.save(List.of())).isInstanceOf(StorageException.class);
             assertThat(testDisk.syncCount()).isEqualTo(syncs);
             testDisk.crash(0);
-            assertThat(open(testDisk).restore(1).entries()).hasSize(write ? 2 : 3);
+            assertThat(openStorage(testDisk).loadRaftState(1).entries()).hasSize(write ? 2 : 3);
         }
     }
 
@@ -231,39 +231,40 @@ class MemoryDiskTest {
      */
     @Test
     void S12_uncommittedEntriesDoNotPinTheWholeWal() {
-        Storage storage = open(disk);
-        storage.save(saveHardState(1, 1, 1));
-        storage.save(saveEntries(1, entries(1, 3, 1)));
+        Storage storage = openStorage(disk);
+        storage.save(updateWithHardState(1, 1, 1));
+        storage.save(updateWithEntries(1, entries(1, 3, 1)));
         for (int i = 1; i <= 400; i++) {
-            storage.save(saveEntries(2, List.of(Entry.command(i, 1, new byte[50_000]))));
-            apply(storage, 2, i, 1, "state");
+            storage.save(updateWithEntries(2, List.of(Entry.ofCommand(i, 1, new byte[50_000]))));
+            applyRowWrite(storage, 2, i, 1, "state");
             storage.runMaintenance(i);
         }
-        assertThat(disk.segments().fileCount()).isLessThan(16);
+        assertThat(disk.walSegments().fileCount()).isLessThan(16);
         disk.crash(0);
-        Storage reopened = open(disk);
-        assertThat(describeLog(reopened.restore(1))).isEqualTo(describeLog(entries(1, 3, 1)));
-        assertThat(reopened.restore(1).recovering()).isFalse();
-        RestoredState other = reopened.restore(2);
+        Storage reopened = openStorage(disk);
+        assertThat(describeLog(reopened.loadRaftState(1))).isEqualTo(describeLog(entries(1, 3, 1)));
+        assertThat(reopened.loadRaftState(1).recovering()).isFalse();
+        RestoredState other = reopened.loadRaftState(2);
         assertThat(other.recovering()).isFalse();
         assertThat(other.logStart().index() + other.entries().size()).isEqualTo(400);
     }
 
     @Test
     void D17_failedMultiGroupSavePersistsNothing() {
-        Storage storage = open(disk);
-        List<StateUpdate> first = new ArrayList<>();
-        List<StateUpdate> second = new ArrayList<>();
+        Storage storage = openStorage(disk);
+        List<RaftStateUpdate> first = new ArrayList<>();
+        List<RaftStateUpdate> second = new ArrayList<>();
         for (int group = 1; group <= 5; group++) {
-            first.add(new StateUpdate(group, new HardState(1, 1), null, entries(1, 5, 1), null));
-            second.add(new StateUpdate(group, new HardState(2, group), null, entries(group == 3 ? 9 : 6, 9, 2), null));
+            first.add(new RaftStateUpdate(group, new HardState(1, 1), null, entries(1, 5, 1), null));
+            second.add(
+                    new RaftStateUpdate(group, new HardState(2, group), null, entries(group == 3 ? 9 : 6, 9, 2), null));
         }
         storage.save(first);
         assertThatThrownBy(() -> storage.save(second)).isInstanceOf(StorageException.class);
         disk.crash(1);
-        Storage reopened = open(disk);
+        Storage reopened = openStorage(disk);
         for (int group = 1; group <= 5; group++) {
-            RestoredState restored = reopened.restore(group);
+            RestoredState restored = reopened.loadRaftState(group);
             assertThat(describeLog(restored)).isEqualTo(describeLog(entries(1, 5, 1)));
             assertThat(restored.hardState()).isEqualTo(new HardState(1, 1));
             assertThat(restored.recovering()).isFalse();
@@ -271,7 +272,7 @@ class MemoryDiskTest {
     }
 
     /** Runs maintenance until all applied changes are on the disk. */
-    private static void flush(Storage storage) {
+    private static void flushTables(Storage storage) {
         for (int i = 0; i < 6; i++) {
             storage.runMaintenance(0);
         }
@@ -283,44 +284,44 @@ class MemoryDiskTest {
      */
     @Test
     void D2_S12_crashWhileRewritingEntriesLosesNoneOfThem() {
-        Storage storage = open(disk);
-        storage.save(saveHardState(1, 1, 1));
-        storage.save(saveEntries(1, entries(1, 4, 1)));
-        apply(storage, 1, 4, 1, "state");
-        flush(storage);
+        Storage storage = openStorage(disk);
+        storage.save(updateWithHardState(1, 1, 1));
+        storage.save(updateWithEntries(1, entries(1, 4, 1)));
+        applyRowWrite(storage, 1, 4, 1, "state");
+        flushTables(storage);
         for (int i = 5; i <= 9; i++) {
-            storage.save(saveEntries(1, List.of(Entry.command(i, 1, new byte[150_000]))));
+            storage.save(updateWithEntries(1, List.of(Entry.ofCommand(i, 1, new byte[150_000]))));
         }
         for (int i = 1; i <= 200; i++) {
-            storage.save(saveEntries(2, List.of(Entry.command(i, 1, new byte[50_000]))));
-            apply(storage, 2, i, 1, "state");
+            storage.save(updateWithEntries(2, List.of(Entry.ofCommand(i, 1, new byte[50_000]))));
+            applyRowWrite(storage, 2, i, 1, "state");
             storage.runMaintenance(i);
             if (i % 10 == 0) {
                 disk.crash(i % 3);
-                storage = open(disk);
-                RestoredState restored = storage.restore(1);
-                assertThat(storage.restore(2).recovering()).isFalse();
+                storage = openStorage(disk);
+                RestoredState restored = storage.loadRaftState(1);
+                assertThat(storage.loadRaftState(2).recovering()).isFalse();
                 assertThat(restored.recovering()).isFalse();
                 assertThat(restored.logStart().index() + restored.entries().size())
                         .as("after " + i)
                         .isEqualTo(9);
-                apply(storage, 2, i, 1, "again");
+                applyRowWrite(storage, 2, i, 1, "again");
             }
         }
-        assertThat(disk.segments().fileCount()).isLessThan(14);
+        assertThat(disk.walSegments().fileCount()).isLessThan(14);
     }
 
     private static List<byte[]> createSnapshotChunks() {
         Storage source = Storage.openSimulated(new MemoryDisk(), DELHI_IDENTITY, 1, StorageConfig.DEFAULT);
-        source.save(saveEntries(1, entries(1, 50, 4)));
+        source.save(updateWithEntries(1, entries(1, 50, 4)));
         source.applyAtomically(() -> {
             for (int i = 0; i < 100; i++) {
-                source.tables(1).table("rows").put(bytes("key" + i), bytes("value" + i));
+                source.groupTables(1).table("rows").put(bytes("key" + i), bytes("value" + i));
             }
-            source.tables(1).table("rows").put(bytes("a"), bytes("new"));
-            source.tables(1).setLastApplied(50, 4);
+            source.groupTables(1).table("rows").put(bytes("a"), bytes("new"));
+            source.groupTables(1).setLastApplied(50, 4);
         });
-        return readChunks(source.tables(1).openSnapshot(), 200);
+        return readSnapshotChunks(source.groupTables(1).openSnapshot(), 200);
     }
 
     @Test
@@ -330,15 +331,16 @@ class MemoryDiskTest {
         boolean seenNew = false;
         for (int write = 1; write <= chunks.size() + 8; write++) {
             MemoryDisk testDisk = new MemoryDisk();
-            Storage storage = open(testDisk);
-            storage.save(saveEntries(1, entries(1, 10, 1)));
-            apply(storage, 1, 10, 1, "old");
-            flush(storage);
+            Storage storage = openStorage(testDisk);
+            storage.save(updateWithEntries(1, entries(1, 10, 1)));
+            applyRowWrite(storage, 1, 10, 1, "old");
+            flushTables(storage);
             testDisk.failNthWrite(write);
             try {
-                StateMachine.SnapshotSink sink = storage.tables(1).receiveSnapshot(50, 4);
+                StateMachine.SnapshotSink sink = storage.groupTables(1).startReceivingSnapshot(50, 4);
                 chunks.forEach(sink::write);
-                storage.save(List.of(new StateUpdate(1, new HardState(4, 0), new LogStart(50, 4), List.of(), sink)));
+                storage.save(
+                        List.of(new RaftStateUpdate(1, new HardState(4, 0), new LogStart(50, 4), List.of(), sink)));
                 for (int i = 0; i < 7; i++) {
                     storage.runMaintenance(i);
                 }
@@ -346,16 +348,16 @@ class MemoryDiskTest {
                 // Expected: the test injected this failure.
             }
             testDisk.crash(testDisk.pendingTaskCount() * (write % 2));
-            Storage reopened = open(testDisk);
-            RestoredState restored = reopened.restore(1);
-            boolean isNew = "new".equals(get(reopened, 1));
+            Storage reopened = openStorage(testDisk);
+            RestoredState restored = reopened.loadRaftState(1);
+            boolean isNew = "new".equals(readRowValue(reopened, 1));
             seenNew |= isNew;
             seenOld |= !isNew;
-            assertThat(get(reopened, 1)).isEqualTo(isNew ? "new" : "old");
-            assertThat(reopened.tables(1).lastApplied()).isEqualTo(isNew ? 50 : 10);
+            assertThat(readRowValue(reopened, 1)).isEqualTo(isNew ? "new" : "old");
+            assertThat(reopened.groupTables(1).lastApplied()).isEqualTo(isNew ? 50 : 10);
             assertThat(restored.logStart().index() + restored.entries().size()).isEqualTo(isNew ? 50 : 10);
             int[] rows = {0};
-            reopened.tables(1).table("rows").scan(new byte[0], (key, value) -> ++rows[0] > 0);
+            reopened.groupTables(1).table("rows").scan(new byte[0], (key, value) -> ++rows[0] > 0);
             assertThat(rows[0]).isEqualTo(isNew ? 101 : 1);
         }
         assertThat(seenOld && seenNew).isTrue();
@@ -364,39 +366,39 @@ class MemoryDiskTest {
     @Test
     void S5_partialSnapshotIsDeletedAfterRestart() {
         List<byte[]> chunks = createSnapshotChunks();
-        Storage storage = open(disk);
-        storage.save(saveEntries(1, entries(1, 10, 1)));
-        apply(storage, 1, 10, 1, "old");
-        flush(storage);
-        long before = storage.usage().bytes();
-        StateMachine.SnapshotSink sink = storage.tables(1).receiveSnapshot(50, 4);
+        Storage storage = openStorage(disk);
+        storage.save(updateWithEntries(1, entries(1, 10, 1)));
+        applyRowWrite(storage, 1, 10, 1, "old");
+        flushTables(storage);
+        long before = storage.diskUsage().bytes();
+        StateMachine.SnapshotSink sink = storage.groupTables(1).startReceivingSnapshot(50, 4);
         chunks.subList(0, 5).forEach(sink::write);
-        flush(storage);
-        assertThat(storage.usage().bytes()).isGreaterThan(before);
+        flushTables(storage);
+        assertThat(storage.diskUsage().bytes()).isGreaterThan(before);
         disk.crash(100);
-        Storage reopened = open(disk);
-        flush(reopened);
-        assertThat(reopened.usage().bytes()).isEqualTo(before);
-        StateMachine.SnapshotSink aborted = reopened.tables(1).receiveSnapshot(50, 4);
+        Storage reopened = openStorage(disk);
+        flushTables(reopened);
+        assertThat(reopened.diskUsage().bytes()).isEqualTo(before);
+        StateMachine.SnapshotSink aborted = reopened.groupTables(1).startReceivingSnapshot(50, 4);
         aborted.write(chunks.get(0));
         aborted.abort();
-        flush(reopened);
-        assertThat(reopened.usage().bytes()).isEqualTo(before);
+        flushTables(reopened);
+        assertThat(reopened.diskUsage().bytes()).isEqualTo(before);
     }
 
     @Test
     void S5_abortedSnapshotTransfersDoNotAccumulate() {
         List<byte[]> chunks = createSnapshotChunks();
         Storage storage = Storage.openSimulated(disk, DELHI_IDENTITY, 1, new StorageConfig(1 << 20, 0, 1, 1, 6 << 20));
-        long before = storage.usage().bytes();
+        long before = storage.diskUsage().bytes();
         long bytesPerTransfer = 0;
         for (int transfer = 1; transfer <= 20; transfer++) {
-            StateMachine.SnapshotSink sink = storage.tables(1).receiveSnapshot(50, 4);
+            StateMachine.SnapshotSink sink = storage.groupTables(1).startReceivingSnapshot(50, 4);
             chunks.forEach(sink::write);
             sink.abort();
-            flush(storage);
-            bytesPerTransfer = transfer == 1 ? storage.usage().bytes() - before : bytesPerTransfer;
-            assertThat(storage.usage().bytes() - before).isLessThanOrEqualTo(2 * bytesPerTransfer);
+            flushTables(storage);
+            bytesPerTransfer = transfer == 1 ? storage.diskUsage().bytes() - before : bytesPerTransfer;
+            assertThat(storage.diskUsage().bytes() - before).isLessThanOrEqualTo(2 * bytesPerTransfer);
         }
     }
 
@@ -406,21 +408,21 @@ class MemoryDiskTest {
      */
     @Test
     void largeRowsOfADroppedTableAreDeletedAFewAtATime() {
-        Storage storage = open(disk);
-        long before = storage.usage().bytes();
+        Storage storage = openStorage(disk);
+        long before = storage.diskUsage().bytes();
         // The simulated disk stores the array by reference, so a hundred rows use no extra memory.
         byte[] large = new byte[1 << 20];
         storage.applyAtomically(() -> {
             for (int i = 0; i < 100; i++) {
-                storage.tables(1).table("rows").put(bytes("key" + i), large);
+                storage.groupTables(1).table("rows").put(bytes("key" + i), large);
             }
         });
-        flush(storage);
-        long remainingBytes = storage.usage().bytes();
+        flushTables(storage);
+        long remainingBytes = storage.diskUsage().bytes();
         storage.removeGroup(1);
         for (int i = 0; i < 100 && remainingBytes > before; i++) {
             storage.runMaintenance(i);
-            long now = storage.usage().bytes();
+            long now = storage.diskUsage().bytes();
             assertThat(remainingBytes - now).isBetween(0L, TableGarbageCollector.MAX_BATCH_BYTES + large.length);
             remainingBytes = now;
         }
@@ -430,8 +432,8 @@ class MemoryDiskTest {
     @Test
     void S10_outOfOrderOrCorruptSnapshotChunksAreRejected() {
         List<byte[]> chunks = createSnapshotChunks();
-        Storage storage = open(disk);
-        StateMachine.SnapshotSink sink = storage.tables(1).receiveSnapshot(50, 4);
+        Storage storage = openStorage(disk);
+        StateMachine.SnapshotSink sink = storage.groupTables(1).startReceivingSnapshot(50, 4);
         sink.write(chunks.get(0));
         assertThatThrownBy(() -> sink.write(chunks.get(2))).isInstanceOf(StorageException.class);
         byte[] damaged = chunks.get(1).clone();
@@ -450,42 +452,42 @@ class MemoryDiskTest {
         for (long seed = 1; seed <= 50; seed++) {
             SplittableRandom random = new SplittableRandom(seed);
             MemoryDisk testDisk = new MemoryDisk();
-            Storage storage = open(testDisk);
+            Storage storage = openStorage(testDisk);
             List<Entry> saved = new ArrayList<>();
             List<String> states = new ArrayList<>(List.of(describeState(storage)));
             for (int step = 1; step < 200; step++) {
-                int applied = (int) storage.tables(1).lastApplied();
+                int applied = (int) storage.groupTables(1).lastApplied();
                 int action = random.nextInt(10);
                 if (action < 4) {
                     int from = applied + random.nextInt(saved.size() - applied + 1);
                     saved.subList(from, saved.size()).clear();
                     byte[] command = new byte[random.nextInt(60_000)];
-                    List<Entry> more = List.of(Entry.command(from + 1, step, command), entry(from + 2, step));
+                    List<Entry> more = List.of(Entry.ofCommand(from + 1, step, command), entry(from + 2, step));
                     saved.addAll(more);
                     HardState hardState = new HardState(step, random.nextInt(3));
-                    storage.save(List.of(new StateUpdate(1, hardState, null, more, null)));
+                    storage.save(List.of(new RaftStateUpdate(1, hardState, null, more, null)));
                 } else if (action < 7 && saved.size() > applied) {
                     int to = applied + 1 + random.nextInt(saved.size() - applied);
-                    apply(storage, 1, to, saved.get(to - 1).term(), seed + ":" + step);
+                    applyRowWrite(storage, 1, to, saved.get(to - 1).term(), seed + ":" + step);
                     states.add(describeState(storage));
                 } else if (action < 9) {
                     storage.runMaintenance(step);
                 } else {
                     testDisk.crash(random.nextInt(testDisk.pendingTaskCount() + 1));
-                    storage = open(testDisk);
-                    RestoredState restored = storage.restore(1);
+                    storage = openStorage(testDisk);
+                    RestoredState restored = storage.loadRaftState(1);
                     int start = (int) restored.logStart().index();
                     assertThat(restored.recovering()).as("seed " + seed).isFalse();
                     assertThat(describeLog(restored)).isEqualTo(describeLog(saved.subList(start, saved.size())));
                     assertThat(states).as("seed " + seed).contains(describeState(storage));
                     assertThat((long) start)
-                            .isLessThanOrEqualTo(storage.tables(1).lastApplied());
+                            .isLessThanOrEqualTo(storage.groupTables(1).lastApplied());
                 }
             }
         }
     }
 
     private static String describeState(Storage storage) {
-        return storage.tables(1).lastApplied() + " " + get(storage, 1);
+        return storage.groupTables(1).lastApplied() + " " + readRowValue(storage, 1);
     }
 }

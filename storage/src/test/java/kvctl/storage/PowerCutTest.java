@@ -19,8 +19,8 @@ import java.util.TreeMap;
 import java.util.stream.Stream;
 import kvctl.raft.Entry;
 import kvctl.raft.HardState;
-import kvctl.raft.Store.RestoredState;
-import kvctl.raft.Store.StateUpdate;
+import kvctl.raft.RaftStore.RaftStateUpdate;
+import kvctl.raft.RaftStore.RestoredState;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -54,7 +54,7 @@ class PowerCutTest {
     private List<Entry> log;
 
     /** The save that is in flight, or null between saves. */
-    private StateUpdate inFlightSave;
+    private RaftStateUpdate inFlightSave;
 
     private HardState hardState;
 
@@ -76,18 +76,19 @@ class PowerCutTest {
     private void runWorkload(int targetStates) {
         try (Storage storage = Storage.open(dir, DELHI_IDENTITY, CONFIG, new PowerFailureInjector())) {
             storage.save(
-                    List.of(new StateUpdate(2, new HardState(3, 1), null, StorageContract.entries(1, 3, 3), null)));
+                    List.of(new RaftStateUpdate(2, new HardState(3, 1), null, StorageContract.entries(1, 3, 3), null)));
             while (checkedStates < targetStates) {
-                int applied = (int) storage.tables(1).lastApplied();
+                int applied = (int) storage.groupTables(1).lastApplied();
                 int action = random.nextInt(10);
                 if (action < 6) {
                     saveRandomEntries(storage, applied);
                 } else if (action < 9 && log.size() > applied) {
                     int to = applied + 1 + random.nextInt(log.size() - applied);
                     storage.applyAtomically(() -> {
-                        storage.tables(1).table("rows").put(bytes("key" + random.nextInt(20)), randomBytes(5_000));
-                        storage.tables(1).table("rows").put(bytes("last"), RecordCodec.encodeIndexKey(to));
-                        storage.tables(1).setLastApplied(to, log.get(to - 1).term());
+                        storage.groupTables(1).table("rows").put(bytes("key" + random.nextInt(20)), randomBytes(5_000));
+                        storage.groupTables(1).table("rows").put(bytes("last"), RecordCodec.encodeLogIndexKey(to));
+                        storage.groupTables(1)
+                                .setLastApplied(to, log.get(to - 1).term());
                     });
                 } else {
                     storage.runMaintenance(0);
@@ -103,25 +104,25 @@ class PowerCutTest {
         HardState next = replaces ? new HardState(term, random.nextInt(3)) : null;
         List<Entry> entries = new ArrayList<>();
         for (int i = 1; i <= 1 + random.nextInt(3); i++) {
-            entries.add(Entry.command(from + i, term, randomBytes(random.nextInt(10) == 0 ? 60_000 : 2_000)));
+            entries.add(Entry.ofCommand(from + i, term, randomBytes(random.nextInt(10) == 0 ? 60_000 : 2_000)));
         }
-        StateUpdate save = new StateUpdate(1, next, null, entries, null);
+        RaftStateUpdate save = new RaftStateUpdate(1, next, null, entries, null);
         setInFlightSave(save);
         storage.save(List.of(save));
         recordAcknowledgedSave(save);
     }
 
-    private synchronized void setInFlightSave(StateUpdate save) {
+    private synchronized void setInFlightSave(RaftStateUpdate save) {
         inFlightSave = save;
     }
 
-    private synchronized void recordAcknowledgedSave(StateUpdate save) {
+    private synchronized void recordAcknowledgedSave(RaftStateUpdate save) {
         log = expectedLogAfterSave(save, save.entries().size());
         hardState = save.hardState() == null ? hardState : save.hardState();
         inFlightSave = null;
     }
 
-    private List<Entry> expectedLogAfterSave(StateUpdate save, int entryCount) {
+    private List<Entry> expectedLogAfterSave(RaftStateUpdate save, int entryCount) {
         List<Entry> result =
                 new ArrayList<>(log.subList(0, (int) save.entries().get(0).index() - 1));
         result.addAll(save.entries().subList(0, entryCount));
@@ -262,9 +263,9 @@ class PowerCutTest {
     private void assertNothingIsLost(String call, Path crashImage) throws IOException {
         String description = "%s, state %d, during %s".formatted(dir.getFileName(), checkedStates, call);
         try (Storage storage = Storage.open(crashImage, DELHI_IDENTITY, CONFIG)) {
-            RestoredState restored = storage.restore(1);
+            RestoredState restored = storage.loadRaftState(1);
             assertThat(restored.recovering()).as(description).isFalse();
-            assertThat(storage.restore(2).recovering()).as(description).isFalse();
+            assertThat(storage.loadRaftState(2).recovering()).as(description).isFalse();
             int start = (int) restored.logStart().index();
             List<List<Entry>> possible = new ArrayList<>(List.of(log));
             for (int entryCount = 1;
@@ -282,9 +283,9 @@ class PowerCutTest {
                             inFlightSave == null || inFlightSave.hardState() == null
                                     ? hardState
                                     : inFlightSave.hardState());
-            long applied = storage.tables(1).lastApplied();
-            byte[] last = storage.tables(1).table("rows").get(bytes("last"));
-            assertThat(last == null ? 0 : RecordCodec.decodeIndexKey(last))
+            long applied = storage.groupTables(1).lastApplied();
+            byte[] last = storage.groupTables(1).table("rows").get(bytes("last"));
+            assertThat(last == null ? 0 : RecordCodec.decodeLogIndexKey(last))
                     .as(description)
                     .isEqualTo(applied);
             assertThat(applied)

@@ -17,7 +17,7 @@ class SpaceReclamationTest extends DiskFixture {
     private Storage storage;
 
     private long usedBytes() {
-        return XodusLogFiles.listFileAddresses(dir.resolve("env")).size() * (long) XodusLogFiles.FILE_BYTES;
+        return XodusLogFiles.listFileStartAddresses(dir.resolve("env")).size() * (long) XodusLogFiles.FILE_BYTES;
     }
 
     private void openStorage() {
@@ -37,7 +37,7 @@ class SpaceReclamationTest extends DiskFixture {
         for (int first = from; first < to; first += 100) {
             int batch = first;
             storage.applyAtomically(() -> {
-                GroupTables.Table rows = storage.tables(1).table("rows");
+                GroupTables.Table rows = storage.groupTables(1).table("rows");
                 for (int i = batch; i < batch + 100; i++) {
                     if (delete) {
                         rows.delete(bytes("key" + i));
@@ -47,7 +47,7 @@ class SpaceReclamationTest extends DiskFixture {
                 }
             });
         }
-        flush(storage);
+        flushTables(storage);
     }
 
     private void awaitUsedBytesBelow(long bytes) {
@@ -66,7 +66,7 @@ class SpaceReclamationTest extends DiskFixture {
         long peakBytes = usedBytes();
         assertThat(peakBytes).isGreaterThan((long) ROWS * ROW_BYTES);
         putOrDeleteRows(0, ROWS / 3, true);
-        assertThat(storage.tables(1).table("rows").get(bytes("key" + (ROWS - 1))))
+        assertThat(storage.groupTables(1).table("rows").get(bytes("key" + (ROWS - 1))))
                 .isNotNull(); // Leaves a read transaction open, as on an idle node.
         awaitUsedBytesBelow(peakBytes * 3 / 4);
     }
@@ -76,7 +76,7 @@ class SpaceReclamationTest extends DiskFixture {
         openStorage();
         putOrDeleteRows(0, ROWS, false);
         storage.runMaintenance(0);
-        var snapshot = storage.tables(1).openSnapshot();
+        var snapshot = storage.groupTables(1).openSnapshot();
         putOrDeleteRows(0, ROWS / 2, true);
         long peakBytes = usedBytes();
         storage.runMaintenance(0);
@@ -94,7 +94,7 @@ class SpaceReclamationTest extends DiskFixture {
         storage.close();
         openStorage();
         awaitUsedBytesBelow(peakBytes * 3 / 4);
-        assertThat(storage.tables(1).table("rows").get(bytes("key" + (ROWS - 1))))
+        assertThat(storage.groupTables(1).table("rows").get(bytes("key" + (ROWS - 1))))
                 .hasSize(ROW_BYTES);
     }
 }

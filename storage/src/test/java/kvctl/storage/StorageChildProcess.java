@@ -4,7 +4,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import kvctl.raft.Store.StateUpdate;
+import kvctl.raft.RaftStore.RaftStateUpdate;
 
 /**
  * A child process that holds a storage open, for tests that need another process to lock a directory or to be killed.
@@ -19,14 +19,16 @@ final class StorageChildProcess {
         parentWatcher.start();
         Storage storage = Storage.open(Path.of(args[0]), StorageContract.DELHI_IDENTITY, StorageConfig.DEFAULT);
         System.out.println("ready");
-        long last = storage.restore(1).entries().size();
+        long last = storage.loadRaftState(1).entries().size();
         for (long index = last + 1; true; index++) {
             long applied = index;
-            storage.save(List.of(new StateUpdate(1, null, null, StorageContract.entries(index, index, 1), null)));
+            storage.save(List.of(new RaftStateUpdate(1, null, null, StorageContract.entries(index, index, 1), null)));
             System.out.println(index);
             storage.applyAtomically(() -> {
-                storage.tables(1).table("rows").put(StorageContract.bytes("last"), RecordCodec.encodeIndexKey(applied));
-                storage.tables(1).setLastApplied(applied, 1);
+                storage.groupTables(1)
+                        .table("rows")
+                        .put(StorageContract.bytes("last"), RecordCodec.encodeLogIndexKey(applied));
+                storage.groupTables(1).setLastApplied(applied, 1);
             });
         }
     }

@@ -8,8 +8,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
 import kvctl.raft.Entry;
-import kvctl.raft.Store.LogStart;
-import kvctl.raft.Store.StateUpdate;
+import kvctl.raft.RaftStore.LogStart;
+import kvctl.raft.RaftStore.RaftStateUpdate;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -28,8 +28,8 @@ class ThroughputTest {
     @Test
     void measuresEntriesPerSecond() {
         for (int batch : new int[] {1, 64, 256}) {
-            measure(batch, false);
-            measure(batch, true);
+            measureAndPrintThroughput(batch, false);
+            measureAndPrintThroughput(batch, true);
         }
     }
 
@@ -37,11 +37,11 @@ class ThroughputTest {
      * Measures and prints the throughput for one batch size. Each iteration durably saves a batch of 150-byte entries
      * and, if {@code withApply} is set, applies them as rows with 112-byte values.
      */
-    private void measure(int batch, boolean withApply) {
+    private void measureAndPrintThroughput(int batch, boolean withApply) {
         Path data = dir.resolve("data-" + batch + withApply);
         try (Storage storage = Storage.open(data, new StorageIdentity("c", "n", 1), StorageConfig.DEFAULT)) {
             SplittableRandom random = new SplittableRandom(1);
-            GroupTables tables = storage.tables(1);
+            GroupTables tables = storage.groupTables(1);
             GroupTables.Table rows = tables.table("rows");
             byte[] command = new byte[150];
             long index = 0;
@@ -51,14 +51,14 @@ class ThroughputTest {
             while (System.nanoTime() - start < RUN_DURATION_NS) {
                 List<Entry> entries = new ArrayList<>(batch);
                 for (int i = 0; i < batch; i++) {
-                    entries.add(Entry.command(++index, 1, command));
+                    entries.add(Entry.ofCommand(++index, 1, command));
                 }
                 LogStart newStart = null;
                 if (withApply && index - compactedIndex > 20_000) {
                     compactedIndex = index - 10_000;
                     newStart = new LogStart(compactedIndex, 1);
                 }
-                storage.save(List.of(new StateUpdate(1, null, newStart, entries, null)));
+                storage.save(List.of(new RaftStateUpdate(1, null, newStart, entries, null)));
                 if (withApply) {
                     long last = index;
                     storage.applyAtomically(() -> {
@@ -81,7 +81,7 @@ class ThroughputTest {
                     withApply ? " with apply" : "",
                     index / seconds,
                     iterations / seconds,
-                    storage.usage().bytes() >> 20);
+                    storage.diskUsage().bytes() >> 20);
         }
     }
 }

@@ -80,11 +80,11 @@ class TransactionSpillTest extends DiskFixture {
                         int table = random.nextInt(model.size());
                         String key = Integer.toString(random.nextInt(2_000), 3);
                         if (random.nextInt(3) == 0) {
-                            storage.tables(1).table("t" + table).delete(bytes(key));
+                            storage.groupTables(1).table("t" + table).delete(bytes(key));
                             model.get(table).remove(key);
                         } else {
                             String value = Integer.toString(i).repeat(random.nextInt(20));
-                            storage.tables(1).table("t" + table).put(bytes(key), bytes(value));
+                            storage.groupTables(1).table("t" + table).put(bytes(key), bytes(value));
                             model.get(table).put(key, value);
                         }
                     }
@@ -99,10 +99,10 @@ class TransactionSpillTest extends DiskFixture {
         Arrays.fill(value, (byte) generation);
         storage.applyAtomically(() -> {
             for (int i = 0; i < ROWS; i++) {
-                storage.tables(1).table("rows").put(bytes("key" + i), value);
+                storage.groupTables(1).table("rows").put(bytes("key" + i), value);
             }
         });
-        storage.flush();
+        storage.flushTables();
     }
 
     /**
@@ -119,7 +119,7 @@ class TransactionSpillTest extends DiskFixture {
 
     private static Map<String, String> readTable(Storage storage, String table) {
         Map<String, String> rows = new TreeMap<>();
-        storage.tables(1).table(table).scan(new byte[0], (key, value) -> {
+        storage.groupTables(1).table(table).scan(new byte[0], (key, value) -> {
             rows.put(new String(key, StandardCharsets.UTF_8), new String(value, StandardCharsets.UTF_8));
             return true;
         });

@@ -2,9 +2,9 @@ package kvctl.storage;
 
 import static kvctl.storage.StorageContract.DELHI_IDENTITY;
 import static kvctl.storage.StorageContract.bytes;
+import static kvctl.storage.StorageContract.decodeUtf8;
 import static kvctl.storage.StorageContract.entries;
-import static kvctl.storage.StorageContract.saveEntries;
-import static kvctl.storage.StorageContract.text;
+import static kvctl.storage.StorageContract.updateWithEntries;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -13,8 +13,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import kvctl.raft.HardState;
-import kvctl.raft.Store.RestoredState;
-import kvctl.raft.Store.StateUpdate;
+import kvctl.raft.RaftStore.RaftStateUpdate;
+import kvctl.raft.RaftStore.RestoredState;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -31,7 +31,7 @@ class VolatileStorageTest {
 
     private Storage storage;
 
-    private Storage open() {
+    private Storage openStorage() {
         if (storage != null) {
             storage.close();
         }
@@ -46,28 +46,32 @@ class VolatileStorageTest {
 
     @Test
     void D4_onlyHardStateAndMetadataSurviveRestart() {
-        long incarnation = open().incarnation();
-        assertThat(storage.restore(1)).as("a new replica votes").isEqualTo(RestoredState.EMPTY);
+        long incarnation = openStorage().incarnation();
+        assertThat(storage.loadRaftState(1)).as("a new replica votes").isEqualTo(RestoredState.EMPTY);
         storage.save(List.of(
-                new StateUpdate(1, new HardState(3, 2), null, entries(1, 5, 3), null),
-                new StateUpdate(2, new HardState(1, 1), null, List.of(), null)));
-        put("a", "1");
-        storage.metadata().put("map", bytes("news"));
+                new RaftStateUpdate(1, new HardState(3, 2), null, entries(1, 5, 3), null),
+                new RaftStateUpdate(2, new HardState(1, 1), null, List.of(), null)));
+        putRow("a", "1");
+        storage.nodeMetadata().put("map", bytes("news"));
         for (int start = 1; start <= 3; start++) {
-            open();
+            openStorage();
             assertThat(storage.incarnation()).isEqualTo(incarnation);
-            assertThat(text(storage.metadata().get("map"))).isEqualTo("news");
+            assertThat(decodeUtf8(storage.nodeMetadata().get("map"))).isEqualTo("news");
             assertThat(storage.groupIds()).containsExactly(1, 2);
-            RestoredState restored = storage.restore(1);
+            RestoredState restored = storage.loadRaftState(1);
             assertThat(restored.hardState()).isEqualTo(new HardState(3, 2));
             assertThat(restored.entries()).isEmpty();
             assertThat(restored.recovering()).isTrue();
-            assertThat(storage.restore(2).recovering()).isTrue();
-            assertThat(storage.restore(3).recovering()).as("never promised").isFalse();
-            assertThat(storage.tables(1).table("rows").get(bytes("a"))).isNull();
-            storage.markRecovered(1);
-            storage.save(saveEntries(1, entries(1, 5, 3)));
-            assertThat(storage.isRecovering(1)).as("until the next start").isFalse();
+            assertThat(storage.loadRaftState(2).recovering()).isTrue();
+            assertThat(storage.loadRaftState(3).recovering())
+                    .as("never promised")
+                    .isFalse();
+            assertThat(storage.groupTables(1).table("rows").get(bytes("a"))).isNull();
+            storage.markReplicaRecovered(1);
+            storage.save(updateWithEntries(1, entries(1, 5, 3)));
+            assertThat(storage.isReplicaRecovering(1))
+                    .as("until the next start")
+                    .isFalse();
         }
     }
 
@@ -77,37 +81,37 @@ class VolatileStorageTest {
      */
     @Test
     void D4_voteSurvivesOneCorruptHardStateSlot() throws IOException {
-        open();
+        openStorage();
         for (int term = 1; term <= 4; term++) {
             HardState vote = new HardState(term, term % 3 + 1);
-            storage.save(List.of(new StateUpdate(1, vote, null, List.of(), null)));
+            storage.save(List.of(new RaftStateUpdate(1, vote, null, List.of(), null)));
             storage.close();
             DiskFixture.flipBit(dir.resolve("promises"), term % 2 * FileMetadataStore.SLOT_BYTES + 20);
-            assertThat(open().restore(1).hardState()).isEqualTo(vote);
+            assertThat(openStorage().loadRaftState(1).hardState()).isEqualTo(vote);
         }
     }
 
     @Test
     void D12_freeBytesTracksMemoryUsedAndReleased() {
-        open();
+        openStorage();
         long before = storage.freeBytes();
         assertThat(before).isBetween(MAX_BYTES - 1000, MAX_BYTES);
-        put("a", "x".repeat(1 << 19));
+        putRow("a", "x".repeat(1 << 19));
         assertThat(storage.freeBytes()).isBetween((MAX_BYTES >> 1) - 2000, MAX_BYTES >> 1);
-        put("b", "x".repeat(1 << 20));
+        putRow("b", "x".repeat(1 << 20));
         assertThat(storage.freeBytes())
                 .as("the storage itself does not enforce the limit")
                 .isZero();
-        put("a", "");
-        put("b", "");
+        putRow("a", "");
+        putRow("b", "");
         assertThat(storage.freeBytes()).isBetween(before - 1000, before);
     }
 
     /** Raft already holds the log in memory, so the storage does not store another copy. */
     @Test
     void savedLogEntriesDoNotUseTheMemoryBudget() {
-        open();
-        storage.save(saveEntries(1, List.of(kvctl.raft.Entry.command(1, 1, new byte[1 << 19]))));
+        openStorage();
+        storage.save(updateWithEntries(1, List.of(kvctl.raft.Entry.ofCommand(1, 1, new byte[1 << 19]))));
         assertThat(storage.freeBytes()).isGreaterThan(MAX_BYTES - 1000);
     }
 
@@ -119,25 +123,26 @@ class VolatileStorageTest {
                 throw new IOException("injected EIO");
             }
         });
-        storage.save(saveEntries(1, entries(1, 1, 1)));
+        storage.save(updateWithEntries(1, entries(1, 1, 1)));
         broken[0] = true;
-        storage.save(saveEntries(1, entries(2, 2, 1)));
-        assertThatThrownBy(() -> storage.save(List.of(new StateUpdate(1, new HardState(7, 1), null, List.of(), null))))
+        storage.save(updateWithEntries(1, entries(2, 2, 1)));
+        assertThatThrownBy(
+                        () -> storage.save(List.of(new RaftStateUpdate(1, new HardState(7, 1), null, List.of(), null))))
                 .isInstanceOf(StorageException.class)
                 .hasMessageContaining("injected EIO");
     }
 
     @Test
     void tablesAreNotWrittenToDisk() {
-        open();
-        put("a", "1");
+        openStorage();
+        putRow("a", "1");
         assertThat(Files.exists(dir.resolve("env"))).isFalse();
-        assertThat(storage.usage())
-                .isEqualTo(new DiskUsage(false, storage.usage().bytes(), 100, 0));
+        assertThat(storage.diskUsage())
+                .isEqualTo(new DiskUsage(false, storage.diskUsage().bytes(), 100, 0));
     }
 
-    private void put(String key, String value) {
-        storage.applyAtomically(() -> storage.tables(1).table("rows").put(bytes(key), bytes(value)));
+    private void putRow(String key, String value) {
+        storage.applyAtomically(() -> storage.groupTables(1).table("rows").put(bytes(key), bytes(value)));
         storage.save(List.of());
     }
 }

@@ -22,7 +22,7 @@ import kvctl.text.UserException;
  *                          manifest.properties            {@link CheckpointManifest}
  * </pre>
  *
- * <p>A checkpoint is written to a {@link StagingDirectory} and gets its name only when it is complete. It is immutable
+ * <p>A checkpoint is written to a {@link CheckpointStagingDir} and gets its name only when it is complete. It is immutable
  * after that.
  */
 public record Checkpoint(ClusterDir cluster, String name) {

@@ -50,11 +50,11 @@ public record CheckpointManifest(
         properties.setProperty("bytes", Long.toString(bytes));
         List<String> nodes = new ArrayList<>();
         states.forEach((node, state) -> nodes.add(state.text() + " " + node));
-        putList(properties, "node", nodes);
+        putListProperty(properties, "node", nodes);
         List<String> leaderEntries = new ArrayList<>();
         leaders.forEach((group, node) -> leaderEntries.add(group + " " + node));
-        putList(properties, "leader", leaderEntries);
-        putList(
+        putListProperty(properties, "leader", leaderEntries);
+        putListProperty(
                 properties,
                 "fault",
                 faults.stream().map(Request.InjectFault::id).toList());
@@ -67,7 +67,7 @@ public record CheckpointManifest(
             List<String> rules = fault.rules().stream()
                     .map(rule -> rule.text(Integer::toString))
                     .toList();
-            putList(properties, prefix + "rule", rules);
+            putListProperty(properties, prefix + "rule", rules);
         }
         return properties;
     }
@@ -88,19 +88,19 @@ public record CheckpointManifest(
                     "use that release");
         }
         Map<String, State> states = new LinkedHashMap<>();
-        for (String node : readList(properties, "node")) {
+        for (String node : readListProperty(properties, "node")) {
             String[] fields = node.split(" ");
             states.put(fields[1], State.valueOf(fields[0].toUpperCase(Locale.ROOT)));
         }
         Map<String, String> leaders = new LinkedHashMap<>();
-        for (String leader : readList(properties, "leader")) {
+        for (String leader : readListProperty(properties, "leader")) {
             String[] fields = leader.split(" ");
             leaders.put(fields[0], fields[1]);
         }
         List<Request.InjectFault> faults = new ArrayList<>();
-        for (String id : readList(properties, "fault")) {
+        for (String id : readListProperty(properties, "fault")) {
             String prefix = "fault." + (faults.size() + 1) + ".";
-            List<Fault> rules = readList(properties, prefix + "rule").stream()
+            List<Fault> rules = readListProperty(properties, prefix + "rule").stream()
                     .map(rule -> Fault.parse(rule, Integer::parseInt))
                     .toList();
             faults.add(new Request.InjectFault(
@@ -119,14 +119,14 @@ public record CheckpointManifest(
                 faults);
     }
 
-    private static void putList(Properties properties, String key, List<String> values) {
+    private static void putListProperty(Properties properties, String key, List<String> values) {
         properties.setProperty(key + "s", Integer.toString(values.size()));
         for (int i = 0; i < values.size(); i++) {
             properties.setProperty(key + "." + (i + 1), values.get(i));
         }
     }
 
-    private static List<String> readList(Properties properties, String key) {
+    private static List<String> readListProperty(Properties properties, String key) {
         List<String> values = new ArrayList<>();
         int count = Integer.parseInt(properties.getProperty(key + "s"));
         for (int i = 1; i <= count; i++) {

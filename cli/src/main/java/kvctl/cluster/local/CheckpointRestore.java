@@ -7,7 +7,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.List;
 import java.util.Optional;
-import kvctl.node.VersionFloor;
+import kvctl.node.KeyVersionFloor;
 import kvctl.node.topology.Topology;
 import kvctl.text.AtomicFile;
 
@@ -19,7 +19,7 @@ import kvctl.text.AtomicFile;
  */
 public final class CheckpointRestore implements AutoCloseable {
     private final ClusterDir cluster;
-    private final StagingDirectory staging;
+    private final CheckpointStagingDir staging;
     private final Topology topology;
 
     /**
@@ -31,7 +31,7 @@ public final class CheckpointRestore implements AutoCloseable {
     public CheckpointRestore(Checkpoint checkpoint, Topology topology, Runnable beforeEachFile) throws IOException {
         this.cluster = checkpoint.cluster();
         this.topology = topology;
-        this.staging = new StagingDirectory(cluster, beforeEachFile);
+        this.staging = new CheckpointStagingDir(cluster, beforeEachFile);
         try {
             staging.fillFromCheckpoint(checkpoint, topology);
             ClusterDir.writeAtomically(
@@ -47,7 +47,7 @@ public final class CheckpointRestore implements AutoCloseable {
     /** Commits the restore and replaces the cluster's files. No node may be running. */
     public void commit() throws IOException {
         if (topology.program() == null) {
-            writeVersionFloor();
+            writeMinKeyVersion();
         }
         staging.moveTo(pendingDir(cluster));
         completePending(cluster);
@@ -57,22 +57,23 @@ public final class CheckpointRestore implements AutoCloseable {
      * Writes the version floor, the lowest key version that may be assigned after the restore, for every restored node.
      * The file is moved into place together with the data, so no node can start without it.
      */
-    private void writeVersionFloor() throws IOException {
+    private void writeMinKeyVersion() throws IOException {
         ClusterDir restored = new ClusterDir(staging.root());
         long previous = 0;
         for (Topology.Node node : topology.present()) {
-            previous = Math.max(previous, Math.max(readVersionFloor(cluster, node), readVersionFloor(restored, node)));
+            previous =
+                    Math.max(previous, Math.max(readMinKeyVersion(cluster, node), readMinKeyVersion(restored, node)));
         }
-        byte[] floor = (VersionFloor.computeForRestore(previous, System.currentTimeMillis()) + "\n")
+        byte[] floor = (KeyVersionFloor.computeForRestore(previous, System.currentTimeMillis()) + "\n")
                 .getBytes(StandardCharsets.UTF_8);
         for (Topology.Node node : topology.present()) {
-            ClusterDir.writeAtomically(VersionFloor.filePath(restored.dataDir(node.name())), floor);
+            ClusterDir.writeAtomically(KeyVersionFloor.filePath(restored.dataDir(node.name())), floor);
         }
     }
 
-    private static long readVersionFloor(ClusterDir dir, Topology.Node node) {
+    private static long readMinKeyVersion(ClusterDir dir, Topology.Node node) {
         try {
-            return VersionFloor.read(dir.dataDir(node.name()));
+            return KeyVersionFloor.read(dir.dataDir(node.name()));
         } catch (IOException e) {
             // An unreadable minimum-version file can be ignored: the restore replaces it, and the lowest key version to
             // assign can still be derived from the clock.

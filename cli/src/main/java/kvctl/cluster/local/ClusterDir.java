@@ -99,23 +99,24 @@ public record ClusterDir(Path root) {
      * @return the current cluster, or empty if there are no clusters
      */
     public static Optional<ClusterDir> current(Path home) {
-        List<ClusterDir> existing = listExisting(home);
-        String selectedName = readSelectedName(home);
+        List<ClusterDir> existing = listExistingClusters(home);
+        String selectedName = readSelectedClusterName(home);
         for (ClusterDir dir : existing) {
             if (dir.name().equals(selectedName)) {
                 return Optional.of(dir);
             }
         }
-        List<ClusterDir> running = existing.stream().filter(ClusterDir::isUp).toList();
+        List<ClusterDir> running =
+                existing.stream().filter(ClusterDir::isLaunchedOrRunning).toList();
         return (running.isEmpty() ? existing : running)
                 .stream().max(Comparator.comparingLong(dir -> dir.endpoints().startedMs()));
     }
 
-    private static List<ClusterDir> listExisting(Path home) {
+    private static List<ClusterDir> listExistingClusters(Path home) {
         return all(home).stream().filter(ClusterDir::exists).toList();
     }
 
-    private static String readSelectedName(Path home) {
+    private static String readSelectedClusterName(Path home) {
         try {
             return Files.readString(home.resolve(CURRENT_CLUSTER_FILE)).strip();
         } catch (IOException e) {
@@ -145,7 +146,8 @@ public record ClusterDir(Path root) {
         if (dir.exists()) {
             return dir;
         }
-        List<String> names = listExisting(home).stream().map(ClusterDir::name).toList();
+        List<String> names =
+                listExistingClusters(home).stream().map(ClusterDir::name).toList();
         throw UserException.usage(
                 "There is no cluster '" + name + "' here"
                         + (names.isEmpty() ? "." : ", only " + String.join(", ", names) + "."),
@@ -158,19 +160,21 @@ public record ClusterDir(Path root) {
      * clusters often use the same ports.
      */
     public static List<ClusterDir> having(Path home, String address) {
-        return all(home).stream().filter(dir -> dir.findNodeAt(address) != null).toList();
+        return all(home).stream()
+                .filter(dir -> dir.findNodeNameByAddress(address) != null)
+                .toList();
     }
 
     /** Returns the local cluster that has a live node process at the given address, or null if there is none. */
     public static @Nullable ClusterDir running(Path home, String address) {
         return having(home, address).stream()
-                .filter(dir -> dir.state(dir.findNodeAt(address)).alive())
+                .filter(dir -> dir.state(dir.findNodeNameByAddress(address)).alive())
                 .findFirst()
                 .orElse(null);
     }
 
     /** Returns the name of this cluster's node at the given address, or null if there is no such node. */
-    private @Nullable String findNodeAt(String address) {
+    private @Nullable String findNodeNameByAddress(String address) {
         String normalized = Endpoints.address(address).replace("localhost", "127.0.0.1");
         try {
             for (Endpoints.Node node : endpoints().nodes()) {
@@ -215,10 +219,10 @@ public record ClusterDir(Path root) {
      */
     public static UserException noneRuns(Path home, @Nullable String name, @Nullable Throwable cause) {
         List<String> others = new ArrayList<>(
-                listExisting(home).stream().map(ClusterDir::name).toList());
+                listExistingClusters(home).stream().map(ClusterDir::name).toList());
         boolean isKnown = others.remove(name);
         String start = "kvctl cluster up" + (name == null ? "" : isKnown ? " " + name : " --name " + name);
-        if (isKnown && of(home, name).isUp()) {
+        if (isKnown && of(home, name).isLaunchedOrRunning()) {
             boolean isCurrent =
                     current(home).filter(dir -> dir.name().equals(name)).isPresent();
             // The cluster was not brought down; its nodes were only killed.
@@ -312,7 +316,7 @@ public record ClusterDir(Path root) {
      * Returns true if the cluster is running or was launched and not brought down. A cluster whose nodes were all
      * killed still counts as up, unless the machine has rebooted since.
      */
-    private boolean isUp() {
+    private boolean isLaunchedOrRunning() {
         boolean isLaunched = launch().map(Launch::launcher)
                 .filter(launcher -> launcher.isEmpty() || launcher.get().life() != ProcessRef.Life.GONE)
                 .isPresent();
@@ -377,11 +381,11 @@ public record ClusterDir(Path root) {
     }
 
     public boolean hasToken() {
-        repairTokenFile();
+        repairAdminTokenFile();
         return Files.exists(tokensDir().resolve(AccessPolicy.ADMIN_TOKEN_FILE));
     }
 
-    private void repairTokenFile() {
+    private void repairAdminTokenFile() {
         Path file = tokensDir().resolve(AccessPolicy.ADMIN_TOKEN_FILE);
         try {
             if (!Files.exists(file) && !(exists() && running())) {
@@ -389,7 +393,7 @@ public record ClusterDir(Path root) {
                 Files.deleteIfExists(MirroredFile.backupPath(file));
                 return;
             }
-            MirroredFile.repair(file);
+            MirroredFile.repairUsingChecksum(file);
         } catch (IOException e) {
             // The token file belongs to another user, so leave it unchanged.
         }
@@ -399,7 +403,7 @@ public record ClusterDir(Path root) {
     public void makeToken() throws IOException {
         if (!hasToken()) {
             makeToken(tokensDir().resolve(AccessPolicy.ADMIN_TOKEN_FILE));
-            repairTokenFile();
+            repairAdminTokenFile();
         }
     }
 
@@ -440,7 +444,7 @@ public record ClusterDir(Path root) {
         Path tls = endpoints.tls().isEmpty() ? null : Path.of(endpoints.tls());
         boolean usesDefaultTokensDir = endpoints.tokens().isEmpty();
         if (usesDefaultTokensDir && admin) {
-            repairTokenFile();
+            repairAdminTokenFile();
         }
         return new Credentials(token(usesDefaultTokensDir ? tokensDir() : Path.of(endpoints.tokens()), admin), tls);
     }
@@ -456,7 +460,7 @@ public record ClusterDir(Path root) {
             Path file = directory.resolve(name);
             try {
                 if (file.toFile().exists()) {
-                    return AccessTokenParser.parseFirst(TextDecoder.readFile(file));
+                    return AccessTokenParser.parseFirstToken(TextDecoder.readFile(file));
                 }
             } catch (IOException e) {
                 continue;
@@ -502,7 +506,7 @@ public record ClusterDir(Path root) {
         try {
             return Optional.of(MirroredFile.read(
                     runFile(node),
-                    content -> NodeRun.fromProperties(PropertyFiles.parseAndCheckOwnerDirectory(content, root))));
+                    content -> NodeRun.fromProperties(PropertyFiles.parseAndVerifyDirectoryPath(content, root))));
         } catch (NoSuchFileException e) {
             return Optional.empty();
         } catch (IOException e) {
@@ -518,7 +522,7 @@ public record ClusterDir(Path root) {
     }
 
     public void write(String node, NodeRun run) throws IOException {
-        PropertyFiles.storeWithOwnerDirectory(runFile(node), run.toProperties(), root);
+        PropertyFiles.storeWithDirectoryPath(runFile(node), run.toProperties(), root);
     }
 
     /**
@@ -529,7 +533,7 @@ public record ClusterDir(Path root) {
         try {
             return Optional.of(MirroredFile.read(
                     launchOptionsFile(),
-                    content -> Launch.fromProperties(PropertyFiles.parseAndCheckOwnerDirectory(content, root))));
+                    content -> Launch.fromProperties(PropertyFiles.parseAndVerifyDirectoryPath(content, root))));
         } catch (NoSuchFileException e) {
             return Optional.empty();
         } catch (IOException e) {
@@ -540,7 +544,7 @@ public record ClusterDir(Path root) {
     }
 
     public void write(Launch launch) throws IOException {
-        PropertyFiles.storeWithOwnerDirectory(launchOptionsFile(), launch.toProperties(), root);
+        PropertyFiles.storeWithDirectoryPath(launchOptionsFile(), launch.toProperties(), root);
     }
 
     public void forgetLaunch() throws IOException {
@@ -580,14 +584,14 @@ public record ClusterDir(Path root) {
     }
 
     private static FileAttribute<?>[] permissionAttributes(String permissions) {
-        return isPosix()
+        return supportsPosixPermissions()
                 ? new FileAttribute<?>[] {
                     PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString(permissions))
                 }
                 : new FileAttribute<?>[0];
     }
 
-    private static boolean isPosix() {
+    private static boolean supportsPosixPermissions() {
         return FileSystems.getDefault().supportedFileAttributeViews().contains("posix");
     }
 

@@ -19,7 +19,7 @@ public final class KvctlHome {
      * Returns kvctl's state directory: {@code $KVCTL_HOME} if set, otherwise {@code $XDG_STATE_HOME/kvctl}, otherwise
      * {@code ~/.local/state/kvctl}. The directory may not exist.
      */
-    public static Path resolve(Map<String, String> env) {
+    public static Path locate(Map<String, String> env) {
         String home = env.getOrDefault("KVCTL_HOME", "");
         if (!home.isEmpty()) {
             return Path.of(home).toAbsolutePath();

@@ -81,7 +81,7 @@ final class MirroredFile {
      * starts with a checksum. If the file is truncated or differs from the copy in a single byte, it is restored. Any
      * other difference is treated as a deliberate edit, and the copy is updated instead.
      */
-    static void repair(Path file) throws IOException {
+    static void repairUsingChecksum(Path file) throws IOException {
         byte[] current = readOrEmpty(file);
         byte[] storedCopy = readOrEmpty(backupPath(file));
         byte[] backup = storedCopy.length < CHECKSUM_BYTES

@@ -67,9 +67,9 @@ public record ProgramHostDir(Path root) {
     }
 
     /** Returns the program host's process, or empty if it is not running. */
-    public Optional<ProcessRef> runningProcess() throws IOException {
+    public Optional<ProcessRef> findRunningHostProcess() throws IOException {
         try {
-            var properties = PropertyFiles.parseAndCheckOwnerDirectory(Files.readAllBytes(hostProcessFile()), root);
+            var properties = PropertyFiles.parseAndVerifyDirectoryPath(Files.readAllBytes(hostProcessFile()), root);
             return Optional.of(ClusterDir.processFromProperties(properties))
                     .filter(process -> process.life() != ProcessRef.Life.GONE);
         } catch (NoSuchFileException | IllegalArgumentException e) {
@@ -77,8 +77,8 @@ public record ProgramHostDir(Path root) {
         }
     }
 
-    public void writeProcess(ProcessRef process) throws IOException {
-        PropertyFiles.storeWithOwnerDirectory(hostProcessFile(), ClusterDir.processToProperties(process), root);
+    public void recordHostProcess(ProcessRef process) throws IOException {
+        PropertyFiles.storeWithDirectoryPath(hostProcessFile(), ClusterDir.processToProperties(process), root);
     }
 
     /**
@@ -113,7 +113,7 @@ public record ProgramHostDir(Path root) {
      */
     public List<ExternalProgramDiagnostic> readDiagnostics(long sinceMs) {
         Map<ExternalProgramDiagnostic.Kind, ExternalProgramDiagnostic> byKind = new LinkedHashMap<>();
-        for (ExternalProgramDiagnostic diagnostic : ExternalProgramDiagnostic.read(root)) {
+        for (ExternalProgramDiagnostic diagnostic : ExternalProgramDiagnostic.readAll(root)) {
             if (diagnostic.atMs() >= sinceMs) {
                 byKind.merge(
                         diagnostic.kind(),

@@ -29,7 +29,7 @@ final class PropertyFiles {
      *
      * @throws NoSuchFileException if {@code root} is a copy of the original directory
      */
-    static Properties parseAndCheckOwnerDirectory(byte[] content, Path root) throws IOException {
+    static Properties parseAndVerifyDirectoryPath(byte[] content, Path root) throws IOException {
         Properties properties = parse(content);
         String origin = properties.getProperty(ORIGIN_KEY, "");
         if (!origin.isEmpty() && Files.exists(Path.of(origin)) && !Files.isSameFile(Path.of(origin), root)) {
@@ -38,7 +38,7 @@ final class PropertyFiles {
         return properties;
     }
 
-    static void storeWithOwnerDirectory(Path file, Properties properties, Path root) throws IOException {
+    static void storeWithDirectoryPath(Path file, Properties properties, Path root) throws IOException {
         properties.setProperty(ORIGIN_KEY, root.toAbsolutePath().toString());
         store(file, properties);
     }

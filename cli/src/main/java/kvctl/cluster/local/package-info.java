@@ -11,7 +11,7 @@
  * corrupt or deleted file from its copy.
  *
  * <p>A {@link kvctl.cluster.local.Checkpoint} is a point-in-time copy of the on-disk data of all nodes of a cluster.
- * {@link kvctl.cluster.local.StagingDirectory} creates the copy, and {@link kvctl.cluster.local.CheckpointRestore}
+ * {@link kvctl.cluster.local.CheckpointStagingDir} creates the copy, and {@link kvctl.cluster.local.CheckpointRestore}
  * replaces the cluster's files with it.
  */
 package kvctl.cluster.local;

@@ -99,7 +99,7 @@ public final class CdsArchive {
      * Returns the class data sharing (CDS) archive for the single-key commands in {@link #FAST_PATH_COMMANDS}. It
      * contains only their classes, because everything in it is loaded at each start, whether needed or not.
      */
-    public Path keyCommandArchivePath() {
+    public Path singleKeyCommandArchivePath() {
         return archivePath("data");
     }
 
@@ -111,7 +111,7 @@ public final class CdsArchive {
      * Returns the JVM option that makes a node use its class data sharing (CDS) archive, or empty if there is no
      * up-to-date archive.
      */
-    public Optional<String> nodeJvmFlag() {
+    public Optional<String> jvmFlagForNodeArchive() {
         return isNewerThanJar(nodeArchivePath())
                 ? Optional.of("-XX:SharedArchiveFile=" + nodeArchivePath())
                 : Optional.empty();
@@ -119,7 +119,7 @@ public final class CdsArchive {
 
     /** Returns true if all three class data sharing (CDS) archives exist and are newer than the jar. */
     public boolean areAllArchivesUpToDate() {
-        return isNewerThanJar(keyCommandArchivePath())
+        return isNewerThanJar(singleKeyCommandArchivePath())
                 && isNewerThanJar(cliArchivePath())
                 && isNewerThanJar(nodeArchivePath());
     }
@@ -173,38 +173,38 @@ public final class CdsArchive {
             Path nodeList = temp.resolve("node.list");
             Path commandList = temp.resolve("command.list");
             Path dataList = temp.resolve("data.list");
-            recordClassLists(temp, nodeList, commandList, dataList);
+            recordLoadedClassLists(temp, nodeList, commandList, dataList);
             dumpArchive(nodeList, nodeArchivePath(), temp, "-XX:+UseSerialGC");
             // A CDS archive includes heap objects only with the G1 collector, and kvctl commands can use those objects.
             dumpArchive(commandList, cliArchivePath(), temp, "-XX:+UseG1GC", "-Xmx128m");
             String link =
                     Runtime.version().feature() < MIN_AOT_LINKING_VERSION ? "-Xshare:dump" : "-XX:+AOTClassLinking";
-            dumpArchive(dataList, keyCommandArchivePath(), temp, "-XX:+UseG1GC", "-Xmx128m", link);
+            dumpArchive(dataList, singleKeyCommandArchivePath(), temp, "-XX:+UseG1GC", "-Xmx128m", link);
         } finally {
             ClusterDir.deleteTree(temp);
         }
     }
 
-    private void recordClassLists(Path temp, Path nodeList, Path commandList, Path dataList) throws IOException {
+    private void recordLoadedClassLists(Path temp, Path nodeList, Path commandList, Path dataList) throws IOException {
         int port = findFreePort();
         Path file = Files.writeString(
                 temp.resolve("topology.yaml"),
                 String.format(Locale.ROOT, TOPOLOGY_TEMPLATE, port, findFreePortExcept(port)));
         List<Process> started = new ArrayList<>();
         try {
-            started.add(startNode(temp, file, "n1", "-XX:DumpLoadedClassList=" + nodeList));
-            started.add(startNode(temp, file, "n2"));
-            awaitLeader(started, new Endpoints.Node(1, "n1", Topology.DEFAULT_HOST, port));
-            sendRawRequest(port, "GET /v1/kv/a HTTP/1.0\r\n\r\n");
-            sendRawRequest(port, "get a\r\nquit\r\n");
+            started.add(startTrainingNode(temp, file, "n1", "-XX:DumpLoadedClassList=" + nodeList));
+            started.add(startTrainingNode(temp, file, "n2"));
+            awaitTrainingNodeReady(started, new Endpoints.Node(1, "n1", Topology.DEFAULT_HOST, port));
+            sendTrainingRequest(port, "GET /v1/kv/a HTTP/1.0\r\n\r\n");
+            sendTrainingRequest(port, "get a\r\nquit\r\n");
             List<Endpoints.Node> nodes = List.of(new Endpoints.Node(1, "n1", Topology.DEFAULT_HOST, port));
-            ClusterDir.of(tempHome(temp), "setup").write(new Endpoints("", 1, 0, "", "", nodes));
+            ClusterDir.of(tempKvctlHome(temp), "setup").write(new Endpoints("", 1, 0, "", "", nodes));
             String up = "cluster up -f " + file.getFileName() + " --name plan --dry-run";
-            recordCommandClasses(
+            recordClassesLoadedByCommand(
                     temp, commandList, "--keep-going", "-e", "put a 1", "-e", "get a", "-e", "status", "-e", up);
             Set<String> classes = new LinkedHashSet<>();
             for (String line : FAST_PATH_COMMANDS) {
-                recordCommandClasses(temp, dataList, line.split(" "));
+                recordClassesLoadedByCommand(temp, dataList, line.split(" "));
                 for (String each : Files.readAllLines(dataList)) {
                     // Strip the class ids, which are valid only within one CDS class list.
                     classes.add(each.replaceFirst(" id: \\d+$", ""));
@@ -219,7 +219,7 @@ public final class CdsArchive {
         }
     }
 
-    private Process startNode(Path temp, Path topology, String name, String... options) throws IOException {
+    private Process startTrainingNode(Path temp, Path topology, String name, String... options) throws IOException {
         List<String> args = new ArrayList<>(Topology.Settings.DEFAULT.jvmFlags());
         args.addAll(List.of(options));
         args.addAll(List.of(C1_ONLY_FLAG, "-jar", jar.toString(), "node", "run"));
@@ -235,7 +235,7 @@ public final class CdsArchive {
      * Runs a kvctl command that finds its cluster in the state directory, as a user's command would, and records the
      * classes that it loads. The exit code is ignored, because the command may read a missing key.
      */
-    private void recordCommandClasses(Path temp, Path list, String... command) throws IOException {
+    private void recordClassesLoadedByCommand(Path temp, Path list, String... command) throws IOException {
         List<String> args =
                 new ArrayList<>(List.of("-XX:DumpLoadedClassList=" + list, "-XX:+UseSerialGC", C1_ONLY_FLAG));
         args.addAll(List.of("-cp", jar.toString(), mainClass()));
@@ -250,7 +250,7 @@ public final class CdsArchive {
         }
     }
 
-    private static Path tempHome(Path temp) {
+    private static Path tempKvctlHome(Path temp) {
         return temp.resolve("home");
     }
 
@@ -258,7 +258,7 @@ public final class CdsArchive {
      * Sends a raw HTTP or RESP request to the node, so that the classes for these protocols are archived and the first
      * such client does not wait for them to load.
      */
-    private static void sendRawRequest(int port, String request) throws IOException {
+    private static void sendTrainingRequest(int port, String request) throws IOException {
         try (Socket socket = new Socket(Topology.DEFAULT_HOST, port)) {
             socket.setSoTimeout((int) NODE_READY_TIMEOUT_MS);
             socket.getOutputStream().write(request.getBytes(StandardCharsets.US_ASCII));
@@ -277,19 +277,22 @@ public final class CdsArchive {
         return port == taken ? findFreePortExcept(taken) : port;
     }
 
-    private static void awaitLeader(List<Process> processes, Endpoints.Node node) throws IOException {
+    private static void awaitTrainingNodeReady(List<Process> processes, Endpoints.Node node) throws IOException {
         BooleanSupplier anyExited = () -> !processes.stream().allMatch(Process::isAlive);
-        if (!Poll.until(NODE_READY_TIMEOUT_MS, POLL_INTERVAL_MS, () -> isNodeReady(node) || anyExited.getAsBoolean())
+        if (!Poll.until(
+                        NODE_READY_TIMEOUT_MS,
+                        POLL_INTERVAL_MS,
+                        () -> isTrainingNodeReady(node) || anyExited.getAsBoolean())
                 || anyExited.getAsBoolean()) {
             throw new IOException("a temporary node did not become ready");
         }
     }
 
-    private static boolean isNodeReady(Endpoints.Node node) {
+    private static boolean isTrainingNodeReady(Endpoints.Node node) {
         try {
             NodeStatus status = StatusProbe.fetchStatus(Hello.ofClient("setup", "setup"), Credentials.NONE, node, 1_000)
                     .status();
-            return !status.replicas().isEmpty() && ClusterView.notReadyReason(status) == null;
+            return !status.replicas().isEmpty() && ClusterView.nodeNotReadyReason(status) == null;
         } catch (IOException e) {
             return false; // The node is not listening yet.
         }
@@ -331,7 +334,7 @@ public final class CdsArchive {
         command.addAll(args);
         ProcessBuilder builder = new ProcessBuilder(command);
         NodeLauncher.sanitizeEnvironment(builder.environment());
-        builder.environment().put("KVCTL_HOME", tempHome(temp).toString());
+        builder.environment().put("KVCTL_HOME", tempKvctlHome(temp).toString());
         return builder.directory(temp.toFile())
                 .redirectInput(Path.of("/dev/null").toFile())
                 .redirectOutput(

@@ -19,7 +19,7 @@ public record DiscoveredNodeProcess(long pid, Path dataDir) {
         List<DiscoveredNodeProcess> found = new ArrayList<>();
         ProcessHandle.allProcesses()
                 .forEach(handle -> ProcessRef.commandLine(handle.pid())
-                        .flatMap(DiscoveredNodeProcess::parseDataDir)
+                        .flatMap(DiscoveredNodeProcess::parseDataDirArgument)
                         .filter(dir -> ProcessRef.of(handle.pid())
                                 .map(ref -> ref.life() != ProcessRef.Life.GONE)
                                 .orElse(false))
@@ -38,7 +38,7 @@ public record DiscoveredNodeProcess(long pid, Path dataDir) {
      * Returns the value of {@code --data} in a command line of the form
      * {@code ... -jar kvctl node run ... --data DIR ...}, or empty for any other command line.
      */
-    public static Optional<Path> parseDataDir(String[] command) {
+    public static Optional<Path> parseDataDirArgument(String[] command) {
         List<String> args = Arrays.asList(command);
         int node = args.indexOf("node");
         int data = args.indexOf("--data");

@@ -14,7 +14,7 @@ import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import kvctl.cluster.local.ClusterDir;
-import kvctl.node.external.LoggedMessage;
+import kvctl.node.external.MessageLogEntry;
 import kvctl.node.topology.Topology;
 import org.jspecify.annotations.Nullable;
 
@@ -72,7 +72,7 @@ public record ExternalProgramCommand(String line, String workingDir) {
      * Returns the executable or script at the start of the cluster's program command, if it was modified after a
      * running node was started.
      */
-    public static Optional<String> findModifiedFile(ClusterDir dir, Topology topology) {
+    public static Optional<String> findFileModifiedSinceStart(ClusterDir dir, Topology topology) {
         long startMs = topology.nodes().stream()
                 .flatMap(node -> dir.run(node.name()).filter(run -> run.now().alive()).stream())
                 .mapToLong(run -> Math.min(run.sinceMs(), run.process().startMs() + START_TOLERANCE_MS))
@@ -96,7 +96,7 @@ public record ExternalProgramCommand(String line, String workingDir) {
     static String substitutePlaceholders(String command, Map<String, String> values) {
         return PLACEHOLDER.matcher(command).replaceAll(placeholder -> {
             String value = placeholder.group(1).isEmpty() ? values.get(placeholder.group(2)) : null;
-            char quote = findOpenQuote(command.substring(0, placeholder.start()));
+            char quote = findUnclosedQuote(command.substring(0, placeholder.start()));
             String around = quote == 0 ? "" : String.valueOf(quote);
             boolean isPlain = value == null || shellQuote(value).equals(value);
             return Matcher.quoteReplacement(
@@ -105,7 +105,7 @@ public record ExternalProgramCommand(String line, String workingDir) {
     }
 
     /** Returns the shell quote character that is still open at the end of the text, or 0 if there is none. */
-    private static char findOpenQuote(String text) {
+    private static char findUnclosedQuote(String text) {
         char open = 0;
         boolean isEscaped = false;
         for (int i = 0; i < text.length(); i++) {
@@ -131,7 +131,7 @@ public record ExternalProgramCommand(String line, String workingDir) {
      * @param log the last lines that the program wrote to standard error
      */
     String describeExit(String node, int code, boolean wasReady, List<String> log) {
-        String cause = wasReady ? null : findFileProblem(code);
+        String cause = wasReady ? null : diagnoseProgramFiles(code);
         if (cause != null) {
             return node + " can't run: " + (cause.contains(HINT_SEPARATOR) ? cause : cause + ".");
         }
@@ -146,18 +146,18 @@ public record ExternalProgramCommand(String line, String workingDir) {
         return node + " " + outcome + (wasReady ? "" : " before it was ready")
                 + (errorLine == null
                         ? ", and wrote nothing to standard error."
-                        : ". Last error output: " + excerpt(errorLine));
+                        : ". Last error output: " + toPrintableExcerpt(errorLine));
     }
 
-    private static String excerpt(String text) {
-        return LoggedMessage.toPrintable(text.strip(), MAX_EXCERPT_CHARS);
+    private static String toPrintableExcerpt(String text) {
+        return MessageLogEntry.toPrintable(text.strip(), MAX_EXCERPT_CHARS);
     }
 
     /**
      * Looks for a problem with the program's files that the shell's error message would obscure, such as Windows line
      * endings. Returns a description, or null if none is found.
      */
-    private @Nullable String findFileProblem(int code) {
+    private @Nullable String diagnoseProgramFiles(int code) {
         if (!Files.isDirectory(Path.of(workingDir))) {
             return "its working directory " + workingDir + " no longer exists";
         }
@@ -197,7 +197,8 @@ public record ExternalProgramCommand(String line, String workingDir) {
         String interpreter = first.startsWith("#!") ? first.substring(2).strip().split("\\s")[0] : null;
         return interpreter == null || Files.exists(Path.of(interpreter))
                 ? null
-                : "the first line of " + program + " names " + excerpt(interpreter) + ", which does not exist";
+                : "the first line of " + program + " names " + toPrintableExcerpt(interpreter)
+                        + ", which does not exist";
     }
 
     /** Returns the first line of a text file, or an empty string if the file is missing, unreadable or binary. */

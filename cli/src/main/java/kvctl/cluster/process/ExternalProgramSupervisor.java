@@ -98,7 +98,7 @@ final class ExternalProgramSupervisor {
                 ExternalProgramCommand.forNode(dir, topology, node, hostValues),
                 host,
                 topology.program().hasPort());
-        NodeLauncher.recordStart(dir, node.name(), run.process);
+        NodeLauncher.recordProcessStart(dir, node.name(), run.process);
         run.logThread.setDaemon(true);
         run.logThread.start();
         Thread thread = new Thread(() -> run.supervise(topology.program().startMs()), node.name());
@@ -118,24 +118,25 @@ final class ExternalProgramSupervisor {
     private void supervise(long startTimeoutMs) {
         try {
             ExternalProgramNode programNode = host.registerProcess(
-                    node, new ExternalProgramNode.ProcessInfo(process, this::isPaused, this::dataBytes));
+                    node, new ExternalProgramNode.ProcessInfo(process, this::isPaused, this::dataDirSizeBytes));
             String problem = programNode.bindWhenReady(startTimeoutMs);
             boolean wasReady = problem == null && process.isAlive();
             while (problem == null && !process.waitFor(HEALTH_CHECK_INTERVAL_MS, TimeUnit.MILLISECONDS)) {
-                problem = programNode.findTerminationReason();
+                problem = programNode.findReasonToTerminate();
             }
             if (problem != null) {
                 guard.getOutputStream().close();
                 process.destroyForcibly();
             }
             int code = process.waitFor();
-            boolean wasRequested = !recordedState().alive();
+            boolean wasRequested = !lastRequestedState().alive();
             programNode.unregister();
             logThread.join(CHILD_EXIT_GRACE_MS);
             guard.getOutputStream().close();
             guard.waitFor();
             if (!wasRequested) {
-                reportExit(problem != null ? problem : command.describeExit(node, code, wasReady, readLastLogLines()));
+                reportUnexpectedExit(
+                        problem != null ? problem : command.describeExit(node, code, wasReady, readLastLogLines()));
             }
             Files.writeString(ProgramHostDir.forCluster(dir).exitCodeFile(node), process.pid() + " " + code + "\n");
         } catch (IOException | UncheckedIOException | InterruptedException e) {
@@ -145,19 +146,19 @@ final class ExternalProgramSupervisor {
         }
     }
 
-    private NodeRun.State recordedState() {
+    private NodeRun.State lastRequestedState() {
         return dir.run(node).map(NodeRun::state).orElse(NodeRun.State.STOPPED);
     }
 
     private boolean isPaused() {
         try {
-            return recordedState() == NodeRun.State.PAUSED;
+            return lastRequestedState() == NodeRun.State.PAUSED;
         } catch (UncheckedIOException e) {
             return false;
         }
     }
 
-    private long dataBytes() {
+    private long dataDirSizeBytes() {
         try (Stream<Path> files = Files.walk(dir.dataDir(node))) {
             return files.limit(MAX_COUNTED_FILES)
                     .map(Path::toFile)
@@ -176,7 +177,7 @@ final class ExternalProgramSupervisor {
         return lines.subList(lines.lastIndexOf(restartMarker) + 1, lines.size());
     }
 
-    private void reportExit(String reason) throws IOException {
+    private void reportUnexpectedExit(String reason) throws IOException {
         host.reportUnexpectedExit(node, reason.replace(ExternalProgramCommand.HINT_SEPARATOR, " Try: "));
         Files.writeString(NodeLauncher.jvmOutputFile(dir, node), reason + "\n", StandardOpenOption.APPEND);
     }

@@ -35,7 +35,7 @@ public final class LogTail {
             return List.of();
         }
         try (RandomAccessFile in = new RandomAccessFile(file.toFile(), "r")) {
-            fileKey = readFileKey();
+            fileKey = readFileIdentity();
             long end = in.length();
             long from = end;
             int lineBreaks = 0;
@@ -59,7 +59,7 @@ public final class LogTail {
     /** Skips the file's current content, so that only lines appended from now on are read. */
     public void skipToEnd() throws IOException {
         position = Files.exists(file) ? Files.size(file) : 0;
-        fileKey = readFileKey();
+        fileKey = readFileIdentity();
     }
 
     /** Returns the complete lines that have been appended since the last read. */
@@ -67,7 +67,7 @@ public final class LogTail {
         if (!Files.exists(file)) {
             return List.of();
         }
-        Object currentKey = readFileKey();
+        Object currentKey = readFileIdentity();
         if (fileKey != null && currentKey != null && !fileKey.equals(currentKey) || Files.size(file) < position) {
             position = 0;
         }
@@ -77,7 +77,7 @@ public final class LogTail {
         }
     }
 
-    private @Nullable Object readFileKey() throws IOException {
+    private @Nullable Object readFileIdentity() throws IOException {
         return Files.exists(file)
                 ? Files.readAttributes(file, java.nio.file.attribute.BasicFileAttributes.class)
                         .fileKey()

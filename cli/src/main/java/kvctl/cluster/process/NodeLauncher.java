@@ -118,7 +118,7 @@ public final class NodeLauncher {
             // Drop the default initial heap size (-Xms), because it may exceed the maximum heap size that the user set.
             args.removeIf(flag -> flag.startsWith("-Xms"));
         }
-        new CdsArchive(env, jarPath()).nodeJvmFlag().ifPresent(args::add);
+        new CdsArchive(env, jarPath()).jvmFlagForNodeArchive().ifPresent(args::add);
         if (launch.jvmArgs().stream().anyMatch(arg -> arg.matches(GC_OPTION_PATTERN))) {
             // The JVM refuses to start if two garbage collectors are selected.
             args.removeIf(flag -> flag.matches(GC_OPTION_PATTERN));
@@ -142,7 +142,7 @@ public final class NodeLauncher {
                 "/bin/sh", "-c", launch.launcher().isPresent() ? IGNORE_SIGNALS_SCRIPT : NEW_SESSION_SCRIPT, "sh"));
         args.addAll(commandLine(topology, node));
         Process process = start(new ProcessBuilder(args), out);
-        recordStart(dir, node.name(), process);
+        recordProcessStart(dir, node.name(), process);
         return new StartedProcess.ChildProcess(process);
     }
 
@@ -164,7 +164,7 @@ public final class NodeLauncher {
         return ProcessRef.of(process.pid()).orElse(new ProcessRef(process.pid(), 0, ""));
     }
 
-    static void recordStart(ClusterDir dir, String node, Process process) throws IOException {
+    static void recordProcessStart(ClusterDir dir, String node, Process process) throws IOException {
         ProcessRef ref = toProcessRef(process);
         long nowMs = System.currentTimeMillis();
         dir.write(

@@ -89,7 +89,7 @@ public final class NodeStartupCoordinator {
     }
 
     /** Returns the processes that {@link #start} launched, by node. */
-    public Map<Topology.Node, StartedProcess> processes() {
+    public Map<Topology.Node, StartedProcess> startedProcesses() {
         return processes;
     }
 
@@ -97,7 +97,7 @@ public final class NodeStartupCoordinator {
      * Returns the number of groups, excluding the controller. After waiting for the nodes, this is the number that they
      * reported rather than the one in the topology.
      */
-    public int groupCount() {
+    public int dataGroupCount() {
         return groupCount;
     }
 
@@ -143,7 +143,7 @@ public final class NodeStartupCoordinator {
      * Waits until every started node responds, whether or not it has found its peers. Cancellation and node failures
      * are handled as in {@link #awaitReady}.
      */
-    public boolean awaitResponses(long waitMs, BooleanSupplier cancelled) throws IOException {
+    public boolean awaitAllNodesResponding(long waitMs, BooleanSupplier cancelled) throws IOException {
         return pollUntil(survey -> unresponsiveNodes(survey).isEmpty(), waitMs, cancelled);
     }
 
@@ -151,7 +151,7 @@ public final class NodeStartupCoordinator {
         Endpoints endpoints = dir.endpoints();
         Credentials credentials = dir.credentials(endpoints);
         Poll.CheckedSupplier<Boolean, IOException> poll = () -> {
-            checkAlive();
+            throwIfAnyNodeExited();
             Survey survey = Survey.of(credentials, endpoints.clusterId(), endpoints.nodes(), STATUS_TIMEOUT_MS);
             reportProgress(survey);
             if (isDone.test(survey)) {
@@ -205,8 +205,8 @@ public final class NodeStartupCoordinator {
         if (!unresponsiveNodes(survey).isEmpty()) {
             return false;
         }
-        ReadinessTracker readiness =
-                new ReadinessTracker(survey, map, Set.copyOf(startedNodeNames()), runningNodes(map));
+        StartupReadinessCheck readiness =
+                new StartupReadinessCheck(survey, map, Set.copyOf(startedNodeNames()), runningNodes(map));
         if (readiness.groupsNotYetReady().isEmpty()) {
             return true;
         }
@@ -295,11 +295,11 @@ public final class NodeStartupCoordinator {
         }
     }
 
-    private void checkAlive() throws IOException {
+    private void throwIfAnyNodeExited() throws IOException {
         for (Map.Entry<Topology.Node, StartedProcess> started : processes.entrySet()) {
             OptionalInt code = started.getValue().awaitExitCode(0);
             if (code.isPresent()) {
-                throw startupFailure(started.getKey().name(), code.getAsInt(), outputTails.get(started.getKey()));
+                throw createStartupError(started.getKey().name(), code.getAsInt(), outputTails.get(started.getKey()));
             }
         }
     }
@@ -308,7 +308,7 @@ public final class NodeStartupCoordinator {
      * Creates the error for a node that exited during startup. A node that refuses to start prints the reason as a
      * single line, which becomes the error message. Otherwise the last lines of its output are shown.
      */
-    private UserException startupFailure(String node, int exitCode, LogTail out) throws IOException {
+    private UserException createStartupError(String node, int exitCode, LogTail out) throws IOException {
         List<String> output = out.readNewLines();
         if (topology.program() != null && !output.isEmpty()) {
             String[] messageAndHint = String.join("\n", output).split(ExternalProgramCommand.HINT_SEPARATOR, 2);

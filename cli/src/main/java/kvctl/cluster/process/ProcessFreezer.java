@@ -62,7 +62,7 @@ public final class ProcessFreezer implements AutoCloseable {
     }
 
     /** Returns the time since the processes were suspended, in milliseconds. */
-    public long elapsedMs() {
+    public long frozenDurationMs() {
         return TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNs);
     }
 

@@ -38,7 +38,7 @@ final class ProgramHostLauncher {
      */
     StartedProcess start(String node, List<String> jvmCommand) throws IOException {
         ClusterDir.createDirectories(hostDir.root());
-        Optional<ProcessRef> running = hostDir.runningProcess();
+        Optional<ProcessRef> running = hostDir.findRunningHostProcess();
         ProcessRef process = running.isPresent() ? running.get() : launchHost(jvmCommand);
         Path startRequest = Files.write(hostDir.startRequestFile(node), new byte[0]);
         Poll.until(
@@ -68,7 +68,7 @@ final class ProgramHostLauncher {
         builder.command().addAll(main);
         builder.command().add(dir.root().toAbsolutePath().toString());
         ProcessRef process = NodeLauncher.toProcessRef(NodeLauncher.start(builder, hostDir.jvmOutputFile()));
-        hostDir.writeProcess(process);
+        hostDir.recordHostProcess(process);
         return process;
     }
 

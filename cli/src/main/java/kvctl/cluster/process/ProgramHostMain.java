@@ -50,7 +50,7 @@ public final class ProgramHostMain {
         this.ports = topology.program().hasPort() ? new ProgramPortAllocator(topology, hostDir) : null;
         this.host = new ExternalProgramHost(
                 topology,
-                AccessPolicy.read(dir.tokensDir()),
+                AccessPolicy.readTokenFiles(dir.tokensDir()),
                 hostDir,
                 ports == null ? null : programHost -> new TcpProgramDriver(programHost, ports));
     }
@@ -62,10 +62,10 @@ public final class ProgramHostMain {
      */
     public static void main(String[] args) throws IOException {
         Locale.setDefault(Locale.ROOT); // Other programs parse the output, so it must not depend on the locale.
-        NodeMain.initProgramHostProcess();
+        NodeMain.initExternalProgramHost();
         ProgramHostMain main = new ProgramHostMain(new ClusterDir(Path.of(args[0])));
         Runtime.getRuntime().addShutdownHook(new Thread(main::shutdown, "stage-exit"));
-        Poll.until(Time.FOREVER_MS, POLL_INTERVAL_MS, main::pollStartRequests);
+        Poll.until(Time.FOREVER_MS, POLL_INTERVAL_MS, main::handleRequestsAndCheckExit);
         System.exit(0);
     }
 
@@ -74,12 +74,12 @@ public final class ProgramHostMain {
      *
      * @return true if the host should exit
      */
-    private boolean pollStartRequests() throws IOException {
+    private boolean handleRequestsAndCheckExit() throws IOException {
         for (Topology.Node node : topology.nodes()) {
             Path startRequest = ProgramHostDir.forCluster(dir).startRequestFile(node.name());
             ExternalProgramSupervisor previous = runs.get(node.name());
             if (startRequest.toFile().exists() && (previous == null || previous.isFinished())) {
-                Map<String, String> hostValues = ports == null ? Map.of() : ports.resolvePlaceholders(node.name());
+                Map<String, String> hostValues = ports == null ? Map.of() : ports.portPlaceholderValues(node.name());
                 runs.put(node.name(), ExternalProgramSupervisor.start(dir, topology, node, hostValues, host));
                 Files.deleteIfExists(startRequest);
             }
@@ -109,7 +109,7 @@ public final class ProgramHostMain {
      */
     private void shutdown() {
         try {
-            new ProcessManager(dir).stop(List.copyOf(runs.keySet()), STOP_TIMEOUT_MS);
+            new NodeProcessManager(dir).stop(List.copyOf(runs.keySet()), STOP_TIMEOUT_MS);
         } catch (IOException e) {
             System.err.println("The programs could not be stopped cleanly: " + e.getMessage());
         }

@@ -1,6 +1,6 @@
 /**
  * Manages the node processes on this machine. {@code NodeStartupCoordinator} starts nodes and waits until they are ready,
- * {@code ProcessManager} sends signals to nodes regardless of which command started them, and {@code NodeLauncher}
+ * {@code NodeProcessManager} sends signals to nodes regardless of which command started them, and {@code NodeLauncher}
  * builds their command lines.
  */
 package kvctl.cluster.process;

@@ -152,7 +152,7 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> acti
      * Fetches the release that each node runs, by node id. Nodes that do not respond or are too old to report their
      * release are omitted.
      */
-    public CompletableFuture<Map<Integer, String>> fetchVersions(KvClient client, long nodeTimeoutMs) {
+    public CompletableFuture<Map<Integer, String>> fetchReleaseVersions(KvClient client, long nodeTimeoutMs) {
         return queryEachNode(id -> client.versionAsync(id, nodeTimeoutMs));
     }
 
@@ -179,7 +179,8 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> acti
 
     /** Returns the group's quorum health: whether it can commit writes, and how many more nodes it can lose. */
     public QuorumHealth quorumHealth(ShardMap.Group group) {
-        return QuorumHealth.of(group, replicas(group.groupId()), NetworkPartitions.blockingRules(activeFaults, false));
+        return QuorumHealth.of(
+                group, replicas(group.groupId()), NetworkPartitions.linkBlockingRules(activeFaults, false));
     }
 
     /** Returns the node id of the group's leader, or 0 if there is none. */
@@ -217,14 +218,14 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> acti
                 .filter(id -> node(id) != null && node(id).isUp())
                 .toList();
         return upNodeIds.size() >= group.majority()
-                        && QuorumHealth.maxConnectedNodes(
-                                        NetworkPartitions.blockingRules(activeFaults, includeSlowdowns), upNodeIds)
+                        && QuorumHealth.maxReachableNodeCount(
+                                        NetworkPartitions.linkBlockingRules(activeFaults, includeSlowdowns), upNodeIds)
                                 < group.majority()
-                ? NetworkPartitions.faultsBetween(activeFaults, includeSlowdowns, upNodeIds)
+                ? NetworkPartitions.faultsSeparatingNodes(activeFaults, includeSlowdowns, upNodeIds)
                 : List.of();
     }
 
-    public int upCount() {
+    public int upNodeCount() {
         return (int) nodes.stream().filter(Node::isUp).count();
     }
 
@@ -249,7 +250,7 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> acti
     }
 
     /** Returns the groups that have no leader because too many of their replicas lost their data. */
-    public QuorumLoss lostQuorums() {
+    public QuorumLoss detectQuorumLoss() {
         return QuorumLoss.detect(this);
     }
 
@@ -262,7 +263,7 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> acti
     }
 
     /** Returns the reason why a node is not ready according to its own status, or null if it is ready. */
-    public static @Nullable String notReadyReason(NodeStatus status) {
+    public static @Nullable String nodeNotReadyReason(NodeStatus status) {
         for (NodeStatus.Replica replica : status.replicas()) {
             if (replica.lacksLeader()) {
                 return status.name() + " knows no leader of " + replica.group();
@@ -295,7 +296,7 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> acti
                 if (replica == null
                         || replica.leaderId() != leaderId
                         || NetworkPartitions.isLinkBlocked(
-                                NetworkPartitions.blockingRules(activeFaults, false), leaderId, nodeId)) {
+                                NetworkPartitions.linkBlockingRules(activeFaults, false), leaderId, nodeId)) {
                     // A follower whose link from the leader is blocked counts as not following, because it will soon
                     // notice that it is cut off.
                     return (node == null ? "node " + nodeId : node.info().name()) + " does not follow "

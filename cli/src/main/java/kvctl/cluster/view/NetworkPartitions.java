@@ -32,7 +32,7 @@ public final class NetworkPartitions {
      *
      * @param includeSlowdowns true to return all rules, including those that only slow things down
      */
-    public static List<Fault> blockingRules(Collection<FaultStatus> faults, boolean includeSlowdowns) {
+    public static List<Fault> linkBlockingRules(Collection<FaultStatus> faults, boolean includeSlowdowns) {
         return faults.stream()
                 .flatMap(fault -> fault.rules().stream())
                 .map(FaultStatus.Rule::fault)
@@ -56,10 +56,10 @@ public final class NetworkPartitions {
     }
 
     /** Returns the faults that prevent some of the given nodes from reaching each other. */
-    public static List<FaultStatus> faultsBetween(
+    public static List<FaultStatus> faultsSeparatingNodes(
             List<FaultStatus> faults, boolean includeSlowdowns, Collection<Integer> nodeIds) {
         return faults.stream()
-                .filter(fault -> blockingRules(List.of(fault), includeSlowdowns).stream()
+                .filter(fault -> linkBlockingRules(List.of(fault), includeSlowdowns).stream()
                         .anyMatch(rule ->
                                 nodeIds.stream().anyMatch(a -> nodeIds.stream().anyMatch(b -> rule.parts(a, b)))))
                 .toList();
@@ -71,7 +71,7 @@ public final class NetworkPartitions {
                 .map(fault -> fault.id()
                         + (fault.description().isEmpty()
                                 ? ""
-                                : " (" + Bytes.toPrintable(Bytes.of(fault.description()), false) + ")"))
+                                : " (" + Bytes.toPrintable(Bytes.fromText(fault.description()), false) + ")"))
                 .distinct()
                 .toList();
         boolean isOne = names.size() == 1;

@@ -22,7 +22,7 @@ public record QuorumLoss(List<String> groups, List<String> survivors, List<Strin
         List<ShardMap.Group> lost = view.groups().stream()
                 .filter(group -> view.leader(group.groupId()) == null
                         && 2
-                                        * replicas(view, group)
+                                        * groupReplicas(view, group)
                                                 .filter(QuorumLoss::hasLostData)
                                                 .count()
                                 >= group.nodeIds().size())
@@ -49,7 +49,7 @@ public record QuorumLoss(List<String> groups, List<String> survivors, List<Strin
         return replica.is(Role.FORGETFUL) || replica.is(Role.WIPED);
     }
 
-    private static Stream<NodeStatus.Replica> replicas(ClusterView view, ShardMap.Group group) {
+    private static Stream<NodeStatus.Replica> groupReplicas(ClusterView view, ShardMap.Group group) {
         return view.nodes().stream().map(node -> node.replica(group.groupId())).filter(replica -> replica != null);
     }
 
@@ -63,13 +63,13 @@ public record QuorumLoss(List<String> groups, List<String> survivors, List<Strin
                 .max(Comparator.comparingLong(node -> node.replica(groupId).lastApplied()));
     }
 
-    public boolean isEmpty() {
+    public boolean hasNoAffectedGroups() {
         return groups.isEmpty();
     }
 
     /** Returns true if a group has lost its quorum and no unresponsive node remains that could restore it. */
     public boolean isPermanent() {
-        return !isEmpty() && unresponsive.isEmpty();
+        return !hasNoAffectedGroups() && unresponsive.isEmpty();
     }
 
     public String describe() {

@@ -9,7 +9,7 @@ import kvctl.client.Credentials;
 import kvctl.cluster.local.Endpoints;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Frame;
-import kvctl.protocol.Frames;
+import kvctl.protocol.FrameCodec;
 import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
 import kvctl.protocol.Limits;
@@ -82,16 +82,16 @@ public final class StatusProbe {
 
     private static void send(Socket socket, Frame frame) throws IOException {
         BytesWriter bytes = new BytesWriter();
-        Frames.write(bytes, frame);
+        FrameCodec.write(bytes, frame);
         socket.getOutputStream().write(bytes.array(), 0, bytes.size());
     }
 
     private static Frame receive(DataInputStream in) throws IOException, ProtocolException {
-        byte[] bytes = new byte[Frames.HEADER_BYTES];
+        byte[] bytes = new byte[FrameCodec.HEADER_BYTES];
         in.readFully(bytes);
-        int length = Frames.readBodyLength(bytes, 0, Limits.MAX_FRAME_BYTES);
-        bytes = Arrays.copyOf(bytes, Frames.HEADER_BYTES + length);
-        in.readFully(bytes, Frames.HEADER_BYTES, length);
-        return Frames.read(bytes, Frames.HEADER_BYTES, length);
+        int length = FrameCodec.readBodyLength(bytes, 0, Limits.MAX_FRAME_BYTES);
+        bytes = Arrays.copyOf(bytes, FrameCodec.HEADER_BYTES + length);
+        in.readFully(bytes, FrameCodec.HEADER_BYTES, length);
+        return FrameCodec.read(bytes, FrameCodec.HEADER_BYTES, length);
     }
 }

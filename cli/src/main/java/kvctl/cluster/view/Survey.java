@@ -58,7 +58,7 @@ public record Survey(
                         hello, credentials, node, (int) Math.min(timeoutMs, Integer.MAX_VALUE))));
             }
             for (int i = 0; i < nodes.size(); i++) {
-                StatusProbe.Result result = awaitResult(futures.get(i));
+                StatusProbe.Result result = awaitNodeStatus(futures.get(i));
                 if (result != null) {
                     answers.put(nodes.get(i).name(), result.status());
                     boolean newer =
@@ -74,7 +74,7 @@ public record Survey(
         return new Survey(answers, map);
     }
 
-    private static StatusProbe.@Nullable Result awaitResult(Future<StatusProbe.Result> future)
+    private static StatusProbe.@Nullable Result awaitNodeStatus(Future<StatusProbe.Result> future)
             throws InterruptedException {
         try {
             return future.get();

@@ -53,11 +53,11 @@ public final class WipedNodeDetector {
      * Returns the message that a node has lost its data directory and the recovery hint on two lines, to be shown in
      * addition to a command's normal output.
      */
-    public static String messageWithHint(String node) {
+    public static String dataLossMessageWithHint(String node) {
         return dataLossMessage(node) + "\n" + recoveryHint(node);
     }
 
-    public static UserException toException(ExitCode code, String node) {
+    public static UserException dataLossException(ExitCode code, String node) {
         return new UserException(code, dataLossMessage(node), recoveryHint(node));
     }
 }

@@ -13,7 +13,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import kvctl.cluster.local.NodeRun.State;
-import kvctl.node.VersionFloor;
+import kvctl.node.KeyVersionFloor;
 import kvctl.node.topology.Topology;
 import kvctl.text.UserException;
 import org.junit.jupiter.api.BeforeEach;
@@ -49,9 +49,9 @@ final class CheckpointTest {
 
     private Checkpoint saveCheckpoint(String name) throws IOException {
         Checkpoint checkpoint = Checkpoint.forName(dir, name);
-        try (StagingDirectory staging = new StagingDirectory(dir, () -> {})) {
-            staging.copyNodes(NODES);
-            staging.commitAs(
+        try (CheckpointStagingDir staging = new CheckpointStagingDir(dir, () -> {})) {
+            staging.copyNodeFiles(NODES);
+            staging.commitAsCheckpoint(
                     checkpoint,
                     TOPOLOGY,
                     new CheckpointManifest(
@@ -90,16 +90,16 @@ final class CheckpointTest {
     }
 
     @Test
-    void eachRestoreRaisesVersionFloorEvenIfClockWasSetBack() throws IOException {
+    void eachRestoreRaisesMinKeyVersionEvenIfClockWasSetBack() throws IOException {
         Checkpoint checkpoint = saveCheckpoint("a");
         long previous = 1L << 51;
-        Files.writeString(VersionFloor.filePath(dir.dataDir("n2")), previous + "\n");
+        Files.writeString(KeyVersionFloor.filePath(dir.dataDir("n2")), previous + "\n");
         for (int round = 0; round < 2; round++) {
             try (CheckpointRestore restore = new CheckpointRestore(checkpoint, TOPOLOGY, () -> {})) {
                 restore.commit();
             }
-            long floor = VersionFloor.read(dir.dataDir("n1"));
-            assertThat(floor).isGreaterThan(previous).isEqualTo(VersionFloor.read(dir.dataDir("n2")));
+            long floor = KeyVersionFloor.read(dir.dataDir("n1"));
+            assertThat(floor).isGreaterThan(previous).isEqualTo(KeyVersionFloor.read(dir.dataDir("n2")));
             previous = floor;
         }
     }
@@ -113,7 +113,7 @@ final class CheckpointTest {
             writeNodeFiles("then");
             Checkpoint checkpoint = saveCheckpoint("at-" + steps);
             writeNodeFiles("now");
-            StagingDirectory staging = new StagingDirectory(dir, () -> {});
+            CheckpointStagingDir staging = new CheckpointStagingDir(dir, () -> {});
             staging.fillFromCheckpoint(checkpoint, TOPOLOGY);
             assertThat(CheckpointRestore.completePending(dir))
                     .as("the restore is not committed yet")
@@ -142,7 +142,7 @@ final class CheckpointTest {
 
     @Test
     void partialCheckpointIsIgnoredAndDoesNotBlockNextSave() throws IOException {
-        new StagingDirectory(dir, () -> {}).copyNodes(NODES);
+        new CheckpointStagingDir(dir, () -> {}).copyNodeFiles(NODES);
         assertThat(Checkpoint.listAll(dir)).isEmpty();
         assertThat(Checkpoint.stagingPath(dir)).exists();
         assertThat(saveCheckpoint("a").topology()).isEqualTo(TOPOLOGY);
@@ -150,7 +150,7 @@ final class CheckpointTest {
     }
 
     @Test
-    void secondCopyPassPicksUpChangesSinceFirstPass() throws IOException {
+    void secondCopyOfNodeFilesPicksUpChangesSinceFirst() throws IOException {
         Path env = dir.dataDir("n1").resolve("env");
         Path large = env.resolve("large");
         byte[] content = new byte[3 << 20];
@@ -158,8 +158,8 @@ final class CheckpointTest {
         Files.write(large, content);
         Files.setLastModifiedTime(large, FileTime.fromMillis(1_000_000));
         Checkpoint checkpoint = Checkpoint.forName(dir, "a");
-        try (StagingDirectory staging = new StagingDirectory(dir, () -> {})) {
-            staging.copyNodes(NODES);
+        try (CheckpointStagingDir staging = new CheckpointStagingDir(dir, () -> {})) {
+            staging.copyNodeFiles(NODES);
             assertThat(staging.sizeBytes()).as("holes use no disk space").isBetween(1L << 20, (1L << 20) + 1_000);
             Files.delete(env.resolve("0.xd"));
             Files.writeString(env.resolve("1.xd"), "new");
@@ -168,8 +168,8 @@ final class CheckpointTest {
                 file.write(9);
             }
             content[5] = 9;
-            staging.copyNodes(NODES);
-            staging.commitAs(
+            staging.copyNodeFiles(NODES);
+            staging.commitAsCheckpoint(
                     checkpoint, TOPOLOGY, new CheckpointManifest(1, 1, Launch.PLAIN, Map.of(), Map.of(), List.of()));
         }
         Path copy = checkpoint

@@ -248,7 +248,7 @@ class ClusterDirTest {
     }
 
     @Test
-    void roleSelectorsReportThatClusterIsNotRunning() throws IOException {
+    void selectingNodeByRoleReportsThatClusterIsNotRunning() throws IOException {
         ClusterDir lab = ClusterDir.of(temp, "lab");
         lab.write(createEndpoints(1, "n1"));
         StoredTopology.write(lab, Topology.parse("t", "cluster: lab\nnodes: { n1: }\ngroups: { g1: [n1] }\n"));

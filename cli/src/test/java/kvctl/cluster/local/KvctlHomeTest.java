@@ -12,7 +12,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import kvctl.cli.TestConsole;
-import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -26,12 +26,12 @@ class KvctlHomeTest {
 
     @Test
     void stateDirectoryFollowsEnvironmentVariables() {
-        assertThat(KvctlHome.resolve(Map.of("KVCTL_HOME", "/k", "XDG_STATE_HOME", "/x", "HOME", "/h")))
+        assertThat(KvctlHome.locate(Map.of("KVCTL_HOME", "/k", "XDG_STATE_HOME", "/x", "HOME", "/h")))
                 .isEqualTo(Path.of("/k"));
-        assertThat(KvctlHome.resolve(Map.of("XDG_STATE_HOME", "/x", "HOME", "/h")))
+        assertThat(KvctlHome.locate(Map.of("XDG_STATE_HOME", "/x", "HOME", "/h")))
                 .isEqualTo(Path.of("/x/kvctl"));
-        assertThat(KvctlHome.resolve(Map.of("HOME", "/h"))).isEqualTo(Path.of("/h/.local/state/kvctl"));
-        assertThat(KvctlHome.resolve(Map.of()))
+        assertThat(KvctlHome.locate(Map.of("HOME", "/h"))).isEqualTo(Path.of("/h/.local/state/kvctl"));
+        assertThat(KvctlHome.locate(Map.of()))
                 .isEqualTo(Path.of(System.getProperty("user.home"), ".local/state/kvctl"));
     }
 
@@ -40,11 +40,11 @@ class KvctlHomeTest {
      * as "?".
      */
     @Test
-    void userWithoutHomeGetsStateDirectoryUnderRoot() {
+    void userWithoutHomeGetsStateDirectoryUnderFileSystemRoot() {
         String originalHome = System.setProperty("user.home", "?");
         try {
-            assertThat(KvctlHome.resolve(Map.of())).isEqualTo(Path.of("/.local/state/kvctl"));
-            assertThat(KvctlHome.hintForError(KvctlHome.resolve(Map.of()), new AccessDeniedException("/.local")))
+            assertThat(KvctlHome.locate(Map.of())).isEqualTo(Path.of("/.local/state/kvctl"));
+            assertThat(KvctlHome.hintForError(KvctlHome.locate(Map.of()), new AccessDeniedException("/.local")))
                     .startsWith("KVCTL_HOME=DIR");
         } finally {
             System.setProperty("user.home", originalHome);
@@ -89,7 +89,7 @@ class KvctlHomeTest {
 
     @Test
     void fullDiskIsNotAnInternalError() throws IOException {
-        Shell shell = new Shell(kv.console(), Settings.fromEnvironment(kv.env));
+        Shell shell = new Shell(kv.console(), GlobalSettings.fromEnvironment(kv.env));
         IOException full = new FileSystemException("/data/x", null, "No space left on device");
         for (Exception each : new Exception[] {full, new UncheckedIOException(full)}) {
             kv.errBytes.reset();

@@ -9,7 +9,7 @@ import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.util.concurrent.TimeUnit;
 import kvctl.cluster.local.ProcessRef.Life;
-import kvctl.cluster.process.PortHolder;
+import kvctl.cluster.process.ListeningProcess;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -94,17 +94,17 @@ class ProcessRefTest {
         int port;
         try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
             port = socket.getLocalPort();
-            assertThat(PortHolder.isPortFree("127.0.0.1", port)).isFalse();
-            assertThat(PortHolder.findByPort(port).orElseThrow().pid())
+            assertThat(ListeningProcess.isPortFree("127.0.0.1", port)).isFalse();
+            assertThat(ListeningProcess.findByPort(port).orElseThrow().pid())
                     .isEqualTo(ProcessHandle.current().pid());
         }
-        assertThat(PortHolder.isPortFree("127.0.0.1", port)).isTrue();
-        assertThat(PortHolder.findByPort(port)).isEmpty();
+        assertThat(ListeningProcess.isPortFree("127.0.0.1", port)).isTrue();
+        assertThat(ListeningProcess.findByPort(port)).isEmpty();
     }
 
     @Test
     void nonLocalAddressFailsInsteadOfReportingPortInUse() {
-        assertThatThrownBy(() -> PortHolder.isPortFree("192.0.2.1", 7101)).isInstanceOf(IOException.class);
+        assertThatThrownBy(() -> ListeningProcess.isPortFree("192.0.2.1", 7101)).isInstanceOf(IOException.class);
     }
 
     private ProcessRef startChild() throws IOException {

@@ -18,8 +18,8 @@ class ProgramHostDirTest {
 
     @BeforeEach
     void recordHostProcess() throws IOException {
-        hostDir = hostDirIn(temp.resolve("home"));
-        hostDir.writeProcess(ProcessRef.self());
+        hostDir = programHostDirUnder(temp.resolve("home"));
+        hostDir.recordHostProcess(ProcessRef.self());
     }
 
     /**
@@ -28,22 +28,23 @@ class ProgramHostDirTest {
      */
     @Test
     void hostIsFoundThroughSymlinkToStateDirectory() throws IOException {
-        ProgramHostDir linked = hostDirIn(Files.createSymbolicLink(temp.resolve("link"), temp.resolve("home")));
-        assertThat(linked.runningProcess()).contains(ProcessRef.self());
-        linked.writeProcess(ProcessRef.self());
-        assertThat(hostDir.runningProcess()).contains(ProcessRef.self());
+        ProgramHostDir linked =
+                programHostDirUnder(Files.createSymbolicLink(temp.resolve("link"), temp.resolve("home")));
+        assertThat(linked.findRunningHostProcess()).contains(ProcessRef.self());
+        linked.recordHostProcess(ProcessRef.self());
+        assertThat(hostDir.findRunningHostProcess()).contains(ProcessRef.self());
     }
 
     @Test
     void copiedDirectoryHasNoRunningHost() throws IOException {
-        ProgramHostDir copy = hostDirIn(temp.resolve("copy"));
+        ProgramHostDir copy = programHostDirUnder(temp.resolve("copy"));
         Files.copy(
                 hostDir.root().resolve("process.properties"),
                 Files.createDirectories(copy.root()).resolve("process.properties"));
-        assertThat(copy.runningProcess()).isEmpty();
+        assertThat(copy.findRunningHostProcess()).isEmpty();
     }
 
-    private static ProgramHostDir hostDirIn(Path home) {
+    private static ProgramHostDir programHostDirUnder(Path home) {
         return ProgramHostDir.forCluster(ClusterDir.of(home, "program"));
     }
 }

@@ -20,13 +20,13 @@ class CdsArchiveTest {
         Path jar = Files.writeString(temp.resolve("kvctl"), "jar");
         CdsArchive archive =
                 new CdsArchive(Map.of("XDG_CACHE_HOME", temp.resolve("cache").toString()), jar);
-        assertThat(archive.nodeJvmFlag()).isEmpty();
+        assertThat(archive.jvmFlagForNodeArchive()).isEmpty();
         Files.createDirectories(archive.nodeArchivePath().getParent());
         Files.writeString(archive.nodeArchivePath(), "archive");
         Files.setLastModifiedTime(jar, FileTime.fromMillis(1_000));
-        assertThat(archive.nodeJvmFlag()).contains("-XX:SharedArchiveFile=" + archive.nodeArchivePath());
+        assertThat(archive.jvmFlagForNodeArchive()).contains("-XX:SharedArchiveFile=" + archive.nodeArchivePath());
         Files.setLastModifiedTime(archive.nodeArchivePath(), FileTime.fromMillis(500));
-        assertThat(archive.nodeJvmFlag()).isEmpty();
+        assertThat(archive.jvmFlagForNodeArchive()).isEmpty();
     }
 
     @Test

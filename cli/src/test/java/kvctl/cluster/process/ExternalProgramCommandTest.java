@@ -45,7 +45,7 @@ final class ExternalProgramCommandTest {
         assertThat(runAndDescribeExit("'./crlf.py'")).contains("./crlf.py has Windows line endings.");
         assertThat(runAndDescribeExit("./odd.py")).contains("names /no/python, which does not exist");
         assertThat(runAndDescribeExit("exit 3"))
-                .endsWith("exit code 3 before it was ready, and wrote nothing to standard error.");
+                .endsWith("with code 3 before it was ready, and wrote nothing to standard error.");
     }
 
     @Test

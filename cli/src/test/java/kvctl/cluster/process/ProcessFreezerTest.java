@@ -35,7 +35,7 @@ final class ProcessFreezerTest {
         assertThat(ref.isStill()).isFalse();
         try (ProcessFreezer freezer = new ProcessFreezer(List.of(new ProcessRef(999_999_999, 0, ""), ref))) {
             assertThat(ref.isStill()).isTrue();
-            assertThat(freezer.elapsedMs()).isNotNegative();
+            assertThat(freezer.frozenDurationMs()).isNotNegative();
         }
         assertThat(ref.life()).isEqualTo(Life.RUNNING);
     }
@@ -46,7 +46,7 @@ final class ProcessFreezerTest {
                         Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                         "-cp",
                         System.getProperty("java.class.path"),
-                        FreezerOwner.class.getName(),
+                        FreezerOwnerProgram.class.getName(),
                         Long.toString(process.pid()))
                 .inheritIO()
                 .start();
@@ -59,8 +59,8 @@ final class ProcessFreezerTest {
     }
 
     /** A helper program that suspends a process and never resumes it. */
-    static final class FreezerOwner {
-        private FreezerOwner() {}
+    static final class FreezerOwnerProgram {
+        private FreezerOwnerProgram() {}
 
         public static void main(String[] args) throws Exception {
             new ProcessFreezer(List.of(ProcessRef.of(Long.parseLong(args[0])).orElseThrow()));

@@ -49,12 +49,12 @@ final class QuorumLossTest {
     }
 
     @Test
-    void messageNamesNodeThatStillHasCopy() {
+    void messageNamesNodeThatStillHasTheData() {
         assertThat(detectLossGivenRoles("wiped", "wiped", "candidate").describe())
                 .isEqualTo("g1 has lost most of its disks. n3 still has a copy, perhaps without the latest writes.");
         assertThat(detectLossGivenRoles("wiped", "wiped", "forgetful").describe())
                 .startsWith("The data of g1 is permanently lost");
-        assertThat(detectLossGivenRoles("wiped", "follower", "candidate").isEmpty())
+        assertThat(detectLossGivenRoles("wiped", "follower", "candidate").hasNoAffectedGroups())
                 .isTrue();
     }
 }

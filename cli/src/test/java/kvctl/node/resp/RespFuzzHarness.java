@@ -51,7 +51,7 @@ public final class RespFuzzHarness {
         try {
             for (int at = 0; at < input.length; at += chunkBytes) {
                 in.writeBytes(input, at, Math.min(chunkBytes, input.length - at));
-                readAll(reader, in, commands);
+                readAvailableCommands(reader, in, commands);
             }
         } catch (RespException e) {
             return commands;
@@ -59,20 +59,21 @@ public final class RespFuzzHarness {
         return commands;
     }
 
-    private static void readAll(RespReader reader, ByteBuf in, List<byte[][]> commands) throws RespException {
+    private static void readAvailableCommands(RespReader reader, ByteBuf in, List<byte[][]> commands)
+            throws RespException {
         int grantedBytes = 0;
         while (true) {
             byte[][] args = reader.read(in);
             if (args != null) {
-                if (reader.skipReason() == null) {
+                if (reader.commandSkipReason() == null) {
                     commands.add(args);
                 }
                 grantedBytes = 0;
-            } else if (reader.neededBytes() == 0) {
+            } else if (reader.additionalBytesNeeded() == 0) {
                 return;
-            } else if (grantedBytes + reader.neededBytes() <= MAX_GRANTED_BYTES) {
-                grantedBytes += reader.neededBytes();
-                reader.grantBytes(reader.neededBytes());
+            } else if (grantedBytes + reader.additionalBytesNeeded() <= MAX_GRANTED_BYTES) {
+                grantedBytes += reader.additionalBytesNeeded();
+                reader.grantBufferBytes(reader.additionalBytesNeeded());
             } else {
                 reader.skipCommand("no room");
             }

@@ -42,8 +42,8 @@ public final class AccessPolicy {
     private final List<String> dataTokens;
 
     private AccessPolicy(String adminTokens, String dataTokens) {
-        this.adminTokens = AccessTokenParser.parseAll(adminTokens);
-        this.dataTokens = AccessTokenParser.parseAll(dataTokens);
+        this.adminTokens = AccessTokenParser.parseAllTokens(adminTokens);
+        this.dataTokens = AccessTokenParser.parseAllTokens(dataTokens);
     }
 
     /**
@@ -51,7 +51,7 @@ public final class AccessPolicy {
      *
      * @throws IOException if there is no admin token
      */
-    public static AccessPolicy read(Path directory) throws IOException {
+    public static AccessPolicy readTokenFiles(Path directory) throws IOException {
         Path dataFile = directory.resolve(DATA_TOKEN_FILE);
         AccessPolicy access = new AccessPolicy(
                 TextDecoder.readFile(directory.resolve(ADMIN_TOKEN_FILE)),

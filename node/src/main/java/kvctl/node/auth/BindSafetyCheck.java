@@ -58,14 +58,14 @@ public final class BindSafetyCheck {
      *     problem
      */
     public static @Nullable String findReachabilityProblem(Topology topology, Topology.Node node) {
-        InetAddress ownAddress = resolveOrNull(node);
+        InetAddress ownAddress = resolveHostOrNull(node);
         if (ownAddress == null || !ownAddress.isLoopbackAddress()) {
             return null;
         }
         // Stop at the first peer host name that is remote or does not resolve, so that a slow DNS lookup can delay only
         // a failed start, not a successful one.
         return topology.present().stream()
-                .filter(other -> !isLocalAddress(resolveOrNull(other)))
+                .filter(other -> !isLocalAddress(resolveHostOrNull(other)))
                 .findFirst()
                 .map(other -> "The host name '%s' of %s resolves to %s on this machine, so %s can't reach the node: %s."
                         .formatted(
@@ -78,7 +78,7 @@ public final class BindSafetyCheck {
                 .orElse(null);
     }
 
-    private static @Nullable InetAddress resolveOrNull(Topology.Node node) {
+    private static @Nullable InetAddress resolveHostOrNull(Topology.Node node) {
         try {
             return InetAddress.getByName(node.host());
         } catch (UnknownHostException e) {
@@ -99,7 +99,7 @@ public final class BindSafetyCheck {
 
     private static AccessPolicy readPolicyOrAllowAll(String tokenDirectory) {
         try {
-            return tokenDirectory.isEmpty() ? AccessPolicy.OPEN : AccessPolicy.read(Path.of(tokenDirectory));
+            return tokenDirectory.isEmpty() ? AccessPolicy.OPEN : AccessPolicy.readTokenFiles(Path.of(tokenDirectory));
         } catch (IOException e) {
             return AccessPolicy.OPEN;
         }

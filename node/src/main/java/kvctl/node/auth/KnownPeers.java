@@ -126,11 +126,11 @@ public final class KnownPeers {
      * Marks this node as not admitted to the cluster, because a peer remembers it with an earlier data directory
      * (incarnation) that has been lost.
      */
-    public void markNotAdmitted() {
+    public void markLocalNodeNotAdmitted() {
         notAdmitted = true;
     }
 
-    boolean isNotAdmitted() {
+    boolean isLocalNodeNotAdmitted() {
         return notAdmitted;
     }
 
@@ -138,7 +138,7 @@ public final class KnownPeers {
      * Returns whether the peer was readmitted after a disk loss with this incarnation (data directory identity), which
      * means that the cluster was bootstrapped before its current disk existed.
      */
-    boolean wasReadmitted(int nodeId, long incarnation) {
+    boolean wasReadmittedAfterDiskLoss(int nodeId, long incarnation) {
         Long known = replaced.get(nodeId);
         return known != null && known == incarnation;
     }
@@ -154,7 +154,7 @@ public final class KnownPeers {
     }
 
     /** Returns whether the peer is known under a different incarnation (data directory identity) than the given one. */
-    public synchronized boolean hasOtherIncarnation(int nodeId, long incarnation) {
+    public synchronized boolean isKnownWithOtherIncarnation(int nodeId, long incarnation) {
         Long known = incarnations.get(nodeId);
         return known != null && known != incarnation;
     }

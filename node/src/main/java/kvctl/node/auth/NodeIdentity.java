@@ -55,7 +55,7 @@ public record NodeIdentity(
      */
     public HelloReply.@Nullable Refused validateHello(Hello hello, boolean hasNodeCertificate) {
         if (hello.minVersion() > Hello.VERSION || hello.maxVersion() < Hello.OLDEST_VERSION) {
-            return createRejection(
+            return createHelloRejection(
                     HelloReply.Code.WRONG_VERSION,
                     "%s speaks protocol versions %d to %d, not %d to %d"
                             .formatted(
@@ -68,32 +68,32 @@ public record NodeIdentity(
         AccessPolicy.Role role = access.roleOf(hello.token());
         if (role == AccessPolicy.Role.NOBODY) {
             String format = hello.token().isEmpty() ? "%s requires a token" : "%s does not know this token";
-            return createRejection(HelloReply.Code.FORBIDDEN, format.formatted(node.name()));
+            return createHelloRejection(HelloReply.Code.FORBIDDEN, format.formatted(node.name()));
         }
         boolean isPeer = hello.role() == Hello.Role.PEER;
         if (!hello.clusterId().equals(clusterId)
                 && (isPeer || !hello.clusterId().isEmpty())) {
-            return createRejection(
+            return createHelloRejection(
                     HelloReply.Code.WRONG_CLUSTER,
                     "%s belongs to cluster '%s', not '%s'"
                             .formatted(node.name(), clusterId, sanitizeName(hello.clusterId())));
         }
         if (isPeer && (role != AccessPolicy.Role.ADMIN || !hasNodeCertificate)) {
             String missing = hasNodeCertificate ? "the administrator's token" : "a node's certificate";
-            return createRejection(
+            return createHelloRejection(
                     HelloReply.Code.FORBIDDEN,
                     "%s accepts messages from nodes only with %s".formatted(node.name(), missing));
         }
         if (isPeer && !isKnownPeer(hello.nodeId(), hello.name())) {
             // This node may just not know the peer yet, so avoid WRONG_IDENTITY, which would tell the peer that it has
             // lost its disk.
-            return createRejection(
+            return createHelloRejection(
                     HelloReply.Code.WRONG_CLUSTER,
                     "cluster '%s' has no other node %d with the name '%s'"
                             .formatted(clusterId, hello.nodeId(), sanitizeName(hello.name())));
         }
         if (isPeer && !knownPeers.verifyOrRecordIncarnation(hello.nodeId(), hello.incarnation())) {
-            return createRejection(HelloReply.Code.WRONG_IDENTITY, wipedPeerMessage(hello.name()));
+            return createHelloRejection(HelloReply.Code.WRONG_IDENTITY, peerLostDiskMessage(hello.name()));
         }
         return null;
     }
@@ -103,7 +103,7 @@ public record NodeIdentity(
         return Topology.isName(name) ? name : "?";
     }
 
-    private String wipedPeerMessage(String peer) {
+    private String peerLostDiskMessage(String peer) {
         return "%s no longer has the data directory that %s knows, so it may have forgotten votes and writes"
                 .formatted(peer, node.name());
     }
@@ -117,8 +117,8 @@ public record NodeIdentity(
     public HelloReply.Accepted createHelloReply(Hello hello, ShardMap map) {
         int version = Math.min(Hello.VERSION, hello.maxVersion());
         boolean includesMap = hello.role() == Hello.Role.PEER
-                ? knownPeers.wasReadmitted(hello.nodeId(), hello.incarnation())
-                : !knownPeers.isNotAdmitted(); // A client that gets no shard map tries another node.
+                ? knownPeers.wasReadmittedAfterDiskLoss(hello.nodeId(), hello.incarnation())
+                : !knownPeers.isLocalNodeNotAdmitted(); // A client that gets no shard map tries another node.
         return new HelloReply.Accepted(
                 version, clusterId, node.id(), node.name(), incarnation, includesMap ? map : null);
     }
@@ -139,7 +139,7 @@ public record NodeIdentity(
                 && accepted.version() <= Hello.VERSION) {
             return knownPeers.verifyOrRecordIncarnation(expected.id(), accepted.incarnation())
                     ? null
-                    : wipedPeerMessage(expected.name());
+                    : peerLostDiskMessage(expected.name());
         }
         return "%s is the address of node %d '%s' of cluster '%s', with protocol version %d"
                 .formatted(
@@ -161,7 +161,7 @@ public record NodeIdentity(
                 && isKnownPeer(hello.nodeId(), hello.name());
     }
 
-    private static HelloReply.Refused createRejection(HelloReply.Code code, String message) {
+    private static HelloReply.Refused createHelloRejection(HelloReply.Code code, String message) {
         return new HelloReply.Refused(code, message);
     }
 }

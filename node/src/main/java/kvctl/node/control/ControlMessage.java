@@ -13,14 +13,14 @@ public sealed interface ControlMessage {
     /**
      * Requests a node's shard map if it is newer than {@code revision}. Usually sent to a node of the controller group.
      */
-    record MapWanted(long revision) implements ControlMessage {}
+    record ShardMapRequest(long revision) implements ControlMessage {}
 
     /**
-     * Delivers a shard map, either as a broadcast after a change or in response to a {@link MapWanted} request.
+     * Delivers a shard map, either as a broadcast after a change or in response to a {@link ShardMapRequest} request.
      *
      * @param roster the desired membership of the map's groups
      */
-    record MapNews(ShardMap map, DesiredMembership roster) implements ControlMessage {}
+    record ShardMapUpdate(ShardMap map, DesiredMembership roster) implements ControlMessage {}
 
     /**
      * Requests the next chunk of a migrating shard. The leader of the target group {@code toGroupId} sends it to a node
@@ -29,17 +29,17 @@ public sealed interface ControlMessage {
      * @param askerId the node that leads the target group; a recipient that cannot serve the request forwards it to its
      *     own leader
      */
-    record Pull(int shardId, long number, int fromGroupId, int toGroupId, int askerId, byte[] cursor)
+    record ShardChunkRequest(int shardId, long number, int fromGroupId, int toGroupId, int askerId, byte[] cursor)
             implements ControlMessage {}
 
     /**
-     * Delivers a chunk of a migrating shard in response to a {@link Pull}.
+     * Delivers a chunk of a migrating shard in response to a {@link ShardChunkRequest}.
      *
      * @param leaderId the leader of the source group, to which the next request should go, or 0 if it is unknown
      * @param frozen true if no group serves the shard until the migration completes
      * @param chunk the data, or null if this node has none to send yet
      */
-    record Piece(
+    record ShardChunkResponse(
             int shardId,
             long number,
             int toGroupId,
@@ -54,7 +54,7 @@ public sealed interface ControlMessage {
      * @param tellerId the node that leads the target group; a recipient that does not lead the controller forwards the
      *     message to the leader
      */
-    record Arrived(int shardId, long number, int tellerId) implements ControlMessage {}
+    record ShardMigrationReport(int shardId, long number, int tellerId) implements ControlMessage {}
 
     /**
      * Reports to the controller that a group has completed the membership change that the controller's log entry
@@ -63,7 +63,7 @@ public sealed interface ControlMessage {
      * @param tellerId the node that leads the group; a recipient that does not lead the controller forwards the message
      *     to the leader
      */
-    record Placed(int groupId, long since, int tellerId) implements ControlMessage {}
+    record MembershipChangeReport(int groupId, long since, int tellerId) implements ControlMessage {}
 
     /**
      * Reports to the controller that a node has lost its disk and needs to be readmitted. The sender has rejected that
@@ -72,11 +72,11 @@ public sealed interface ControlMessage {
      * @param tellerId the node that rejected the handshake; a recipient that does not lead the controller forwards the
      *     message to the leader
      */
-    record Lost(int nodeId, long incarnation, int tellerId) implements ControlMessage {}
+    record DiskLossReport(int nodeId, long incarnation, int tellerId) implements ControlMessage {}
 
     /** Reports the sender's free disk space level. It is repeated periodically while space is low. */
-    record RoomLeft(DiskWatermarks.Level level) implements ControlMessage {}
+    record FreeSpaceReport(DiskSpaceTracker.Level level) implements ControlMessage {}
 
     /** A probe that shows the fault injector that the link works in this direction. It has no other effect. */
-    record Probe(long number) implements ControlMessage {}
+    record LinkProbe(long number) implements ControlMessage {}
 }

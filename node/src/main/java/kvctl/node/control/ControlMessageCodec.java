@@ -27,12 +27,12 @@ public final class ControlMessageCodec {
     private ControlMessageCodec() {}
 
     public static void write(BytesWriter out, ControlMessage message) {
-        if (message instanceof ControlMessage.MapWanted mapRequest) {
+        if (message instanceof ControlMessage.ShardMapRequest mapRequest) {
             out.u8(MAP_WANTED);
             out.varint(mapRequest.revision());
-        } else if (message instanceof ControlMessage.MapNews update) {
+        } else if (message instanceof ControlMessage.ShardMapUpdate update) {
             writeMapUpdate(out, update);
-        } else if (message instanceof ControlMessage.Pull pull) {
+        } else if (message instanceof ControlMessage.ShardChunkRequest pull) {
             out.u8(PULL);
             out.varint(pull.shardId());
             out.varint(pull.number());
@@ -40,7 +40,7 @@ public final class ControlMessageCodec {
             out.varint(pull.toGroupId());
             out.varint(pull.askerId());
             out.bytes(pull.cursor());
-        } else if (message instanceof ControlMessage.Piece piece) {
+        } else if (message instanceof ControlMessage.ShardChunkResponse piece) {
             out.u8(PIECE);
             out.varint(piece.shardId());
             out.varint(piece.number());
@@ -51,25 +51,25 @@ public final class ControlMessageCodec {
             if (piece.chunk() != null) {
                 piece.chunk().write(out);
             }
-        } else if (message instanceof ControlMessage.Arrived arrived) {
+        } else if (message instanceof ControlMessage.ShardMigrationReport arrived) {
             out.u8(ARRIVED);
             out.varint(arrived.shardId());
             out.varint(arrived.number());
             out.varint(arrived.tellerId());
-        } else if (message instanceof ControlMessage.Probe probe) {
+        } else if (message instanceof ControlMessage.LinkProbe probe) {
             out.u8(PROBE);
             out.varint(probe.number());
-        } else if (message instanceof ControlMessage.Placed placed) {
+        } else if (message instanceof ControlMessage.MembershipChangeReport placed) {
             out.u8(PLACED);
             out.varint(placed.groupId());
             out.varint(placed.since());
             out.varint(placed.tellerId());
-        } else if (message instanceof ControlMessage.Lost lost) {
+        } else if (message instanceof ControlMessage.DiskLossReport lost) {
             out.u8(LOST);
             out.varint(lost.nodeId());
             out.u64(lost.incarnation());
             out.varint(lost.tellerId());
-        } else if (message instanceof ControlMessage.RoomLeft diskReport) {
+        } else if (message instanceof ControlMessage.FreeSpaceReport diskReport) {
             out.u8(ROOM_LEFT);
             out.varint(diskReport.level().ordinal());
         } else {
@@ -81,7 +81,7 @@ public final class ControlMessageCodec {
      * Writes a shard map update. While the desired membership is still the initial one, it uses the old message type,
      * which releases without membership changes can decode.
      */
-    private static void writeMapUpdate(BytesWriter out, ControlMessage.MapNews update) {
+    private static void writeMapUpdate(BytesWriter out, ControlMessage.ShardMapUpdate update) {
         BytesWriter membership = new BytesWriter();
         update.roster().write(membership);
         out.u8(membership.size() == 0 ? MAP_NEWS : MAP_AND_MEMBERSHIP);
@@ -99,33 +99,34 @@ public final class ControlMessageCodec {
     public static ControlMessage read(BytesReader in) throws ProtocolException {
         int kind = in.u8();
         return switch (kind) {
-            case MAP_WANTED -> new ControlMessage.MapWanted(in.varint());
-            case MAP_NEWS -> new ControlMessage.MapNews(ShardMapCodec.read(in), DesiredMembership.INITIAL);
+            case MAP_WANTED -> new ControlMessage.ShardMapRequest(in.varint());
+            case MAP_NEWS -> new ControlMessage.ShardMapUpdate(ShardMapCodec.read(in), DesiredMembership.INITIAL);
             case MAP_AND_MEMBERSHIP -> readMapUpdate(in);
-            case PLACED -> new ControlMessage.Placed(readId(in), in.varint(), readId(in));
-            case LOST -> new ControlMessage.Lost(readId(in), in.u64(), readId(in));
+            case PLACED -> new ControlMessage.MembershipChangeReport(readId(in), in.varint(), readId(in));
+            case LOST -> new ControlMessage.DiskLossReport(readId(in), in.u64(), readId(in));
             case PULL ->
-                new ControlMessage.Pull(readShardId(in), in.varint(), readId(in), readId(in), readId(in), in.bytes());
+                new ControlMessage.ShardChunkRequest(
+                        readShardId(in), in.varint(), readId(in), readId(in), readId(in), in.bytes());
             case PIECE ->
-                new ControlMessage.Piece(
+                new ControlMessage.ShardChunkResponse(
                         readShardId(in),
                         in.varint(),
                         readId(in),
                         readId(in),
                         in.bool(),
                         in.bool() ? ShardChunk.read(in) : null);
-            case ARRIVED -> new ControlMessage.Arrived(readShardId(in), in.varint(), readId(in));
-            case PROBE -> new ControlMessage.Probe(in.varint());
+            case ARRIVED -> new ControlMessage.ShardMigrationReport(readShardId(in), in.varint(), readId(in));
+            case PROBE -> new ControlMessage.LinkProbe(in.varint());
             case ROOM_LEFT ->
-                new ControlMessage.RoomLeft(
-                        DiskWatermarks.Level.values()[in.varint(DiskWatermarks.Level.values().length - 1)]);
+                new ControlMessage.FreeSpaceReport(
+                        DiskSpaceTracker.Level.values()[in.varint(DiskSpaceTracker.Level.values().length - 1)]);
             default -> throw new ProtocolException("unknown control message type: " + kind);
         };
     }
 
-    private static ControlMessage.MapNews readMapUpdate(BytesReader in) throws ProtocolException {
-        ControlMessage.MapNews update =
-                new ControlMessage.MapNews(ShardMapCodec.read(in), DesiredMembership.read(new BytesReader(in.bytes())));
+    private static ControlMessage.ShardMapUpdate readMapUpdate(BytesReader in) throws ProtocolException {
+        ControlMessage.ShardMapUpdate update = new ControlMessage.ShardMapUpdate(
+                ShardMapCodec.read(in), DesiredMembership.read(new BytesReader(in.bytes())));
         if (update.roster().equals(DesiredMembership.INITIAL)) {
             throw new ProtocolException("the desired membership is empty");
         }

@@ -43,7 +43,7 @@ public final class ShardMapCache {
 
     private final int nodeId;
     private final NodeMetadata metadata;
-    private final ControlSender sender;
+    private final ControlMessageSender sender;
     private final List<ShardMap.Node> topologyNodes;
     private ShardMap map;
     private DesiredMembership desiredMembership;
@@ -55,7 +55,8 @@ public final class ShardMapCache {
      *
      * @param initialMap the topology's shard map, which is used until a newer one has been stored
      */
-    public ShardMapCache(int nodeId, ShardMap initialMap, NodeMetadata metadata, ControlSender sender, long nowMs) {
+    public ShardMapCache(
+            int nodeId, ShardMap initialMap, NodeMetadata metadata, ControlMessageSender sender, long nowMs) {
         this.nodeId = nodeId;
         this.metadata = metadata;
         this.sender = sender;
@@ -129,7 +130,7 @@ public final class ShardMapCache {
                         : List.of();
         for (ShardMap.Node node : map.nodes()) {
             if (node.nodeId() != nodeId && !skipped.contains(node.nodeId())) {
-                sender.send(node.nodeId(), new ControlMessage.MapNews(map, desiredMembership));
+                sender.send(node.nodeId(), new ControlMessage.ShardMapUpdate(map, desiredMembership));
             }
         }
     }
@@ -139,15 +140,15 @@ public final class ShardMapCache {
     }
 
     /** Responds to a peer's poll with the cached shard map if it is newer than the peer's. */
-    public void handleMapRequest(int from, ControlMessage.MapWanted request) {
+    public void handleMapRequest(int from, ControlMessage.ShardMapRequest request) {
         if (map.revision() > request.revision()) {
-            sender.send(from, new ControlMessage.MapNews(map, desiredMembership));
+            sender.send(from, new ControlMessage.ShardMapUpdate(map, desiredMembership));
         }
     }
 
     /** Polls another node for a newer shard map if a poll is due. */
     public void pollIfDue(long nowMs) {
-        if (nowMs < nextDeadlineMs()) {
+        if (nowMs < nextPollTimeMs()) {
             return;
         }
         nextPollMs = nowMs + (map.moves() > 0 ? MIGRATION_POLL_INTERVAL_MS : POLL_INTERVAL_MS);
@@ -158,7 +159,7 @@ public final class ShardMapCache {
             int next = anyNode
                     ? pollCount / ANY_NODE_POLL_PERIOD
                     : pollCount - pollCount / ANY_NODE_POLL_PERIOD; // Poll the candidate nodes in round-robin order.
-            sender.send(candidates.get(next % candidates.size()), new ControlMessage.MapWanted(map.revision()));
+            sender.send(candidates.get(next % candidates.size()), new ControlMessage.ShardMapRequest(map.revision()));
         }
     }
 
@@ -169,7 +170,7 @@ public final class ShardMapCache {
     }
 
     /** Returns the time at which {@link #pollIfDue} must be called next. */
-    public long nextDeadlineMs() {
+    public long nextPollTimeMs() {
         return map.nodes().size() == 1 ? Long.MAX_VALUE : nextPollMs;
     }
 }

@@ -28,26 +28,26 @@ final class ConfigurationStore {
     record StoredConfiguration(Configuration configuration, String explanation) {}
 
     void put(StoredConfiguration stored) {
-        byte[] key = ControllerRows.encodeKey(stored.configuration.number());
-        BytesWriter row = ControllerRows.newRowWriter();
+        byte[] key = ControllerRowCodec.encodeKey(stored.configuration.number());
+        BytesWriter row = ControllerRowCodec.newRowWriter();
         ConfigurationCodec.write(row, stored.configuration);
         row.string(stored.explanation);
-        byNumber.put(key, ControllerRows.sealWithChecksum(key, row));
+        byNumber.put(key, ControllerRowCodec.toBytesWithChecksum(key, row));
     }
 
     void indexByRequestId(ControllerCommand.RequestId id, long number) {
-        byte[] key = ControllerRows.encodeKey(id.ms(), id.random());
-        BytesWriter row = ControllerRows.newRowWriter();
+        byte[] key = ControllerRowCodec.encodeKey(id.ms(), id.random());
+        BytesWriter row = ControllerRowCodec.newRowWriter();
         row.varint(number);
-        byRequest.put(key, ControllerRows.sealWithChecksum(key, row));
+        byRequest.put(key, ControllerRowCodec.toBytesWithChecksum(key, row));
     }
 
     /** Returns the configuration with the given number, which must have been stored. */
     StoredConfiguration get(long number) {
-        byte[] key = ControllerRows.encodeKey(number);
+        byte[] key = ControllerRowCodec.encodeKey(number);
         String description = "configuration " + number;
         try {
-            BytesReader row = ControllerRows.verifyAndOpenRow(key, byNumber.get(key), description);
+            BytesReader row = ControllerRowCodec.verifyChecksumAndCreateReader(key, byNumber.get(key), description);
             StoredConfiguration stored = new StoredConfiguration(ConfigurationCodec.read(row), row.string());
             row.end();
             return stored;
@@ -58,14 +58,15 @@ final class ConfigurationStore {
 
     /** Returns the number of the configuration that the request created, or 0 if it created none. */
     long findNumberByRequestId(ControllerCommand.RequestId id) {
-        byte[] key = ControllerRows.encodeKey(id.ms(), id.random());
+        byte[] key = ControllerRowCodec.encodeKey(id.ms(), id.random());
         byte[] row = byRequest.get(key);
         if (row == null) {
             return 0;
         }
         String description = "a request row";
         try {
-            return ControllerRows.verifyAndOpenRow(key, row, description).varint();
+            return ControllerRowCodec.verifyChecksumAndCreateReader(key, row, description)
+                    .varint();
         } catch (ProtocolException e) {
             throw new IllegalStateException(description + " has an unexpected format: " + e.getMessage(), e);
         }

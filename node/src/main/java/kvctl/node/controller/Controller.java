@@ -79,7 +79,7 @@ public final class Controller implements StateMachine {
         if (request.planOnly()) {
             throw new IllegalArgumentException("A plan is read from the state; it is never proposed.");
         }
-        return ControllerCommand.encode(toCommand(request));
+        return ControllerCommand.encode(toReconfigureCommand(request));
     }
 
     /**
@@ -98,8 +98,8 @@ public final class Controller implements StateMachine {
     }
 
     /** Encodes the idempotent command that readmits a node that has lost its disk. */
-    public static byte[] encodeReadmitNode(int nodeId, long incarnation) {
-        return ControllerCommand.encode(new ControllerCommand.ReadmitNode(nodeId, incarnation));
+    public static byte[] encodeReadmitAfterDiskLoss(int nodeId, long incarnation) {
+        return ControllerCommand.encode(new ControllerCommand.ReadmitNodeAfterDiskLoss(nodeId, incarnation));
     }
 
     /** Encodes the command that pauses, resumes or throttles shard migrations. */
@@ -116,17 +116,17 @@ public final class Controller implements StateMachine {
         return ReplicaPlacementPlanner.isMembershipChange(change);
     }
 
-    private static ControllerCommand.Reconfigure toCommand(Request.Reconfigure request) {
+    private static ControllerCommand.Reconfigure toReconfigureCommand(Request.Reconfigure request) {
         ControllerCommand.RequestId id = new ControllerCommand.RequestId(request.idMs(), request.idRandom());
         return new ControllerCommand.Reconfigure(id, request.expectedNumber(), request.change());
     }
 
     /** Reloads the in-memory state if a snapshot has replaced the tables. */
     private void reloadIfSnapshotInstalled() {
-        if (loadedGeneration == tables.generation()) {
+        if (loadedGeneration == tables.snapshotGeneration()) {
             return;
         }
-        loadedGeneration = tables.generation();
+        loadedGeneration = tables.snapshotGeneration();
         cachedMap = null;
         lastApplied = tables.lastApplied();
         lastAppliedTerm = tables.lastAppliedTerm();
@@ -161,7 +161,7 @@ public final class Controller implements StateMachine {
         List<Object> replies = new ArrayList<>(entries.size());
         for (Entry entry : entries) {
             Invariant.check(entry.index() == lastApplied + 1, "entries follow each other", entry.index(), lastApplied);
-            boolean isCommand = entry.kind() == Entry.Kind.COMMAND;
+            boolean isCommand = entry.kind() == Entry.EntryKind.COMMAND;
             replies.add(isCommand ? apply(entry.index(), ControllerCommand.decode(entry.command())) : null);
             lastApplied = entry.index();
             lastAppliedTerm = entry.term();
@@ -197,19 +197,20 @@ public final class Controller implements StateMachine {
         } else if (command instanceof ControllerCommand.MembershipChangeCompleted placed) {
             state.setDesiredMembership(
                     state.desiredMembership().withChangeCompleted(placed.groupId(), placed.requestIndex()), index);
-        } else if (command instanceof ControllerCommand.ReadmitNode readmit) {
-            applyReadmitNode(readmit, index);
+        } else if (command instanceof ControllerCommand.ReadmitNodeAfterDiskLoss readmit) {
+            applyReadmitAfterDiskLoss(readmit, index);
         }
         return new Response.Ok();
     }
 
-    private void applyReadmitNode(ControllerCommand.ReadmitNode readmit, long index) {
+    private void applyReadmitAfterDiskLoss(ControllerCommand.ReadmitNodeAfterDiskLoss readmit, long index) {
         DesiredMembership desiredMembership = state.desiredMembership();
         Long knownIncarnation = desiredMembership.incarnations().get(readmit.nodeId());
         if (knownIncarnation == null || knownIncarnation != readmit.incarnation()) {
             List<ShardMap.Group> groups = state.toShardMap(initialMap).groups();
             state.setDesiredMembership(
-                    desiredMembership.withNodeReadmitted(readmit.nodeId(), readmit.incarnation(), groups, index),
+                    desiredMembership.withNodeReadmittedAfterDiskLoss(
+                            readmit.nodeId(), readmit.incarnation(), groups, index),
                     index);
         }
     }
@@ -223,13 +224,13 @@ public final class Controller implements StateMachine {
         if (existingNumber != 0) {
             ConfigurationStore.StoredConfiguration earlier = configurations.get(existingNumber);
             Configuration before = configurations.get(existingNumber - 1).configuration();
-            return decisionWithUnchangedMembership(
+            return resultWithUnchangedMembership(
                     new Response.Reconfigured(before, earlier.configuration(), earlier.explanation()));
         }
         Configuration latest = state.latestConfiguration();
         long number = latest.number();
         if (request.expectedNumber() != 0 && request.expectedNumber() != number) {
-            return conflictDecision("The newest configuration is " + number + ", not " + request.expectedNumber()
+            return conflictRejection("The newest configuration is " + number + ", not " + request.expectedNumber()
                     + "; look at it with kvctl query, then try again.");
         }
         ReconfigurationResult decision;
@@ -238,12 +239,12 @@ public final class Controller implements StateMachine {
                     ? evaluateMembershipChange(request.change(), index)
                     : evaluateShardChange(request.change());
         } catch (InvalidChangeException e) {
-            return decisionWithUnchangedMembership(badRequest(e.getMessage()));
+            return resultWithUnchangedMembership(badRequest(e.getMessage()));
         }
         int remaining = state.remainingMoveCount();
         if (remaining > 0) {
-            return conflictDecision("Configuration " + number + " still has " + remaining + " of "
-                    + ShardMoveExplainer.pluralize(state.totalMoveCount(), "move") + " to finish. Wait for "
+            return conflictRejection("Configuration " + number + " still has " + remaining + " of "
+                    + ShardMoveExplainer.formatCountWithNoun(state.totalMoveCount(), "move") + " to finish. Wait for "
                     + (remaining == 1 ? "it" : "them") + " with kvctl wait migrated, then try again.");
         }
         return decision;
@@ -252,8 +253,8 @@ public final class Controller implements StateMachine {
     private ReconfigurationResult evaluateShardChange(Change change) throws InvalidChangeException {
         Configuration latest = state.latestConfiguration();
         ShardMap currentMap = state.toShardMap(initialMap);
-        Configuration after = new ShardingPlanner(latest, state.nextGroupId(), currentMap).applyChange(change);
-        return decisionWithUnchangedMembership(
+        Configuration after = new ShardingPlanner(latest, state.nextGroupId(), currentMap).planChange(change);
+        return resultWithUnchangedMembership(
                 new Response.Reconfigured(latest, after, ShardMoveExplainer.explain(latest, after, change)));
     }
 
@@ -265,16 +266,16 @@ public final class Controller implements StateMachine {
         Configuration latest = state.latestConfiguration();
         ReplicaPlacementPlanner placement = new ReplicaPlacementPlanner(
                 state.toShardMap(initialMap), initialMap.nodes(), state.desiredMembership());
-        DesiredMembership next = placement.applyChange(change, index);
+        DesiredMembership next = placement.planChange(change, index);
         Configuration after = next.equals(state.desiredMembership())
                 ? latest
                 : new Configuration(
-                        latest.number() + 1, latest.shardGroups(), withAssignedNodes(latest.groups(), next));
+                        latest.number() + 1, latest.shardGroups(), groupsWithDesiredNodes(latest.groups(), next));
         return new ReconfigurationResult(
                 new Response.Reconfigured(latest, after, placement.describeChange(next)), next);
     }
 
-    private static List<Configuration.Group> withAssignedNodes(
+    private static List<Configuration.Group> groupsWithDesiredNodes(
             List<Configuration.Group> groups, DesiredMembership desiredMembership) {
         List<Configuration.Group> updated = new ArrayList<>();
         for (Configuration.Group group : groups) {
@@ -285,12 +286,12 @@ public final class Controller implements StateMachine {
         return updated;
     }
 
-    private ReconfigurationResult decisionWithUnchangedMembership(Response response) {
+    private ReconfigurationResult resultWithUnchangedMembership(Response response) {
         return new ReconfigurationResult(response, state.desiredMembership());
     }
 
-    private ReconfigurationResult conflictDecision(String message) {
-        return decisionWithUnchangedMembership(new Response.Refused(Response.Code.CONFLICT, message, 0));
+    private ReconfigurationResult conflictRejection(String message) {
+        return resultWithUnchangedMembership(new Response.Refused(Response.Code.CONFLICT, message, 0));
     }
 
     private static Response badRequest(String message) {
@@ -303,7 +304,7 @@ public final class Controller implements StateMachine {
      */
     public Response dryRun(Request.Reconfigure request) {
         reloadIfSnapshotInstalled();
-        return evaluateReconfiguration(toCommand(request), lastApplied + 1).response;
+        return evaluateReconfiguration(toReconfigureCommand(request), lastApplied + 1).response;
     }
 
     /**
@@ -315,14 +316,14 @@ public final class Controller implements StateMachine {
      */
     public Response configuration(long number) {
         reloadIfSnapshotInstalled();
-        long latest = state.latestConfiguration().number();
-        if (number == 0 || number == latest) {
+        long latestNumber = state.latestConfiguration().number();
+        if (number == 0 || number == latestNumber) {
             return new Response.ConfigurationReply(
                     state.latestConfiguration(),
                     state.remainingMoveCount() + state.desiredMembership().changingGroupCount());
         }
-        if (number < 0 || number > latest) {
-            return badRequest("There is no configuration " + number + "; the newest is " + latest + ".");
+        if (number < 0 || number > latestNumber) {
+            return badRequest("There is no configuration " + number + "; the newest is " + latestNumber + ".");
         }
         return new Response.ConfigurationReply(configurations.get(number).configuration(), 0);
     }
@@ -364,7 +365,7 @@ public final class Controller implements StateMachine {
     }
 
     @Override
-    public SnapshotSink receiveSnapshot(long lastIncludedIndex, long lastIncludedTerm) {
-        return tables.receiveSnapshot(lastIncludedIndex, lastIncludedTerm);
+    public SnapshotSink startReceivingSnapshot(long lastIncludedIndex, long lastIncludedTerm) {
+        return tables.startReceivingSnapshot(lastIncludedIndex, lastIncludedTerm);
     }
 }

@@ -31,7 +31,7 @@ sealed interface ControllerCommand {
     record MembershipChangeCompleted(int groupId, long requestIndex) implements ControllerCommand {}
 
     /** Readmits a node that has lost its disk to the cluster. {@code incarnation} identifies its new disk. */
-    record ReadmitNode(int nodeId, long incarnation) implements ControllerCommand {}
+    record ReadmitNodeAfterDiskLoss(int nodeId, long incarnation) implements ControllerCommand {}
 
     /** The idempotency key of a request, by which a retry is recognized. */
     record RequestId(long ms, long random) {}
@@ -63,7 +63,7 @@ sealed interface ControllerCommand {
             out.u8(TypeCode.REPLICAS_PLACED);
             out.varint(placed.groupId());
             out.varint(placed.requestIndex());
-        } else if (command instanceof ReadmitNode readmit) {
+        } else if (command instanceof ReadmitNodeAfterDiskLoss readmit) {
             out.u8(TypeCode.READMIT);
             out.varint(readmit.nodeId());
             out.u64(readmit.incarnation());
@@ -118,7 +118,7 @@ sealed interface ControllerCommand {
                 return new MembershipChangeCompleted(in.varint(Integer.MAX_VALUE), in.varint());
             }
             case TypeCode.READMIT -> {
-                return new ReadmitNode(in.varint(Integer.MAX_VALUE), in.u64());
+                return new ReadmitNodeAfterDiskLoss(in.varint(Integer.MAX_VALUE), in.u64());
             }
             default -> throw new ProtocolException("unknown kind " + kind);
         }

@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * can change without a new configuration.
  */
 final class ControllerState {
-    private static final byte[] KEY = ControllerRows.encodeKey(0);
+    private static final byte[] KEY = ControllerRowCodec.encodeKey(0);
 
     /** The configuration that precedes {@link #latest}, or null if the latest one is the first. */
     private @Nullable Configuration previous;
@@ -50,7 +50,7 @@ final class ControllerState {
 
     static ControllerState read(GroupTables.Table table, ConfigurationStore configurations) {
         String description = "the state";
-        BytesReader row = ControllerRows.verifyAndOpenRow(KEY, table.get(KEY), description);
+        BytesReader row = ControllerRowCodec.verifyChecksumAndCreateReader(KEY, table.get(KEY), description);
         try {
             ControllerState state = new ControllerState();
             long number = row.varint();
@@ -71,7 +71,7 @@ final class ControllerState {
     }
 
     void write(GroupTables.Table table) {
-        BytesWriter row = ControllerRows.newRowWriter();
+        BytesWriter row = ControllerRowCodec.newRowWriter();
         row.varint(latest.number());
         row.varint(nextGroupId);
         row.varint(revision);
@@ -80,7 +80,7 @@ final class ControllerState {
         row.varint(pendingShards.cardinality());
         pendingShards.stream().forEach(row::varint);
         desiredMembership.write(row);
-        table.put(KEY, ControllerRows.sealWithChecksum(KEY, row));
+        table.put(KEY, ControllerRowCodec.toBytesWithChecksum(KEY, row));
     }
 
     @Nullable
@@ -183,9 +183,9 @@ final class ControllerState {
                 desiredMembership.assignmentOf(controller).nodeIds();
         groups.put(
                 ShardMap.CONTROLLER, new ShardMap.Group(ShardMap.CONTROLLER, controller.name(), controllerNodeIds, 0));
-        latest.groups().forEach(group -> groups.put(group.groupId(), toMapGroup(group)));
+        latest.groups().forEach(group -> groups.put(group.groupId(), toShardMapGroup(group)));
         if (!pendingShards.isEmpty()) { // A leaving group keeps running until all shards have migrated (HAZARDS G11).
-            previous.groups().forEach(group -> groups.put(group.groupId(), toMapGroup(group)));
+            previous.groups().forEach(group -> groups.put(group.groupId(), toShardMapGroup(group)));
         }
         return new ShardMap(
                 revision,
@@ -198,7 +198,7 @@ final class ControllerState {
                 migrationSettings);
     }
 
-    private static ShardMap.Group toMapGroup(Configuration.Group group) {
+    private static ShardMap.Group toShardMapGroup(Configuration.Group group) {
         return new ShardMap.Group(group.groupId(), group.name(), group.nodeIds(), 0);
     }
 }

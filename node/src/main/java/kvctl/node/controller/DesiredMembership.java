@@ -44,7 +44,7 @@ public record DesiredMembership(
                 assignments.values().stream().filter(each -> !each.isComplete()).count();
     }
 
-    public boolean isComplete() {
+    public boolean areAllChangesComplete() {
         return changingGroupCount() == 0;
     }
 
@@ -89,7 +89,7 @@ public record DesiredMembership(
         ReplicaAssignment assignment = assignments.get(groupId);
         return assignment == null || assignment.requestIndex() != requestIndex || assignment.isComplete()
                 ? this
-                : withAssignment(groupId, assignment.asCompleted());
+                : withAssignment(groupId, assignment.withChangeCompleted());
     }
 
     /** Returns a copy that retains the assignments of only the given groups. */
@@ -117,11 +117,12 @@ public record DesiredMembership(
      * Returns a copy that readmits a node with an empty disk. In each group of that node, a replica with a new id
      * replaces the lost one.
      */
-    DesiredMembership withNodeReadmitted(int nodeId, long incarnation, List<ShardMap.Group> groups, long index) {
+    DesiredMembership withNodeReadmittedAfterDiskLoss(
+            int nodeId, long incarnation, List<ShardMap.Group> groups, long index) {
         SortedMap<Integer, ReplicaAssignment> all = new TreeMap<>(assignments);
         for (ShardMap.Group group : groups) {
             if (assignmentOf(group).memberOn(nodeId) != null) {
-                all.put(group.groupId(), assignmentOf(group).withReplicaReplaced(nodeId, index));
+                all.put(group.groupId(), assignmentOf(group).withLostReplicaReplaced(nodeId, index));
             }
         }
         SortedMap<Integer, Long> newIncarnations = new TreeMap<>(incarnations);
@@ -167,10 +168,10 @@ public record DesiredMembership(
                 readIdMap(in, 7, (id, rest) -> ReplicaAssignment.read(rest));
         SortedMap<Integer, ShardMap.Node> addedNodes =
                 readIdMap(in, 4, (id, rest) -> new ShardMap.Node(id, rest.string(), rest.string(), rest.varint(65535)));
-        SortedMap<Integer, Boolean> removedNodeIds = readIdMap(in, 1, (id, rest) -> true);
+        SortedMap<Integer, Boolean> removedNodesById = readIdMap(in, 1, (id, rest) -> true);
         SortedMap<Integer, Long> incarnations = readIdMap(in, 9, (id, rest) -> rest.u64());
         in.end();
-        return new DesiredMembership(assignments, addedNodes, new TreeSet<>(removedNodeIds.keySet()), incarnations);
+        return new DesiredMembership(assignments, addedNodes, new TreeSet<>(removedNodesById.keySet()), incarnations);
     }
 
     /** Decodes the value that follows an id in an encoded map. */

@@ -52,7 +52,7 @@ public record ReplicaAssignment(
      * Returns an assignment in which a replica with a new id replaces the node's lost replica. An outgoing replica on
      * that node is dropped instead, and never votes again.
      */
-    ReplicaAssignment withReplicaReplaced(int nodeId, long index) {
+    ReplicaAssignment withLostReplicaReplaced(int nodeId, long index) {
         List<Member> next = members.stream()
                 .map(member -> member.nodeId() == nodeId ? new Member(nodeId, index) : member)
                 .toList();
@@ -68,7 +68,7 @@ public record ReplicaAssignment(
         return new ReplicaAssignment(initialNodeIds, next, leaving, index, false);
     }
 
-    ReplicaAssignment asCompleted() {
+    ReplicaAssignment withChangeCompleted() {
         return new ReplicaAssignment(initialNodeIds, members, List.of(), requestIndex, true);
     }
 

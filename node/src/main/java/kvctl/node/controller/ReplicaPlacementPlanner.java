@@ -50,7 +50,7 @@ final class ReplicaPlacementPlanner {
      * @return the new membership, or the current instance if the change has no effect
      * @throws InvalidChangeException if the change is invalid
      */
-    DesiredMembership applyChange(Change change, long index) throws InvalidChangeException {
+    DesiredMembership planChange(Change change, long index) throws InvalidChangeException {
         if (change instanceof Change.Place place) {
             return placeReplicas(place.groups(), index);
         } else if (change instanceof Change.Spread spread) {

@@ -63,17 +63,18 @@ public final class ShardBalancer {
         for (int groupId : shardGroups) {
             current.merge(groupId, 1, Integer::sum);
         }
-        List<IdealShare> shares = groups.stream()
-                .map(group -> IdealShare.forGroup(group, current.getOrDefault(group.groupId(), 0), shards, totalWeight))
+        List<IdealShardShare> shares = groups.stream()
+                .map(group ->
+                        IdealShardShare.forGroup(group, current.getOrDefault(group.groupId(), 0), shards, totalWeight))
                 .toList();
         SortedMap<Integer, Integer> counts = new TreeMap<>();
         shares.forEach(share -> counts.put(share.groupId, share.floor));
-        int leftover = shards - shares.stream().mapToInt(IdealShare::floor).sum();
+        int leftover = shards - shares.stream().mapToInt(IdealShardShare::floor).sum();
         // The fractional parts of the groups' ideal shard counts add up to the number of leftover shards, so at least
         // that many groups can be rounded up.
         shares.stream()
                 .filter(share -> share.remainder > 0)
-                .sorted(IdealShare.ROUND_UP_PRIORITY)
+                .sorted(IdealShardShare.ROUND_UP_PRIORITY)
                 .limit(groups.isEmpty() ? 0 : leftover)
                 .forEach(share -> counts.merge(share.groupId, 1, Integer::sum));
         return counts;
@@ -84,27 +85,27 @@ public final class ShardBalancer {
      *
      * @param current the number of shards that the group owns now
      */
-    private record IdealShare(int groupId, int current, int floor, long remainder) {
+    private record IdealShardShare(int groupId, int current, int floor, long remainder) {
         /**
          * Orders the groups' fractional shard shares by their priority for being rounded up. Only the first criterion
          * saves shard moves; the others break ties.
          */
-        static final Comparator<IdealShare> ROUND_UP_PRIORITY = Comparator.comparing(
-                        (IdealShare share) -> share.current <= share.floor)
-                .thenComparing(IdealShare::remainder, Comparator.reverseOrder())
-                .thenComparing(IdealShare::isUnchangedIfRoundedDown)
-                .thenComparing(IdealShare::groupId);
+        static final Comparator<IdealShardShare> ROUND_UP_PRIORITY = Comparator.comparing(
+                        (IdealShardShare share) -> share.current <= share.floor)
+                .thenComparing(IdealShardShare::remainder, Comparator.reverseOrder())
+                .thenComparing(IdealShardShare::keepsShardCountIfRoundedDown)
+                .thenComparing(IdealShardShare::groupId);
 
-        static IdealShare forGroup(Configuration.Group group, int current, int shards, long totalWeight) {
+        static IdealShardShare forGroup(Configuration.Group group, int current, int shards, long totalWeight) {
             long ideal = (long) shards * group.weight();
-            return new IdealShare(group.groupId(), current, (int) (ideal / totalWeight), ideal % totalWeight);
+            return new IdealShardShare(group.groupId(), current, (int) (ideal / totalWeight), ideal % totalWeight);
         }
 
         /**
          * Returns whether the group neither loses nor gains a shard, provided that its fractional share of the shards
          * is rounded down.
          */
-        boolean isUnchangedIfRoundedDown() {
+        boolean keepsShardCountIfRoundedDown() {
             return current > 0 && current == floor;
         }
     }

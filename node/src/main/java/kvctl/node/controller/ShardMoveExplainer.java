@@ -30,22 +30,22 @@ final class ShardMoveExplainer {
             return "";
         }
         int size = moves.size();
-        String suffix = ": " + pluralize(size, "move") + (size == 1 ? " is" : " are") + " the fewest.";
+        String suffix = ": " + formatCountWithNoun(size, "move") + (size == 1 ? " is" : " are") + " the fewest.";
         if (moves.stream().allMatch(move -> move.fromGroupId() == ShardMap.NO_GROUP)) {
-            return pluralize(size, "shard") + (size == 1 ? " has" : " have") + " no group yet" + suffix;
+            return formatCountWithNoun(size, "shard") + (size == 1 ? " has" : " have") + " no group yet" + suffix;
         }
         List<Configuration.Group> leaving = groupsMissingFrom(after, before.groups());
         if (moves.stream().allMatch(move -> after.group(move.fromGroupId()) == null)) {
-            return formatGroupNames(leaving) + (leaving.size() == 1 ? " leaves " : " leave ") + pluralize(size, "shard")
-                    + " that must go to others" + suffix;
+            return formatGroupNames(leaving) + (leaving.size() == 1 ? " leaves " : " leave ")
+                    + formatCountWithNoun(size, "shard") + " that must go to others" + suffix;
         }
         List<Configuration.Group> joining = groupsMissingFrom(before, after.groups());
         if (size == minShardsOwnedBy(joining, after)) {
-            return formatGroupNames(joining) + " must get " + pluralize(size, "shard") + " and can have "
+            return formatGroupNames(joining) + " must get " + formatCountWithNoun(size, "shard") + " and can have "
                     + (size == 1 ? "it" : "them") + " only from others" + suffix;
         }
         int shards = before.shardGroups().length;
-        return "In a balanced configuration " + (shards - size) + " of " + pluralize(shards, "shard")
+        return "In a balanced configuration " + (shards - size) + " of " + formatCountWithNoun(shards, "shard")
                 + " can stay where they are, not more" + suffix;
     }
 
@@ -85,7 +85,7 @@ final class ShardMoveExplainer {
         return groups.stream().map(Configuration.Group::name).collect(Collectors.joining(" and "));
     }
 
-    static String pluralize(int number, String noun) {
+    static String formatCountWithNoun(int number, String noun) {
         return number + " " + noun + (number == 1 ? "" : "s");
     }
 }

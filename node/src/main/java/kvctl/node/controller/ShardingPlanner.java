@@ -43,18 +43,18 @@ final class ShardingPlanner {
      * @return the next configuration, or the latest one itself if the change has no effect
      * @throws InvalidChangeException if the change is invalid
      */
-    Configuration applyChange(Change change) throws InvalidChangeException {
+    Configuration planChange(Change change) throws InvalidChangeException {
         if (change instanceof Change.Join join) {
-            return applyJoin(join.groups());
+            return planJoin(join.groups());
         } else if (change instanceof Change.Leave leave) {
-            return applyLeave(leave.groups());
+            return planLeave(leave.groups());
         } else if (change instanceof Change.Move move) {
-            return applyMove(move);
+            return planShardMove(move);
         }
         throw new IllegalArgumentException("unknown change: " + change);
     }
 
-    private Configuration applyJoin(List<Change.NewGroup> joining) throws InvalidChangeException {
+    private Configuration planJoin(List<Change.NewGroup> joining) throws InvalidChangeException {
         InvalidChangeException.throwUnless(!joining.isEmpty(), "A join needs at least one group.");
         int groupCount = latest.groups().size();
         InvalidChangeException.throwUnless(
@@ -73,7 +73,7 @@ final class ShardingPlanner {
                     latest.group(group.name()) == null && !group.name().equals(controller),
                     "Group " + name + " already exists; choose another name.");
             InvalidChangeException.throwUnless(names.add(group.name()), "The join names group " + name + " twice.");
-            checkNodes(group, name);
+            validateGroupNodes(group, name);
             InvalidChangeException.throwUnless(
                     group.weight() >= 1,
                     "The weight of group " + name + " must be a whole number from 1, not " + group.weight() + ".");
@@ -83,7 +83,7 @@ final class ShardingPlanner {
         return rebalance(groups);
     }
 
-    private void checkNodes(Change.NewGroup group, String name) throws InvalidChangeException {
+    private void validateGroupNodes(Change.NewGroup group, String name) throws InvalidChangeException {
         int size = group.nodeIds().size();
         InvalidChangeException.throwUnless(
                 size >= 1 && size <= MAX_NODES_PER_GROUP,
@@ -101,7 +101,7 @@ final class ShardingPlanner {
         }
     }
 
-    private Configuration applyLeave(List<String> leaving) throws InvalidChangeException {
+    private Configuration planLeave(List<String> leaving) throws InvalidChangeException {
         InvalidChangeException.throwUnless(!leaving.isEmpty(), "A leave needs at least one group.");
         List<Configuration.Group> groups = new ArrayList<>(latest.groups());
         Set<String> names = new HashSet<>();
@@ -117,12 +117,12 @@ final class ShardingPlanner {
         }
         InvalidChangeException.throwUnless(
                 !groups.isEmpty() || owned == 0,
-                "No group is left to take " + ShardMoveExplainer.pluralize(owned, "shard") + " from "
+                "No group is left to take " + ShardMoveExplainer.formatCountWithNoun(owned, "shard") + " from "
                         + formatGroupNames(latest.groups()) + "; join another group first.");
         return rebalance(groups);
     }
 
-    private Configuration applyMove(Change.Move move) throws InvalidChangeException {
+    private Configuration planShardMove(Change.Move move) throws InvalidChangeException {
         int shards = latest.shardGroups().length;
         InvalidChangeException.throwUnless(
                 move.shardId() >= 0 && move.shardId() < shards,

@@ -27,12 +27,12 @@ final class ConsistencyLevelHandler {
         this.raft = raft;
         this.replicaManager = replicaManager;
         this.leaders = leaders;
-        this.defaultFreshness = switch (replicaManager.serviceSettings().read()) {
+        this.defaultFreshness = switch (replicaManager.clusterServiceSettings().read()) {
             case LINEARIZABLE -> Freshness.LINEARIZABLE;
             case LEASE -> Freshness.LEASE;
             case STALE -> Freshness.STALE;
         };
-        this.defaultAck = replicaManager.serviceSettings().ack();
+        this.defaultAck = replicaManager.clusterServiceSettings().ack();
     }
 
     private Freshness effectiveReadConsistency(PendingRequest pending) {
@@ -82,15 +82,15 @@ final class ConsistencyLevelHandler {
                     && (freshness.maxAgeMs() == 0 || staleness.ageMs() <= freshness.maxAgeMs())) {
                 stale.onSuccess(0, null);
             } else {
-                raft.readOnAnyReplica(groupId, stale);
+                raft.readLinearizableOnAnyReplica(groupId, stale);
             }
         } else if (freshness.level() == Level.LEASE
                 && raft.readUnderLease(groupId, callback.withRelaxedConsistency(Level.LEASE), nowMs)) {
             return;
         } else if (freshness.here()) {
-            raft.readOnAnyReplica(groupId, callback);
+            raft.readLinearizableOnAnyReplica(groupId, callback);
         } else {
-            raft.read(groupId, callback);
+            raft.readLinearizableOnLeader(groupId, callback);
         }
     }
 

@@ -102,7 +102,7 @@ final class ExpiryScheduler {
         if (atMs > nowMs) {
             return atMs;
         }
-        List<Integer> dueShards = clocks.shardsDueForTick();
+        List<Integer> dueShards = clocks.shardsDueForClockTick();
         round.inFlight = dueShards.size();
         round.startMs = nowMs;
         dueShards.forEach(shardId ->
@@ -114,7 +114,7 @@ final class ExpiryScheduler {
         return rounds.computeIfAbsent(groupId, id -> new ExpiryRound());
     }
 
-    long nextDeadlineMs() {
+    long nextExpiryCheckMs() {
         return nextCheckMs;
     }
 
@@ -124,7 +124,7 @@ final class ExpiryScheduler {
      *
      * @return false if no tick was proposed, in which case the callback is never invoked
      */
-    boolean expireBeforeRead(int groupId, int shardId, byte[] key, CompletionCallback callback) {
+    boolean expireKeyBeforeRead(int groupId, int shardId, byte[] key, CompletionCallback callback) {
         boolean isNeeded = shouldProposeKeyExpiry(groupId, shardId, key);
         if (isNeeded) {
             proposeClockTick(groupId, shardId, 1, callback);
@@ -136,7 +136,7 @@ final class ExpiryScheduler {
      * Proposes a tick (a log entry that advances the shard's clock) to expire the key if its TTL has elapsed. Call it
      * before proposing a write that has no timestamp of its own, so that the tick precedes the write in the log.
      */
-    void expireBeforeWrite(int groupId, int shardId, byte[] key) {
+    void expireKeyBeforeWrite(int groupId, int shardId, byte[] key) {
         if (shouldProposeKeyExpiry(groupId, shardId, key)) {
             ExpiryRound round = expiryRoundOf(groupId);
             round.startMs = round.inFlight++ == 0 ? replicaManager.nowMs() : round.startMs;
@@ -156,7 +156,7 @@ final class ExpiryScheduler {
      */
     boolean startShardClock(int groupId, int shardId, CompletionCallback callback) {
         boolean isNeeded = !shardClocksOf(groupId).hasUsedTimestampsOrTtls(shardId)
-                && replicaManager.stateMachinesByGroup().get(groupId).serves(shardId)
+                && replicaManager.stateMachinesByGroup().get(groupId).servesShard(shardId)
                 && canProposeClockTick(groupId);
         if (isNeeded) {
             proposeClockTick(groupId, shardId, 1, callback);
@@ -165,7 +165,7 @@ final class ExpiryScheduler {
     }
 
     private boolean canProposeClockTick(int groupId) {
-        return raft.isLeaderReady(groupId) && hasDiskSpace.test(groupId);
+        return raft.isLeaderWithNoopApplied(groupId) && hasDiskSpace.test(groupId);
     }
 
     private ShardClocks shardClocksOf(int groupId) {

@@ -6,7 +6,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Supplier;
-import kvctl.node.control.DiskWatermarks;
+import kvctl.node.control.DiskSpaceTracker;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
@@ -27,7 +27,7 @@ final class LeaderTracker {
 
     private final Topology.Node self;
     private final MultiRaft raft;
-    private final DiskWatermarks watermarks;
+    private final DiskSpaceTracker watermarks;
     private final Supplier<ShardMap> latestMap;
     private volatile Set<Integer> everLedGroups = Set.of();
     private volatile ShardMap map;
@@ -37,7 +37,7 @@ final class LeaderTracker {
      *
      * @param latestMap supplies the latest shard map that this node knows, without leader hints
      */
-    LeaderTracker(Topology.Node self, MultiRaft raft, DiskWatermarks watermarks, Supplier<ShardMap> latestMap) {
+    LeaderTracker(Topology.Node self, MultiRaft raft, DiskSpaceTracker watermarks, Supplier<ShardMap> latestMap) {
         this.self = self;
         this.raft = raft;
         this.watermarks = watermarks;
@@ -103,10 +103,10 @@ final class LeaderTracker {
      * @param requiredLevel the worst free-space level that the target may have
      * @param preferred the id of the node to select if it qualifies, or 0 for no preference
      */
-    RaftStatus.@Nullable Peer selectTransferTarget(
-            RaftStatus status, DiskWatermarks.Level requiredLevel, int preferred, long replicaMs) {
-        RaftStatus.Peer best = null;
-        for (RaftStatus.Peer peer : status.peers()) {
+    RaftStatus.@Nullable FollowerStatus selectTransferTarget(
+            RaftStatus status, DiskSpaceTracker.Level requiredLevel, int preferred, long replicaMs) {
+        RaftStatus.FollowerStatus best = null;
+        for (RaftStatus.FollowerStatus peer : status.peers()) {
             boolean isEligible = isFollowerResponsive(peer, replicaMs)
                     && status.lastLogIndex() - peer.matchIndex() <= MAX_TRANSFER_LAG_ENTRIES
                     && watermarks.freeSpaceLevelOf(peer.nodeId()).compareTo(requiredLevel) <= 0;
@@ -119,7 +119,7 @@ final class LeaderTracker {
     }
 
     /** Returns whether the follower has responded within the maximum election timeout. */
-    boolean isFollowerResponsive(RaftStatus.Peer peer, long replicaMs) {
+    boolean isFollowerResponsive(RaftStatus.FollowerStatus peer, long replicaMs) {
         return peer.nodeId() != self.id()
                 && replicaMs - peer.lastContactMs() < self.settings().electionMaxMs();
     }

@@ -6,8 +6,8 @@ import java.util.SortedMap;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator.SplittableGenerator;
 import kvctl.node.control.ControlMessage;
-import kvctl.node.control.ControlSender;
-import kvctl.node.control.DiskWatermarks;
+import kvctl.node.control.ControlMessageSender;
+import kvctl.node.control.DiskSpaceTracker;
 import kvctl.node.control.ShardMapCache;
 import kvctl.node.controller.Controller;
 import kvctl.node.controller.DesiredMembership;
@@ -39,7 +39,7 @@ public final class NodeCore {
     private final MultiRaft raft;
     private final ReplicaManager replicaManager;
     private final ShardMapCache mapCache;
-    private final DiskWatermarks watermarks;
+    private final DiskSpaceTracker watermarks;
     private final PeerTransport transport;
     private final ShardMigrator migrator;
     private final MembershipReconciler membership;
@@ -53,7 +53,7 @@ public final class NodeCore {
     private long broadcastRevision = -1;
 
     /** The transport to the other nodes, which carries Raft messages and control messages. */
-    public interface PeerTransport extends Outbox, ControlSender {
+    public interface PeerTransport extends Outbox, ControlMessageSender {
         /**
          * The number of bytes that may be queued for a peer before further log entries and snapshot chunks for that
          * peer are dropped.
@@ -64,7 +64,7 @@ public final class NodeCore {
          * Returns whether a peer rejects this node's handshake because it remembers this node with a different data
          * directory, or did so before it readmitted this node.
          */
-        default boolean isRejectedByPeer() {
+        default boolean isRejectedForDiskLoss() {
             return false;
         }
 
@@ -128,7 +128,7 @@ public final class NodeCore {
             Topology topology, int nodeId, MigrationLimits migrationLimits, Dependencies dependencies, long nowMs) {
         this.nodeId = nodeId;
         this.storage = dependencies.storage();
-        if (storage.metadata().get(ShardMapCache.METADATA_KEY) == null
+        if (storage.nodeMetadata().get(ShardMapCache.METADATA_KEY) == null
                 && storage.groupIds().stream().anyMatch(groupId -> storage.replicaId(groupId) != 0)) {
             // The stored shard map is missing. Without it, the node would delete its replicas and start them again
             // empty (HAZARDS D11).
@@ -137,12 +137,12 @@ public final class NodeCore {
         this.transport = dependencies.transport();
         Topology.Node self = topology.node(nodeId);
         this.watermarks = topology.isInMemory()
-                ? new DiskWatermarks(nodeId, self.settings().memoryBytes() / 8, true, dependencies.transport())
-                : new DiskWatermarks(nodeId, dependencies.transport());
+                ? new DiskSpaceTracker(nodeId, self.settings().memoryBytes() / 8, true, dependencies.transport())
+                : new DiskSpaceTracker(nodeId, dependencies.transport());
         this.raft = new MultiRaft(nodeId, storage, this::sendRaftMessage);
         this.replicaManager = new ReplicaManager(topology, self, raft, storage, watermarks, dependencies.random());
         this.mapCache =
-                new ShardMapCache(nodeId, topology.shardMap(), storage.metadata(), dependencies.transport(), nowMs);
+                new ShardMapCache(nodeId, topology.shardMap(), storage.nodeMetadata(), dependencies.transport(), nowMs);
         this.migrator = new ShardMigrator(
                 nodeId, migrationLimits, raft, replicaManager, mapCache::shardMap, dependencies.transport());
         this.membership = new MembershipReconciler(
@@ -177,7 +177,7 @@ public final class NodeCore {
      * Reports that up to {@code ms} milliseconds have passed that the clock for Raft timers did not count, for example
      * during a process pause. Call it before passing in the event-loop iteration's input.
      */
-    public void reportSkippedTime(long ms) {
+    public void reportProcessPauseTime(long ms) {
         raft.addProcessPauseTime(ms);
     }
 
@@ -185,8 +185,8 @@ public final class NodeCore {
      * Sets the lowest key version that a node restored from a checkpoint may assign; 0 means no minimum. Call it before
      * the first request.
      */
-    public void setVersionFloor(long floor) {
-        router.versionFloorEnforcer().setFloor(floor);
+    public void setMinKeyVersionAfterRestore(long floor) {
+        router.keyVersionFloorEnforcer().setMinKeyVersion(floor);
     }
 
     // --- Input ---
@@ -200,16 +200,17 @@ public final class NodeCore {
 
     /** Processes a control message from another node. */
     public void receive(int from, ControlMessage message, long nowMs) {
-        if (message instanceof ControlMessage.MapWanted mapRequest) {
+        if (message instanceof ControlMessage.ShardMapRequest mapRequest) {
             mapCache.handleMapRequest(from, mapRequest);
-        } else if (message instanceof ControlMessage.MapNews update) {
+        } else if (message instanceof ControlMessage.ShardMapUpdate update) {
             updateShardMap(update.map(), update.roster(), nowMs);
-        } else if (message instanceof ControlMessage.RoomLeft diskReport) {
+        } else if (message instanceof ControlMessage.FreeSpaceReport diskReport) {
             watermarks.recordPeerSpaceLevel(from, diskReport);
-        } else if (message instanceof ControlMessage.Placed || message instanceof ControlMessage.Lost) {
-            membership.receive(from, message, nowMs);
+        } else if (message instanceof ControlMessage.MembershipChangeReport
+                || message instanceof ControlMessage.DiskLossReport) {
+            membership.handleMessage(from, message, nowMs);
         } else {
-            migrator.receive(from, message, nowMs);
+            migrator.handleMessage(from, message, nowMs);
         }
     }
 
@@ -223,8 +224,8 @@ public final class NodeCore {
     }
 
     /** Returns the id of the group to which requests for the key are routed. */
-    public int groupOf(byte[] key) {
-        return router.groupOf(key);
+    public int groupIdForKey(byte[] key) {
+        return router.groupIdForKey(key);
     }
 
     // --- Event-loop iteration ---
@@ -233,7 +234,7 @@ public final class NodeCore {
     public void beginIteration(long nowMs) {
         router.setNowMs(nowMs);
         watermarks.updateLocalSpaceLevel(storage.freeBytes(), mapCache.shardMap(), nowMs);
-        router.versionFloorEnforcer().proposeFloorWhereNeeded();
+        router.keyVersionFloorEnforcer().proposeVersionRaiseWhereNeeded();
         raft.prepareIteration(nowMs);
     }
 
@@ -277,16 +278,16 @@ public final class NodeCore {
         syncMapFromController(nowMs);
         broadcastMapIfLeader();
         mapCache.pollIfDue(nowMs);
-        router.tick();
+        router.processWatchesAndKeyExpiry();
         migrator.tick(nowMs);
         membership.tick(nowMs);
     }
 
     private void syncMapFromController(long nowMs) {
-        if (replicaManager.controller() != null) {
+        if (replicaManager.controllerStateMachine() != null) {
             updateShardMap(
-                    replicaManager.controller().shardMap(),
-                    replicaManager.controller().desiredMembership(),
+                    replicaManager.controllerStateMachine().shardMap(),
+                    replicaManager.controllerStateMachine().desiredMembership(),
                     nowMs);
         }
     }
@@ -299,7 +300,7 @@ public final class NodeCore {
 
     /** Brings the local replicas and peer links in line with the current shard map and desired membership. */
     private void reconcileWithShardMap(long nowMs) {
-        replicaManager.reconcile(mapCache.shardMap(), mapCache.desiredMembership(), nowMs);
+        replicaManager.reconcileWithShardMap(mapCache.shardMap(), mapCache.desiredMembership(), nowMs);
         transport.updatePeers(
                 replicaManager.peerNodes(mapCache.shardMap()),
                 mapCache.desiredMembership().incarnations(),
@@ -312,7 +313,8 @@ public final class NodeCore {
      * just become the leader.
      */
     private void broadcastMapIfLeader() {
-        boolean isLeader = replicaManager.controller() != null && raft.leaderId(ShardMap.CONTROLLER) == nodeId;
+        boolean isLeader =
+                replicaManager.controllerStateMachine() != null && raft.leaderId(ShardMap.CONTROLLER) == nodeId;
         if (isLeader && (!wasControllerLeader || mapCache.shardMap().revision() != broadcastRevision)) {
             broadcastRevision = mapCache.shardMap().revision();
             mapCache.broadcastMap();
@@ -323,15 +325,15 @@ public final class NodeCore {
     /** Returns the time at which the next event-loop iteration must run if no input arrives. It may be in the past. */
     public long nextDeadlineMs() {
         long migrationMs = Math.min(migrator.nextDeadlineMs(), membership.nextDeadlineMs());
-        return Math.min(nextCoarseDeadlineMs(), Math.min(migrationMs, router.nextDeadlineMs()));
+        return Math.min(nextLowPrecisionTimerMs(), Math.min(migrationMs, router.nextKeyExpiryMs()));
     }
 
     /**
      * Returns the earliest deadline of the timers that may fire slightly late. Unlike {@link #nextDeadlineMs}, it
      * ignores migrations, membership changes and key expiry.
      */
-    public long nextCoarseDeadlineMs() {
-        return Math.min(raft.nextDeadlineMs(), Math.min(mapCache.nextDeadlineMs(), router.nextCoarseDeadlineMs()));
+    public long nextLowPrecisionTimerMs() {
+        return Math.min(raft.nextDeadlineMs(), Math.min(mapCache.nextPollTimeMs(), router.nextWatchTimeoutMs()));
     }
 
     /** Performs periodic housekeeping. Call it about once a second. */
@@ -343,8 +345,8 @@ public final class NodeCore {
         }
         views.closeIdleSnapshots(nowMs);
         storage.runMaintenance(nowMs);
-        if (watermarks.freeSpaceLevelOf(nodeId) != DiskWatermarks.Level.ENOUGH) {
-            DiskWatermarks.Level requiredLevel = DiskWatermarks.Level.values()[
+        if (watermarks.freeSpaceLevelOf(nodeId) != DiskSpaceTracker.Level.ENOUGH) {
+            DiskSpaceTracker.Level requiredLevel = DiskSpaceTracker.Level.values()[
                     watermarks.freeSpaceLevelOf(nodeId).ordinal() - 1];
             transferLeaderships(requiredLevel, nowMs);
         }
@@ -413,8 +415,8 @@ public final class NodeCore {
     }
 
     /** Returns a copy of the Raft state of the group's local replica. */
-    public RaftStatus status(int groupId) {
-        return raft.status(groupId);
+    public RaftStatus raftStatus(int groupId) {
+        return raft.replicaStatus(groupId);
     }
 
     /** Returns diagnostics for each local replica, including a summary of its log. */
@@ -433,12 +435,12 @@ public final class NodeCore {
     }
 
     /** Returns the state machine of the local controller replica, or null if there is none. */
-    public @Nullable Controller controller() {
-        return replicaManager.controller();
+    public @Nullable Controller controllerStateMachine() {
+        return replicaManager.controllerStateMachine();
     }
 
     /** Returns the free-space level of this node's disk. */
-    public DiskWatermarks.Level freeSpaceLevel() {
+    public DiskSpaceTracker.Level freeSpaceLevel() {
         return watermarks.freeSpaceLevelOf(nodeId);
     }
 
@@ -447,15 +449,15 @@ public final class NodeCore {
      * ids of the groups in which a transfer was started.
      */
     public List<Integer> transferLeaderships(long nowMs) {
-        return transferLeaderships(DiskWatermarks.Level.NONE, nowMs);
+        return transferLeaderships(DiskSpaceTracker.Level.NONE, nowMs);
     }
 
-    private List<Integer> transferLeaderships(DiskWatermarks.Level requiredLevel, long nowMs) {
+    private List<Integer> transferLeaderships(DiskSpaceTracker.Level requiredLevel, long nowMs) {
         List<Integer> transferring = new ArrayList<>();
         int previousTarget = 0;
         for (int groupId : raft.groupIds()) {
-            RaftStatus.Peer target =
-                    leaders.selectTransferTarget(raft.status(groupId), requiredLevel, previousTarget, nowMs);
+            RaftStatus.FollowerStatus target =
+                    leaders.selectTransferTarget(raft.replicaStatus(groupId), requiredLevel, previousTarget, nowMs);
             if (target != null) {
                 raft.transferLeadership(groupId, target.nodeId(), nowMs);
                 transferring.add(groupId);

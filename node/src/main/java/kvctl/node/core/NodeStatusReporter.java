@@ -53,7 +53,7 @@ final class NodeStatusReporter {
         List<NodeStatus.Replica> replicas = new ArrayList<>();
         for (int groupId : raft.groupIds()) {
             KvStateMachine machine = replicaManager.stateMachinesByGroup().get(groupId);
-            replicas.add(replicaStatus(raft.status(groupId), machine == null ? 0 : machine.keyCount(), nowMs));
+            replicas.add(replicaStatus(raft.replicaStatus(groupId), machine == null ? 0 : machine.keyCount(), nowMs));
         }
         if (!replicaManager.isNodeAdmitted()) {
             Role role = hasLostDisk() ? Role.WIPED : Role.NEW;
@@ -64,7 +64,7 @@ final class NodeStatusReporter {
                     .forEach(replicas::add);
         }
         NodeCore.ProcessDetails process = dependencies.processInfo().get();
-        DiskUsage usage = dependencies.storage().usage();
+        DiskUsage usage = dependencies.storage().diskUsage();
         return new NodeStatus(
                 replicaManager.localNode().id(),
                 replicaManager.localNode().name(),
@@ -85,7 +85,7 @@ final class NodeStatusReporter {
      */
     List<NodeSight.Replica> replicaDiagnostics(long nowMs) {
         return raft.groupIds().stream()
-                .map(id -> replicaDiagnostics(raft.status(id), nowMs))
+                .map(id -> replicaDiagnostics(raft.replicaStatus(id), nowMs))
                 .toList();
     }
 
@@ -123,11 +123,11 @@ final class NodeStatusReporter {
      * with the current one.
      */
     boolean hasLostDisk() {
-        return !replicaManager.isNodeAdmitted() && dependencies.transport().isRejectedByPeer();
+        return !replicaManager.isNodeAdmitted() && dependencies.transport().isRejectedForDiskLoss();
     }
 
     /** Returns a message that explains why this node, which has not been admitted to the cluster yet, holds no data. */
-    String notAdmittedMessage() {
+    String nodeNotAdmittedMessage() {
         String name = replicaManager.localNode().name();
         if (hasLostDisk()) {
             return name + " has lost its disk, and the other nodes have not accepted it with a new one yet.";
@@ -148,7 +148,7 @@ final class NodeStatusReporter {
 
     /**
      * Returns the name of a node that does not support this protocol version, or null if none is known. See
-     * {@link kvctl.node.control.ControlSender#findOutdatedNode}.
+     * {@link kvctl.node.control.ControlMessageSender#findOutdatedNode}.
      */
     @Nullable
     String findOutdatedNode(int version, boolean connectedOnly) {
@@ -157,15 +157,15 @@ final class NodeStatusReporter {
 
     /**
      * Returns whether all other nodes are known to support this protocol version. See
-     * {@link kvctl.node.control.ControlSender#allNodesSupport}.
+     * {@link kvctl.node.control.ControlMessageSender#allNodesSupportProtocolVersion}.
      */
-    boolean allNodesSupport(int version) {
-        return dependencies.transport().allNodesSupport(version);
+    boolean allNodesSupportProtocolVersion(int version) {
+        return dependencies.transport().allNodesSupportProtocolVersion(version);
     }
 
     /** Returns the word that messages use for the node's storage medium: disk or memory. */
     String storageMedium() {
-        return dependencies.storage().usage().storageMedium();
+        return dependencies.storage().diskUsage().storageMedium();
     }
 
     private NodeStatus.Store storageStatus(DiskUsage usage) {
@@ -180,7 +180,7 @@ final class NodeStatusReporter {
 
     private NodeStatus.Replica replicaStatus(RaftStatus status, long keys, long nowMs) {
         List<NodeStatus.Peer> peers = new ArrayList<>();
-        for (RaftStatus.Peer peer : status.peers()) {
+        for (RaftStatus.FollowerStatus peer : status.peers()) {
             peers.add(new NodeStatus.Peer(peer.nodeId(), peer.matchIndex(), leaders.isFollowerResponsive(peer, nowMs)));
         }
         return new NodeStatus.Replica(

@@ -61,7 +61,7 @@ public record PendingRequest(
         this(
                 sink,
                 correlationId,
-                unwrap(wrapped),
+                stripOptionWrapper(wrapped),
                 wrapped instanceof Request.ReadAs readAs ? readAs.freshness() : null,
                 wrapped instanceof Request.AckBy ackBy ? ackBy.ack() : null,
                 wrapped instanceof Request.Explain explain ? explain.wayId() : 0,
@@ -70,7 +70,7 @@ public record PendingRequest(
                 receivedNs);
     }
 
-    private static Request unwrap(Request wrapped) {
+    private static Request stripOptionWrapper(Request wrapped) {
         if (wrapped instanceof Request.Explain explain) {
             return explain.request();
         } else if (wrapped instanceof Request.ReadAs readAs) {

@@ -23,7 +23,7 @@ public final class ReplicaDiagnostics {
             long nowMs,
             long reads,
             long writes,
-            Predicate<RaftStatus.Peer> isAlive) {
+            Predicate<RaftStatus.FollowerStatus> isAlive) {
         boolean isLeader = status.role() == RaftStatus.Role.LEADER;
         return new NodeSight.Replica(
                 status.groupId(),
@@ -37,7 +37,7 @@ public final class ReplicaDiagnostics {
                 status.lastApplied(),
                 status.firstLogIndex(),
                 status.lastLogIndex(),
-                raft.lastTermRuns(status.groupId(), Limits.MAX_REPORTED_TERM_RANGES).stream()
+                raft.lastLogTermRanges(status.groupId(), Limits.MAX_REPORTED_TERM_RANGES).stream()
                         .map(each -> new NodeSight.Stretch(each.firstIndex(), each.term()))
                         .toList(),
                 reads,

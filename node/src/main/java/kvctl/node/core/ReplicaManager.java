@@ -9,7 +9,7 @@ import java.util.TreeSet;
 import java.util.function.IntPredicate;
 import java.util.random.RandomGenerator;
 import java.util.random.RandomGenerator.SplittableGenerator;
-import kvctl.node.control.DiskWatermarks;
+import kvctl.node.control.DiskSpaceTracker;
 import kvctl.node.control.ShardMapCache;
 import kvctl.node.controller.Controller;
 import kvctl.node.controller.DesiredMembership;
@@ -55,7 +55,7 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
     private final ShardMap initialMap;
     private final MultiRaft raft;
     private final Storage storage;
-    private final DiskWatermarks watermarks;
+    private final DiskSpaceTracker watermarks;
     private final SplittableGenerator random;
 
     /**
@@ -77,7 +77,7 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
             Topology.Node self,
             MultiRaft raft,
             Storage storage,
-            DiskWatermarks watermarks,
+            DiskSpaceTracker watermarks,
             SplittableGenerator random) {
         this.topology = topology;
         this.self = self;
@@ -89,17 +89,19 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
         this.random = random;
         this.sharedJitter =
                 topology.isOnOneMachine() ? ElectionTimeoutSource.createSharedByReplicas(random.split()) : null;
-        boolean isEmpty = storage.groupIds().isEmpty() && storage.metadata().get(ShardMapCache.METADATA_KEY) == null;
+        boolean isEmpty =
+                storage.groupIds().isEmpty() && storage.nodeMetadata().get(ShardMapCache.METADATA_KEY) == null;
         if (isEmpty
-                && storage.metadata().get(BOOTSTRAPPED_KEY) == null
-                && storage.metadata().get(EMPTY_DISK_KEY) == null) {
+                && storage.nodeMetadata().get(BOOTSTRAPPED_KEY) == null
+                && storage.nodeMetadata().get(EMPTY_DISK_KEY) == null) {
             // Persist the fact that this node started with an empty disk before it receives any cluster state from a
             // peer.
-            storage.metadata().put(EMPTY_DISK_KEY, new byte[] {1});
+            storage.nodeMetadata().put(EMPTY_DISK_KEY, new byte[] {1});
         }
-        byte[] bootstrapRecord = storage.metadata().get(BOOTSTRAPPED_KEY);
+        byte[] bootstrapRecord = storage.nodeMetadata().get(BOOTSTRAPPED_KEY);
         this.bootstrapVersion = bootstrapRecord == null ? 0 : bootstrapRecord[0];
-        this.isBootstrapMember = bootstrapRecord != null || storage.metadata().get(EMPTY_DISK_KEY) == null;
+        this.isBootstrapMember =
+                bootstrapRecord != null || storage.nodeMetadata().get(EMPTY_DISK_KEY) == null;
     }
 
     /**
@@ -114,7 +116,7 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
         return self;
     }
 
-    Topology.Service serviceSettings() {
+    Topology.Service clusterServiceSettings() {
         return topology.service();
     }
 
@@ -126,12 +128,12 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
 
     /** Returns the state machine of the local controller replica, or null if there is none. */
     @Override
-    public @Nullable Controller controller() {
+    public @Nullable Controller controllerStateMachine() {
         return controller;
     }
 
     @Override
-    public DiskWatermarks diskWatermarks() {
+    public DiskSpaceTracker diskWatermarks() {
         return watermarks;
     }
 
@@ -139,13 +141,13 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
      * Returns the id of a node that hosts a replica of the group, for redirecting clients after the group has left this
      * node. Returns 0 if the group's membership has never changed.
      */
-    int findRemoteMember(int groupId) {
+    int findRedirectNodeId(int groupId) {
         ReplicaAssignment assignment = desiredMembership.assignments().get(groupId);
         return assignment == null ? 0 : assignment.members().get(0).nodeId();
     }
 
     /** Starts and stops local replicas to match the shard map and the desired membership. */
-    void reconcile(ShardMap map, DesiredMembership newMembership, long nowMs) {
+    void reconcileWithShardMap(ShardMap map, DesiredMembership newMembership, long nowMs) {
         desiredMembership = newMembership;
         for (int groupId : raft.groupIds()) {
             ShardMap.Group group = map.group(groupId);
@@ -186,18 +188,18 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
         int groupId = group.groupId();
         if (!assigned.equals(localMember(groupId))) {
             storage.removeGroup(groupId);
-            storage.joinGroup(groupId, assigned.replicaId());
+            storage.createJoiningReplica(groupId, assigned.replicaId());
         }
         int localGroupCount = (int) map.groups().stream()
                 .filter(each -> each.nodeIds().contains(self.id()))
                 .count();
         StateMachine machine;
         if (groupId == ShardMap.CONTROLLER) {
-            controller = new Controller(storage.tables(groupId), initialMap, initialGroups());
+            controller = new Controller(storage.groupTables(groupId), initialMap, initialGroups());
             machine = controller;
         } else {
-            KvStateMachine kv =
-                    new KvStateMachine(groupId, storage.tables(groupId), initialShards(groupId), events, this::nowMs);
+            KvStateMachine kv = new KvStateMachine(
+                    groupId, storage.groupTables(groupId), initialShards(groupId), events, this::nowMs);
             machines.put(groupId, kv);
             machine = kv;
         }
@@ -260,14 +262,14 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
         if (isBootstrapMember || self.added() || !hasHandshakedWithAll) {
             return false;
         }
-        storage.metadata().put(BOOTSTRAPPED_KEY, new byte[] {Hello.VERSION});
+        storage.nodeMetadata().put(BOOTSTRAPPED_KEY, new byte[] {Hello.VERSION});
         isBootstrapMember = true;
         bootstrapVersion = Hello.VERSION;
         return true;
     }
 
     /** Returns whether this node took part in creating the cluster, and ran at least this protocol version then. */
-    boolean wasBootstrappedWithVersion(int version) {
+    boolean wasBootstrappedWithProtocolAtLeast(int version) {
         return bootstrapVersion >= version;
     }
 

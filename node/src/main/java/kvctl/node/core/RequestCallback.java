@@ -20,11 +20,11 @@ record RequestCallback(
 
     @Override
     public void onSuccess(long index, @Nullable Object reply) {
-        router.onCompleted(this, index, reply);
+        router.onRaftRequestSucceeded(this, index, reply);
     }
 
     @Override
     public void onFailure(Failure reason) {
-        router.onFailed(this, reason);
+        router.onRaftRequestFailed(this, reason);
     }
 }

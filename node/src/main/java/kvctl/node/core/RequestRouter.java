@@ -38,8 +38,8 @@ final class RequestRouter {
     private final ExpiryScheduler expiryScheduler;
     private final WatchManager watches;
     private final ConsistencyLevelHandler consistency;
-    private final ShardUpgradePolicy upgrades;
-    private final VersionFloorEnforcer versionFloor;
+    private final ShardFormatUpgradePolicy upgrades;
+    private final KeyVersionFloorEnforcer versionFloor;
     private final Supplier<ShardMap> latestMap;
     private long nowMs;
 
@@ -67,12 +67,12 @@ final class RequestRouter {
                 new ExpiryScheduler(raft, replicaManager, groupId -> checkDiskSpace(groupId, true) == null);
         this.watches = new WatchManager(replicaManager);
         this.consistency = new ConsistencyLevelHandler(raft, replicaManager, leaders);
-        this.upgrades = new ShardUpgradePolicy(replicaManager, reporter);
-        this.versionFloor = new VersionFloorEnforcer(raft, replicaManager);
+        this.upgrades = new ShardFormatUpgradePolicy(replicaManager, reporter);
+        this.versionFloor = new KeyVersionFloorEnforcer(raft, replicaManager);
         this.latestMap = latestMap;
     }
 
-    VersionFloorEnforcer versionFloorEnforcer() {
+    KeyVersionFloorEnforcer keyVersionFloorEnforcer() {
         return versionFloor;
     }
 
@@ -111,15 +111,15 @@ final class RequestRouter {
         } else if (request instanceof Request.Restore restore) {
             handleRestore(pending, restore);
         } else {
-            handleClusterRequest(pending, request);
+            handleNonKeyRequest(pending, request);
         }
     }
 
-    private void handleClusterRequest(PendingRequest pending, Request request) {
+    private void handleNonKeyRequest(PendingRequest pending, Request request) {
         if (request instanceof Request.GetMap) {
             pending.respond(
                     reporter.hasLostDisk()
-                            ? newRejection(Code.BUSY, reporter.notAdmittedMessage(), 0)
+                            ? newRejection(Code.BUSY, reporter.nodeNotAdmittedMessage(), 0)
                             : new Response.MapReply(leaders.shardMap()));
         } else if (request instanceof Request.GetStatus) {
             pending.respond(new Response.StatusReply(reporter.status(nowMs)));
@@ -149,19 +149,19 @@ final class RequestRouter {
     /**
      * Responds to the watches that are ready and schedules key expiry. Called at the end of each event-loop iteration.
      */
-    void tick() {
+    void processWatchesAndKeyExpiry() {
         watches.respondToReadyWatches(nowMs);
         expiryScheduler.proposeDueClockTicks(nowMs);
     }
 
     /** Returns the time at which the next pending watch times out. This timer may fire slightly late. */
-    long nextCoarseDeadlineMs() {
-        return watches.nextDeadlineMs();
+    long nextWatchTimeoutMs() {
+        return watches.nextTimeoutMs();
     }
 
     /** Returns the time at which the next key is due to expire. */
-    long nextDeadlineMs() {
-        return expiryScheduler.nextDeadlineMs();
+    long nextKeyExpiryMs() {
+        return expiryScheduler.nextExpiryCheckMs();
     }
 
     void stop() {
@@ -171,24 +171,25 @@ final class RequestRouter {
     // --- Controller requests ---
 
     private void handleControllerRequest(PendingRequest pending, Request request) {
-        Controller controller = replicaManager.controller();
+        Controller controller = replicaManager.controllerStateMachine();
         if (controller == null) {
             pending.respond(noReplicaRejection(ShardMap.CONTROLLER));
         } else if (request instanceof Request.SteerMoves steer) {
             raft.propose(
                     ShardMap.CONTROLLER,
                     Controller.encodeMigrationSettings(steer),
-                    newCallback(pending, ShardMap.CONTROLLER));
+                    newRequestCallback(pending, ShardMap.CONTROLLER));
         } else if (request instanceof Request.Reconfigure change && !change.planOnly()) {
             handleReconfigure(pending, change);
         } else {
-            raft.read(ShardMap.CONTROLLER, newCallback(pending, ShardMap.CONTROLLER));
+            raft.readLinearizableOnLeader(ShardMap.CONTROLLER, newRequestCallback(pending, ShardMap.CONTROLLER));
         }
     }
 
     private void handleReconfigure(PendingRequest pending, Request.Reconfigure change) {
-        Refused versionRejection =
-                Controller.isMembershipChange(change.change()) ? checkNodeVersions(Hello.CHANGES_MEMBERS, true) : null;
+        Refused versionRejection = Controller.isMembershipChange(change.change())
+                ? checkNodeProtocolVersions(Hello.CHANGES_MEMBERS, true)
+                : null;
         if (versionRejection != null) {
             pending.respond(versionRejection);
             return;
@@ -206,7 +207,7 @@ final class RequestRouter {
      * Returns a rejection if some node runs a release that cannot decode entries of this protocol version, otherwise
      * null.
      */
-    private @Nullable Refused checkNodeVersions(int version, boolean connectedOnly) {
+    private @Nullable Refused checkNodeProtocolVersions(int version, boolean connectedOnly) {
         String name = reporter.findOutdatedNode(version, connectedOnly);
         return name == null
                 ? null
@@ -227,8 +228,8 @@ final class RequestRouter {
             return;
         }
         int shardId = Shards.forKey(write.key(), shardCount());
-        int groupId = groupOf(shardId);
-        Refused versionRejection = write.tag().isNamed() ? checkNodeVersions(Hello.NAMES_WRITES, false) : null;
+        int groupId = groupIdForShard(shardId);
+        Refused versionRejection = write.tag().isNamed() ? checkNodeProtocolVersions(Hello.NAMES_WRITES, false) : null;
         Refused rejection =
                 versionRejection == null ? checkWritable(groupId, shardId, write.op() == Op.DELETE) : versionRejection;
         if (rejection != null) {
@@ -244,13 +245,13 @@ final class RequestRouter {
             return;
         }
         if (write.op() != Op.PUT) {
-            expiryScheduler.expireBeforeWrite(groupId, shardId, write.key());
+            expiryScheduler.expireKeyBeforeWrite(groupId, shardId, write.key());
         }
         if (consistency.canAckWithoutQuorum(
                 pending, write, replicaManager.stateMachinesByGroup().get(groupId), shardId)) {
-            raft.proposeWithLeaderOnlyAck(groupId, command, newCallback(pending, groupId));
+            raft.proposeWithLeaderOnlyAck(groupId, command, newRequestCallback(pending, groupId));
         } else {
-            raft.propose(groupId, command, newCallback(pending, groupId));
+            raft.propose(groupId, command, newRequestCallback(pending, groupId));
         }
     }
 
@@ -266,18 +267,20 @@ final class RequestRouter {
         if (!leaders.isLeader(groupId)) {
             return null;
         }
-        if (versionFloor.isFloorPending(groupId, shardId)) {
+        if (versionFloor.isVersionRaisePending(groupId, shardId)) {
             return restoreInProgressRejection(shardId);
         }
         // If the group does not serve the shard, reject the write without proposing it, because clients keep retrying
         // until the shard has reached its new group.
-        return machine.serves(shardId) ? checkDiskSpace(groupId, isSmall) : shardNotServedRejection(groupId, shardId);
+        return machine.servesShard(shardId)
+                ? checkDiskSpace(groupId, isSmall)
+                : shardNotServedRejection(groupId, shardId);
     }
 
     private void handleRestore(PendingRequest pending, Request.Restore restore) {
-        int groupId = restore.shardId() < shardCount() ? groupOf(restore.shardId()) : ShardMap.NO_GROUP;
+        int groupId = restore.shardId() < shardCount() ? groupIdForShard(restore.shardId()) : ShardMap.NO_GROUP;
         boolean hasTtls = Response.Row.anyEnds(restore.rows());
-        Refused versionRejection = checkNodeVersions(Hello.SHARD_UPGRADE_VERSION, false);
+        Refused versionRejection = checkNodeProtocolVersions(Hello.SHARD_UPGRADE_VERSION, false);
         Refused rejection =
                 versionRejection == null ? checkWritable(groupId, restore.shardId(), false) : versionRejection;
         if (rejection != null) {
@@ -302,9 +305,9 @@ final class RequestRouter {
             return;
         }
         int shardId = Shards.forKey(transact.key(), shardCount());
-        int groupId = groupOf(shardId);
+        int groupId = groupIdForShard(shardId);
         boolean onlyDeletes = txn.writes().stream().allMatch(write -> write.action() == Txn.Action.DELETE);
-        Refused versionRejection = checkNodeVersions(Hello.KEEPS_TIME, false);
+        Refused versionRejection = checkNodeProtocolVersions(Hello.KEEPS_TIME, false);
         Refused rejection = versionRejection == null ? checkWritable(groupId, shardId, onlyDeletes) : versionRejection;
         if (rejection == null) {
             proposeWithTimestamp(
@@ -324,7 +327,7 @@ final class RequestRouter {
      * T2).
      */
     private void proposeWithTimestamp(PendingRequest pending, int groupId, int shardId, LongFunction<byte[]> command) {
-        if (raft.isLeaderReady(groupId)) {
+        if (raft.isLeaderWithNoopApplied(groupId)) {
             propose(
                     pending,
                     groupId,
@@ -357,7 +360,7 @@ final class RequestRouter {
             pending.respond(newRejection(Code.BAD_REQUEST, e.getMessage(), 0));
             return;
         }
-        raft.propose(groupId, bytes, newCallback(pending, groupId));
+        raft.propose(groupId, bytes, newRequestCallback(pending, groupId));
     }
 
     /**
@@ -365,16 +368,16 @@ final class RequestRouter {
      * partitioned node.
      */
     private void handleWatch(PendingRequest pending, Request.Watch watch) {
-        int groupId = watch.shardId() < shardCount() ? groupOf(watch.shardId()) : ShardMap.NO_GROUP;
+        int groupId = watch.shardId() < shardCount() ? groupIdForShard(watch.shardId()) : ShardMap.NO_GROUP;
         Refused rejection = replicaManager.stateMachinesByGroup().containsKey(groupId)
-                ? checkNodeVersions(Hello.KEEPS_TIME, false)
+                ? checkNodeProtocolVersions(Hello.KEEPS_TIME, false)
                 : noReplicaRejection(groupId);
         if (watch.watched().length > Limits.MAX_KEY_BYTES) {
             pending.respond(newRejection(Code.BAD_REQUEST, Limits.validateKey(watch.watched()), 0));
         } else if (rejection != null) {
             pending.respond(rejection);
-        } else if (!expiryScheduler.startShardClock(groupId, watch.shardId(), newCallback(pending, groupId))) {
-            raft.read(groupId, newCallback(pending, groupId));
+        } else if (!expiryScheduler.startShardClock(groupId, watch.shardId(), newRequestCallback(pending, groupId))) {
+            raft.readLinearizableOnLeader(groupId, newRequestCallback(pending, groupId));
         }
     }
 
@@ -390,31 +393,31 @@ final class RequestRouter {
                             : views.readPage(view.viewId(), view.from(), nowMs));
             return;
         }
-        int groupId = view.shardId() < shardCount() ? groupOf(view.shardId()) : ShardMap.NO_GROUP;
+        int groupId = view.shardId() < shardCount() ? groupIdForShard(view.shardId()) : ShardMap.NO_GROUP;
         boolean isLocal = replicaManager.stateMachinesByGroup().containsKey(groupId);
         if (isLocal && pending.freshness() != null && pending.freshness().level() == Freshness.Level.STALE) {
             // A stale read does not involve the leader, so that it works even if the group has lost most of its disks
             // and cannot elect one.
-            newCallback(pending, groupId).onSuccess(0, null);
+            newRequestCallback(pending, groupId).onSuccess(0, null);
         } else if (isLocal) {
-            raft.readOnAnyReplica(groupId, newCallback(pending, groupId));
+            raft.readLinearizableOnAnyReplica(groupId, newRequestCallback(pending, groupId));
         } else {
             pending.respond(noReplicaRejection(groupId));
         }
     }
 
     private void startRead(PendingRequest pending, int shardId) {
-        int groupId = groupOf(shardId);
+        int groupId = groupIdForShard(shardId);
         if (!replicaManager.stateMachinesByGroup().containsKey(groupId)) {
             pending.respond(noReplicaRejection(groupId));
         } else if (consistency.isLinearizableLeaderRead(pending)) {
-            raft.read(groupId, newCallback(pending, groupId));
+            raft.readLinearizableOnLeader(groupId, newRequestCallback(pending, groupId));
         } else {
-            consistency.startRead(newCallback(pending, groupId), nowMs);
+            consistency.startRead(newRequestCallback(pending, groupId), nowMs);
         }
     }
 
-    private RequestCallback newCallback(PendingRequest pending, int groupId) {
+    private RequestCallback newRequestCallback(PendingRequest pending, int groupId) {
         return new RequestCallback(this, pending, groupId, null);
     }
 
@@ -423,15 +426,15 @@ final class RequestRouter {
      * according to its applied state, and otherwise uses the shard map. Whether the group really serves the shard is
      * decided later, when the write is applied or the read is served (HAZARDS G4).
      */
-    private int groupOf(int shardId) {
+    private int groupIdForShard(int shardId) {
         int owner = latestMap.get().shardGroups()[shardId];
         KvStateMachine ownerMachine = replicaManager.stateMachinesByGroup().get(owner);
-        if (ownerMachine != null && ownerMachine.serves(shardId)) {
+        if (ownerMachine != null && ownerMachine.servesShard(shardId)) {
             return owner;
         }
         for (Map.Entry<Integer, KvStateMachine> each :
                 replicaManager.stateMachinesByGroup().entrySet()) {
-            if (each.getValue().serves(shardId)) {
+            if (each.getValue().servesShard(shardId)) {
                 return each.getKey();
             }
         }
@@ -439,8 +442,8 @@ final class RequestRouter {
         return ownerMachine != null || !replicaManager.stateMachinesByGroup().containsKey(target) ? owner : target;
     }
 
-    int groupOf(byte[] key) {
-        return groupOf(Shards.forKey(key, shardCount()));
+    int groupIdForKey(byte[] key) {
+        return groupIdForShard(Shards.forKey(key, shardCount()));
     }
 
     private void handleGet(PendingRequest pending, Request.Get get) {
@@ -473,14 +476,14 @@ final class RequestRouter {
      * Completes a request once its write has been applied or accepted by the leader, or once its read may be served.
      * Called by {@link RequestCallback#onSuccess}.
      */
-    void onCompleted(RequestCallback callback, long index, @Nullable Object reply) {
+    void onRaftRequestSucceeded(RequestCallback callback, long index, @Nullable Object reply) {
         PendingRequest pending = callback.pending();
         Request request = pending.request();
         KvStateMachine machine = replicaManager.stateMachinesByGroup().get(callback.groupId());
         if (!isMutation(request) && pending.isSinkFull()) {
             pending.respond(PendingRequest.SLOW_CLIENT_REJECTION);
         } else if (callback.relaxedLevel() != Freshness.Level.STALE
-                && versionFloor.isFloorPending(callback.groupId(), shardIdOfRead(request))) {
+                && versionFloor.isVersionRaisePending(callback.groupId(), shardIdOfRead(request))) {
             pending.respond(restoreInProgressRejection(shardIdOfRead(request)));
         } else if (request instanceof Request.Get get) {
             // A get of an expired key waits at most once for the log entry that deletes the key.
@@ -494,9 +497,9 @@ final class RequestRouter {
         } else if (request instanceof Request.ReadView view) {
             pending.respond(views.open(machine, view.shardId(), nowMs));
         } else if (request instanceof Request.GetConfiguration get) {
-            pending.respond(replicaManager.controller().configuration(get.number()));
+            pending.respond(replicaManager.controllerStateMachine().configuration(get.number()));
         } else if (request instanceof Request.Reconfigure change && change.planOnly()) {
-            pending.respond(replicaManager.controller().dryRun(change));
+            pending.respond(replicaManager.controllerStateMachine().dryRun(change));
         } else {
             pending.respond(
                     reply instanceof Response response
@@ -529,7 +532,7 @@ final class RequestRouter {
         int groupId = callback.groupId();
         int shardId = Shards.forKey(get.key(), shardCount());
         KvStateMachine machine = replicaManager.stateMachinesByGroup().get(groupId);
-        if (mayWait && expiryScheduler.expireBeforeRead(groupId, shardId, get.key(), callback)) {
+        if (mayWait && expiryScheduler.expireKeyBeforeRead(groupId, shardId, get.key(), callback)) {
             return;
         }
         boolean isOverdue =
@@ -542,7 +545,7 @@ final class RequestRouter {
     }
 
     /** Converts a Raft failure to a rejection and sends it to the client. Called by {@link RequestCallback#onFailure}. */
-    void onFailed(RequestCallback callback, CompletionCallback.Failure reason) {
+    void onRaftRequestFailed(RequestCallback callback, CompletionCallback.Failure reason) {
         int groupId = callback.groupId();
         boolean isWrite = isMutation(callback.pending().request());
         Response response = switch (reason) {
@@ -592,9 +595,9 @@ final class RequestRouter {
 
     private Refused noReplicaRejection(int groupId) {
         if (!replicaManager.isNodeAdmitted()) {
-            return newRejection(Code.WRONG_GROUP, reporter.notAdmittedMessage(), 0);
+            return newRejection(Code.WRONG_GROUP, reporter.nodeNotAdmittedMessage(), 0);
         }
-        int member = replicaManager.findRemoteMember(groupId);
+        int member = replicaManager.findRedirectNodeId(groupId);
         if (member != 0) { // Redirect the client, or one with an outdated map would keep retrying this node.
             String message = "%s no longer has a replica of %s, but %s does."
                     .formatted(self.name(), leaders.groupName(groupId), leaders.nodeName(member));
@@ -611,7 +614,7 @@ final class RequestRouter {
     private @Nullable Refused checkDiskSpace(int groupId, boolean isSmall) {
         String fullNode = replicaManager
                 .diskWatermarks()
-                .findFullNode(latestMap.get(), groupId, isSmall, id -> isMemberResponsive(groupId, id));
+                .findFullNodeBlockingWrite(latestMap.get(), groupId, isSmall, id -> isMemberResponsive(groupId, id));
         return fullNode == null
                 ? null
                 : newRejection(
@@ -623,7 +626,7 @@ final class RequestRouter {
 
     private boolean isMemberResponsive(int groupId, int nodeId) {
         return nodeId == self.id()
-                || raft.status(groupId).peers().stream()
+                || raft.replicaStatus(groupId).peers().stream()
                         .anyMatch(peer -> peer.nodeId() == nodeId && leaders.isFollowerResponsive(peer, nowMs));
     }
 

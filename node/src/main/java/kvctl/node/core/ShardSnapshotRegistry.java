@@ -4,7 +4,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.random.RandomGenerator;
 import kvctl.node.kv.KvStateMachine;
-import kvctl.node.kv.ShardView;
+import kvctl.node.kv.ShardSnapshot;
 import kvctl.protocol.Response;
 import kvctl.protocol.Response.Code;
 import kvctl.protocol.Response.Refused;
@@ -20,7 +20,7 @@ final class ShardSnapshotRegistry {
     private final RandomGenerator random;
     private final Map<Long, OpenSnapshot> openViews = new TreeMap<>();
 
-    private record OpenSnapshot(ShardView view, long lastReadMs) {}
+    private record OpenSnapshot(ShardSnapshot view, long lastReadMs) {}
 
     /**
      * Creates a registry with no open shard snapshots.
@@ -41,7 +41,7 @@ final class ShardSnapshotRegistry {
             return new Refused(
                     Code.BUSY, "The node already has " + MAX_OPEN_VIEWS + " shard snapshots open for readers.", 0);
         }
-        ShardView view = machine.openShardView(shardId);
+        ShardSnapshot view = machine.openShardView(shardId);
         if (view == null) {
             return new Refused(Code.WRONG_GROUP, "Shard " + shardId + " is not served here.", 0);
         }

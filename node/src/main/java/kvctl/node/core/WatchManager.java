@@ -88,10 +88,10 @@ final class WatchManager {
         KvStateMachine machine = replicaManager.stateMachinesByGroup().get(watcher.groupId);
         return machine == null
                 ? new Response.Refused(Response.Code.WRONG_GROUP, "The watched replica was removed from this node.", 0)
-                : machine.readEvents(watcher.watch, watcher.afterVersion);
+                : machine.readWatchEvents(watcher.watch, watcher.afterVersion);
     }
 
-    long nextDeadlineMs() {
+    long nextTimeoutMs() {
         return nextMs;
     }
 

@@ -42,14 +42,14 @@ public record ExternalProgramDiagnostic(long atMs, String node, Kind kind, Strin
     }
 
     public ExternalProgramDiagnostic {
-        text = Bytes.toPrintable(Bytes.of(text), false);
+        text = Bytes.toPrintable(Bytes.fromText(text), false);
     }
 
     /**
      * Reads the diagnostics recorded in a directory since its program host started, oldest first. The result contains
      * the first Raft safety violation and the most recent diagnostics.
      */
-    public static List<ExternalProgramDiagnostic> read(Path directory) {
+    public static List<ExternalProgramDiagnostic> readAll(Path directory) {
         try {
             return Files.readAllLines(directory.resolve(FILE_NAME), StandardCharsets.UTF_8).stream()
                     .map(line -> line.split("\t", 4))

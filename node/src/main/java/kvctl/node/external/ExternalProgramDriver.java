@@ -34,7 +34,7 @@ public interface ExternalProgramDriver {
      * Returns a sentence that explains why a program must be terminated, or null if it may keep running. Called every
      * few seconds from outside the program host's thread.
      */
-    default @Nullable String findTerminationReason(ExternalProgramNode programNode) {
+    default @Nullable String findReasonToTerminate(ExternalProgramNode programNode) {
         return null;
     }
 
@@ -47,7 +47,7 @@ public interface ExternalProgramDriver {
     /**
      * Sends a key-value request to a program.
      *
-     * @param deadlineMs the deadline according to {@link kvctl.node.loop.RealClock}
+     * @param deadlineMs the deadline according to {@link kvctl.node.loop.MonotonicClock}
      * @param callback receives the response exactly once, at the latest shortly after the deadline; it receives a
      *     definite rejection only if the request had no effect
      */
@@ -74,11 +74,11 @@ public interface ExternalProgramDriver {
             return new Response.Value(value, 0, ExternalProgramHost.GROUP_ID, 0);
         }
 
-        public static Response writtenResponse(int valueBytes) {
+        public static Response writeSucceededResponse(int valueBytes) {
             return new Response.Written(0, valueBytes, ExternalProgramHost.GROUP_ID, 0);
         }
 
-        public static Response unchangedResponse(boolean keyExists) {
+        public static Response keyUnchangedResponse(boolean keyExists) {
             return new Response.Unchanged(keyExists ? 1 : 0, 0, ExternalProgramHost.GROUP_ID, 0);
         }
 
@@ -88,7 +88,7 @@ public interface ExternalProgramDriver {
          * @param errorText the program's message, of any length; it is truncated and escaped
          */
         public static Response errorResponse(Code code, String errorText) {
-            String text = LoggedMessage.toPrintable(errorText, MAX_ERROR_CHARS);
+            String text = MessageLogEntry.toPrintable(errorText, MAX_ERROR_CHARS);
             return new Response.Refused(
                     code, code == Code.BAD_REQUEST ? "The program rejected the request: " + text + "." : text, 0);
         }

@@ -162,10 +162,10 @@ public final class ExternalProgramHost implements AutoCloseable {
     }
 
     /** Records the Raft state that a program has reported and checks it for safety violations. */
-    void handleStateReport(ExternalProgramNode programNode, ReportedRaftState current) {
-        ReportedRaftState previous = programNode.reportedState();
-        recordStateChange(programNode, previous, current);
-        String violation = safetyChecker.findViolation(programNode.name(), previous, current);
+    void handleRaftStateReport(ExternalProgramNode programNode, ReportedRaftState current) {
+        ReportedRaftState previous = programNode.reportedRaftState();
+        recordRaftStateChange(programNode, previous, current);
+        String violation = safetyChecker.recordStateAndFindViolation(programNode.name(), previous, current);
         if (violation != null) {
             reportDiagnostic(programNode.name(), ExternalProgramDiagnostic.Kind.RAFT, violation);
         }
@@ -175,13 +175,14 @@ public final class ExternalProgramHost implements AutoCloseable {
      * Sets the role of a program that does not implement Raft. Such a program has no terms, and two leaders are not a
      * violation.
      */
-    public void setRole(ExternalProgramNode programNode, Role role) {
-        recordStateChange(programNode, programNode.reportedState(), new ReportedRaftState(role, 0, 0, 1, null, null));
+    public void setRoleOfNonRaftProgram(ExternalProgramNode programNode, Role role) {
+        recordRaftStateChange(
+                programNode, programNode.reportedRaftState(), new ReportedRaftState(role, 0, 0, 1, null, null));
     }
 
-    private void recordStateChange(
+    private void recordRaftStateChange(
             ExternalProgramNode programNode, ReportedRaftState previous, ReportedRaftState current) {
-        programNode.setReportedState(current);
+        programNode.setReportedRaftState(current);
         boolean isNewTerm = previous.term() != current.term();
         NodeEventLog eventLog = programNode.eventLog();
         if (previous.role() == Role.LEADER && current.role() != Role.LEADER) {
@@ -204,13 +205,13 @@ public final class ExternalProgramHost implements AutoCloseable {
      * none.
      */
     int findLeaderId(ExternalProgramNode programNode) {
-        ReportedRaftState state = programNode.reportedState();
+        ReportedRaftState state = programNode.reportedRaftState();
         if (state.role() != Role.FOLLOWER) {
             return state.role() == Role.LEADER ? programNode.id() : 0;
         }
         return runningNodes.values().stream()
-                .filter(other -> other.reportedState().role() == Role.LEADER
-                        && other.reportedState().term() == state.term())
+                .filter(other -> other.reportedRaftState().role() == Role.LEADER
+                        && other.reportedRaftState().term() == state.term())
                 .mapToInt(ExternalProgramNode::id)
                 .min()
                 .orElse(0);

@@ -11,8 +11,8 @@ import kvctl.node.auth.NodeIdentity;
 import kvctl.node.core.PendingRequest;
 import kvctl.node.fault.FaultRegistry;
 import kvctl.node.loop.Inbox;
+import kvctl.node.loop.MonotonicClock;
 import kvctl.node.loop.NodeEventLog;
-import kvctl.node.loop.RealClock;
 import kvctl.node.net.Server;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Request;
@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Presents one process of an external program as a kvctl node. The node's port is open while the process runs, status
  * requests get no response while it is paused, and the node's faults end when it exits. {@link #bindWhenReady},
- * {@link #findTerminationReason} and {@link #unregister} block, and are called by the thread that supervises the process.
+ * {@link #findReasonToTerminate} and {@link #unregister} block, and are called by the thread that supervises the process.
  */
 public final class ExternalProgramNode {
     private static final long CLIENT_STALL_TIMEOUT_MS = 5_000;
@@ -33,7 +33,7 @@ public final class ExternalProgramNode {
     private final ExternalProgramHost host;
     private final Topology.Node node;
     private final ProcessInfo processInfo;
-    private final long startMs = RealClock.nowMs();
+    private final long startMs = MonotonicClock.nowMs();
     private final FaultRegistry faults;
     private final Inbox inbox;
     private final Server server;
@@ -60,7 +60,7 @@ public final class ExternalProgramNode {
                 ? FaultRegistry.forByteStreamLinks(node.id(), nodes)
                 : FaultRegistry.withLinkFaultsOnly(node.id(), nodes);
         this.inbox = new Inbox(0, 0, MAX_QUEUED_REQUESTS, MAX_QUEUED_REQUEST_BYTES)
-                .withRequestListener(() -> host.eventLoop().execute(this::drainRequests));
+                .withRequestListener(() -> host.eventLoop().execute(this::handleQueuedRequests));
         this.server = new Server(
                         self,
                         inbox,
@@ -106,8 +106,8 @@ public final class ExternalProgramNode {
     }
 
     /** Returns a sentence that explains why the process must be terminated, or null if it may keep running. */
-    public @Nullable String findTerminationReason() {
-        return host.driver().findTerminationReason(this);
+    public @Nullable String findReasonToTerminate() {
+        return host.driver().findReasonToTerminate(this);
     }
 
     /** Closes the node's port and removes the node from the program host. Called after the process has exited. */
@@ -142,7 +142,7 @@ public final class ExternalProgramNode {
     }
 
     long uptimeMs() {
-        return RealClock.nowMs() - startMs;
+        return MonotonicClock.nowMs() - startMs;
     }
 
     public FaultRegistry faults() {
@@ -153,15 +153,15 @@ public final class ExternalProgramNode {
         return eventLog;
     }
 
-    ReportedRaftState reportedState() {
+    ReportedRaftState reportedRaftState() {
         return reportedState;
     }
 
-    void setReportedState(ReportedRaftState state) {
+    void setReportedRaftState(ReportedRaftState state) {
         reportedState = state;
     }
 
-    private void drainRequests() {
+    private void handleQueuedRequests() {
         List<PendingRequest> requests = new ArrayList<>();
         inbox.drain(new ArrayList<>(), requests, Integer.MAX_VALUE, Long.MAX_VALUE);
         requests.forEach(this::handleRequest);
@@ -169,7 +169,7 @@ public final class ExternalProgramNode {
 
     private void handleRequest(PendingRequest pending) {
         Request request = pending.request();
-        if (RealClock.nowMs() >= pending.deadlineMs() || host.findRunningNode(name()) != this) {
+        if (MonotonicClock.nowMs() >= pending.deadlineMs() || host.findRunningNode(name()) != this) {
             respond(
                     pending,
                     new Response.Refused(Response.Code.EXPIRED, name() + " did not receive the request in time.", 0));

@@ -42,16 +42,16 @@ final class LinKvCodec {
      */
     static ObjectNode encodeRequest(Request request) throws MaelstromMessage.MalformedMessageException {
         if (request instanceof Request.Get get) {
-            return MaelstromMessage.newBody("read").set("key", toJson(get.key()));
+            return MaelstromMessage.newBody("read").set("key", keyOrValueToJson(get.key()));
         } else if (request instanceof Request.Put put) {
             return MaelstromMessage.newBody("write")
-                    .<ObjectNode>set("key", toJson(put.key()))
-                    .set("value", toJson(put.value()));
+                    .<ObjectNode>set("key", keyOrValueToJson(put.key()))
+                    .set("value", keyOrValueToJson(put.value()));
         } else if (request instanceof Request.CasValue cas) {
             return MaelstromMessage.newBody("cas")
-                    .<ObjectNode>set("key", toJson(cas.key()))
-                    .<ObjectNode>set("from", toJson(cas.expected()))
-                    .set("to", toJson(cas.value()));
+                    .<ObjectNode>set("key", keyOrValueToJson(cas.key()))
+                    .<ObjectNode>set("from", keyOrValueToJson(cas.expected()))
+                    .set("to", keyOrValueToJson(cas.value()));
         } else if (request instanceof Request.Send send) {
             try {
                 return MaelstromMessage.parseUserBody(new String(send.body(), StandardCharsets.UTF_8));
@@ -66,7 +66,7 @@ final class LinKvCodec {
                 "Maelstrom's lin-kv does not support " + feature + ": only get, put, and cas by value.", null);
     }
 
-    private static JsonNode toJson(byte[] bytes) throws MaelstromMessage.MalformedMessageException {
+    private static JsonNode keyOrValueToJson(byte[] bytes) throws MaelstromMessage.MalformedMessageException {
         String text = Bytes.decodeUtf8OrNull(bytes);
         if (text == null) {
             throw new MaelstromMessage.MalformedMessageException(
@@ -90,7 +90,7 @@ final class LinKvCodec {
         } else if (!reply.type().equals(requestType + "_ok")) {
             return null;
         } else if (!(request instanceof Request.Get)) {
-            return ProgramResponseFactory.writtenResponse(0);
+            return ProgramResponseFactory.writeSucceededResponse(0);
         }
         JsonNode value = body.get("value");
         if (value == null) {
@@ -110,7 +110,7 @@ final class LinKvCodec {
         if (code == NO_SUCH_KEY && request instanceof Request.Get) {
             return ProgramResponseFactory.NOT_FOUND;
         } else if (request instanceof Request.CasValue && (code == NO_SUCH_KEY || code == PRECONDITION_FAILED)) {
-            return ProgramResponseFactory.unchangedResponse(code == PRECONDITION_FAILED);
+            return ProgramResponseFactory.keyUnchangedResponse(code == PRECONDITION_FAILED);
         }
         String errorText = body.path("text").asText();
         String text = (code < 0 ? "an error without a code" : "error " + code)

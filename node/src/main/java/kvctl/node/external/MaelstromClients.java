@@ -66,7 +66,7 @@ final class MaelstromClients {
                     : "in reply to " + id + ", but " + reply.dest() + " has sent no request with that \"msg_id\"";
         }
         if (request != null) {
-            finishRequest(id).callback.accept(reply, body);
+            removeInFlightRequest(id).callback.accept(reply, body);
         }
         return null;
     }
@@ -82,11 +82,11 @@ final class MaelstromClients {
     /** Completes a request without a reply. Does nothing if the request has already finished. */
     void abandonRequest(long id) {
         if (inFlight.containsKey(id)) {
-            finishRequest(id).callback.accept(null, null);
+            removeInFlightRequest(id).callback.accept(null, null);
         }
     }
 
-    private InFlightRequest finishRequest(long id) {
+    private InFlightRequest removeInFlightRequest(long id) {
         InFlightRequest request = inFlight.remove(id);
         busyClients.clear(request.client);
         finished.put(id, request.client);
@@ -102,7 +102,7 @@ final class MaelstromClients {
      * Accepts replies to all message ids up to {@code id} without reporting an error. An earlier run of the process
      * that hosts the external programs issued those ids, and a program may still have them in its log.
      */
-    void ignoreRepliesUpTo(long id) {
+    void tolerateRepliesUpToId(long id) {
         maxForgottenId = id;
     }
 }

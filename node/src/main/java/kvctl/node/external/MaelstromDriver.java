@@ -13,8 +13,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
 import kvctl.node.external.ExternalProgramDiagnostic.Kind;
-import kvctl.node.external.LoggedMessage.Outcome;
-import kvctl.node.loop.RealClock;
+import kvctl.node.external.MessageLogEntry.Outcome;
+import kvctl.node.loop.MonotonicClock;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
@@ -79,7 +79,7 @@ final class MaelstromDriver implements ExternalProgramDriver {
         for (Topology.Node node : host.topology().nodes()) {
             nodeIdsByName.put(node.name(), node.id());
         }
-        clients.ignoreRepliesUpTo(log.lastSequenceNumber());
+        clients.tolerateRepliesUpToId(log.lastSequenceNumber());
         host.topology().nodes().forEach(node -> notYetStarted.put(node.name(), createProcessState(node.name())));
         host.eventLoop().schedule(this::discardUnstartedNodes, STARTUP_WINDOW_MS, TimeUnit.MILLISECONDS);
     }
@@ -170,7 +170,7 @@ final class MaelstromDriver implements ExternalProgramDriver {
 
     @Override
     public void tick() throws IOException {
-        clients.expireRequests(RealClock.nowMs());
+        clients.expireRequests(MonotonicClock.nowMs());
         log.flush();
     }
 
@@ -199,7 +199,7 @@ final class MaelstromDriver implements ExternalProgramDriver {
         if (toId != null) {
             state.network.send(toId, message);
         } else if (message.dest().equals(STATE_REPORT_DEST)) {
-            handleStateReport(programNode, message);
+            handleRaftStateReport(programNode, message);
         } else {
             routeToClientOrService(programNode.name(), state, message);
         }
@@ -238,12 +238,12 @@ final class MaelstromDriver implements ExternalProgramDriver {
         return state.pipes.offerInput(inFlight.message.encodeLine(inFlight.number)) ? Outcome.ARRIVED : Outcome.DROPPED;
     }
 
-    private void handleStateReport(ExternalProgramNode programNode, MaelstromMessage message) {
+    private void handleRaftStateReport(ExternalProgramNode programNode, MaelstromMessage message) {
         try {
             if (!message.type().equals("state")) {
                 throw new MaelstromMessage.MalformedMessageException("\"type\" must be state", null);
             }
-            host.handleStateReport(programNode, ReportedRaftState.parse(message.bodyAsJson()));
+            host.handleRaftStateReport(programNode, ReportedRaftState.parse(message.bodyAsJson()));
         } catch (MaelstromMessage.MalformedMessageException e) {
             String text = "%s's message to kvctl is invalid, because %s: %s.";
             host.reportDiagnostic(
@@ -255,7 +255,7 @@ final class MaelstromDriver implements ExternalProgramDriver {
 
     private void routeToClientOrService(String node, ProcessState state, MaelstromMessage message) {
         boolean isService = MaelstromServices.SERVICE_NAMES.contains(message.dest());
-        boolean isClient = LoggedMessage.isClient(message.dest());
+        boolean isClient = MessageLogEntry.isClientName(message.dest());
         log.append(
                 log.nextSequenceNumber(),
                 MaelstromMessageLog.nowUs(),
@@ -288,7 +288,7 @@ final class MaelstromDriver implements ExternalProgramDriver {
     }
 
     private static String quote(String text) {
-        return "'" + LoggedMessage.truncate(text, MAX_QUOTED_CHARS) + "'";
+        return "'" + MessageLogEntry.truncate(text, MAX_QUOTED_CHARS) + "'";
     }
 
     /**

@@ -15,7 +15,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A rolling log of the most recent messages in a cluster of external programs. It stores one {@link LoggedMessage} per
+ * A rolling log of the most recent messages in a cluster of external programs. It stores one {@link MessageLogEntry} per
  * line in files that other commands read. The file {@code messages-N.tsv} is written while the sequence numbers are in
  * the Nth block of {@value #MESSAGES_PER_BLOCK}, and only the last two files are retained. Every start of the program host begins a
  * new block. Confined to the program host's thread.
@@ -32,7 +32,7 @@ public final class MaelstromMessageLog {
     MaelstromMessageLog(Path directory) throws IOException {
         this.directory = directory;
         List<Path> files = listFiles(directory);
-        rollToNewFile(files.isEmpty() ? 0 : parseBlockNumber(files.get(files.size() - 1)) + 1);
+        rollToNewFile(files.isEmpty() ? 0 : parseFileNumber(files.get(files.size() - 1)) + 1);
         lastSequenceNumber = currentBlock * MESSAGES_PER_BLOCK;
     }
 
@@ -40,7 +40,7 @@ public final class MaelstromMessageLog {
     public static List<Path> listFiles(Path directory) throws IOException {
         try (Stream<Path> all = Files.list(directory)) {
             return all.filter(file -> file.getFileName().toString().matches("messages-[0-9]{1,12}\\.tsv"))
-                    .sorted(Comparator.comparingLong(MaelstromMessageLog::parseBlockNumber))
+                    .sorted(Comparator.comparingLong(MaelstromMessageLog::parseFileNumber))
                     .toList();
         } catch (NoSuchFileException e) {
             return List.of();
@@ -48,7 +48,7 @@ public final class MaelstromMessageLog {
     }
 
     /** Returns the number N in the name of a {@code messages-N.tsv} file returned by {@link #listFiles}. */
-    public static long parseBlockNumber(Path file) {
+    public static long parseFileNumber(Path file) {
         return Long.parseLong(file.getFileName().toString().replaceAll("[^0-9]", ""));
     }
 
@@ -66,12 +66,12 @@ public final class MaelstromMessageLog {
         return ++lastSequenceNumber;
     }
 
-    void append(long number, long sentUs, String from, MaelstromMessage message, LoggedMessage.Outcome outcome) {
+    void append(long number, long sentUs, String from, MaelstromMessage message, MessageLogEntry.Outcome outcome) {
         try {
             if (lastSequenceNumber / MESSAGES_PER_BLOCK > currentBlock) {
                 rollToNewFile(lastSequenceNumber / MESSAGES_PER_BLOCK);
             }
-            out.write(new LoggedMessage(
+            out.write(new MessageLogEntry(
                             number, sentUs, nowUs(), from, message.dest(), message.type(), outcome, message.body())
                     .toLogLine());
         } catch (IOException e) {

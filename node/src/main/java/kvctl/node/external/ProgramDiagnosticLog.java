@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.stream.Collectors;
 import kvctl.text.AtomicFile;
 
-/** Writes the diagnostics file that {@link ExternalProgramDiagnostic#read} reads. Confined to the program host's thread. */
+/** Writes the diagnostics file that {@link ExternalProgramDiagnostic#readAll} reads. Confined to the program host's thread. */
 final class ProgramDiagnosticLog {
     private static final int MAX_DIAGNOSTICS = 100;
 

@@ -5,10 +5,10 @@ import java.util.Map;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
-import kvctl.node.external.LoggedMessage.Outcome;
+import kvctl.node.external.MessageLogEntry.Outcome;
 import kvctl.node.fault.DelayedMessageQueue;
 import kvctl.node.fault.LinkFaultRules;
-import kvctl.node.loop.RealClock;
+import kvctl.node.loop.MonotonicClock;
 
 /**
  * The outbound links from one external program to the others. Injected faults apply to these links just as they do to
@@ -51,8 +51,8 @@ final class ProgramOutboundLinks {
                 dropDelayedMessages(Outcome.CUT);
                 return;
             }
-            long nowMs = RealClock.nowMs();
-            delayed.deliverDue(rules, nowMs, inFlight -> recordOutcome(inFlight, delivery.apply(inFlight)));
+            long nowMs = MonotonicClock.nowMs();
+            delayed.deliverDue(rules, nowMs, inFlight -> logDeliveryOutcome(inFlight, delivery.apply(inFlight)));
             long dueMs = delayed.nextDueMs(rules);
             if (dueMs != Long.MAX_VALUE && dueMs != scheduledDueMs) {
                 scheduledDueMs = dueMs;
@@ -61,7 +61,7 @@ final class ProgramOutboundLinks {
         }
 
         void dropDelayedMessages(Outcome outcome) {
-            delayed.deliverDue(null, 0, inFlight -> recordOutcome(inFlight, outcome));
+            delayed.deliverDue(null, 0, inFlight -> logDeliveryOutcome(inFlight, outcome));
         }
     }
 
@@ -85,14 +85,14 @@ final class ProgramOutboundLinks {
         InFlightMessage inFlight = new InFlightMessage(log.nextSequenceNumber(), sender.id(), message);
         LinkFaultRules rules = sender.faults().messageRulesTo(toId);
         if (rules == null) {
-            recordOutcome(inFlight, delivery.apply(inFlight));
+            logDeliveryOutcome(inFlight, delivery.apply(inFlight));
             return;
         }
         Link link = links.computeIfAbsent(toId, Link::new);
         int sizeBefore = link.delayed.size();
-        link.delayed.enqueue(rules, inFlight, message.body().length(), RealClock.nowMs());
+        link.delayed.enqueue(rules, inFlight, message.body().length(), MonotonicClock.nowMs());
         if (link.delayed.size() == sizeBefore) {
-            recordOutcome(inFlight, rules.isCut() ? Outcome.CUT : Outcome.DROPPED);
+            logDeliveryOutcome(inFlight, rules.isCut() ? Outcome.CUT : Outcome.DROPPED);
         }
         link.deliverDueMessages();
         if (!inFlight.isCompleted) {
@@ -100,7 +100,7 @@ final class ProgramOutboundLinks {
         }
     }
 
-    private void recordOutcome(InFlightMessage inFlight, Outcome outcome) {
+    private void logDeliveryOutcome(InFlightMessage inFlight, Outcome outcome) {
         inFlight.isCompleted = true;
         log.append(inFlight.number, inFlight.sentUs, sender.name(), inFlight.message, outcome);
     }

@@ -47,7 +47,7 @@ record ProgramStatusHandler(ExternalProgramHost host, ExternalProgramNode progra
     }
 
     private NodeStatus buildStatus() {
-        ReportedRaftState state = programNode.reportedState();
+        ReportedRaftState state = programNode.reportedRaftState();
         NodeStatus.Replica replica = new NodeStatus.Replica(
                 ExternalProgramHost.GROUP_ID,
                 Program.GROUP,
@@ -75,11 +75,11 @@ record ProgramStatusHandler(ExternalProgramHost host, ExternalProgramNode progra
     }
 
     private long commitIndex() {
-        return Math.max(0, Math.min(programNode.reportedState().commitIndex(), lastIndex()));
+        return Math.max(0, Math.min(programNode.reportedRaftState().commitIndex(), lastIndex()));
     }
 
     private long lastIndex() {
-        return Math.max(0, programNode.reportedState().lastIndex());
+        return Math.max(0, programNode.reportedRaftState().lastIndex());
     }
 
     /**
@@ -87,13 +87,13 @@ record ProgramStatusHandler(ExternalProgramHost host, ExternalProgramNode progra
      * sentinel to avoid an empty log.
      */
     private long firstIndex() {
-        return programNode.reportedState().log() == null
+        return programNode.reportedRaftState().log() == null
                 ? lastIndex() + 1
-                : Math.max(1, programNode.reportedState().firstIndex());
+                : Math.max(1, programNode.reportedRaftState().firstIndex());
     }
 
     private NodeSight.Replica buildReplicaDiagnostics() {
-        ReportedRaftState state = programNode.reportedState();
+        ReportedRaftState state = programNode.reportedRaftState();
         List<NodeSight.Stretch> termRanges = new ArrayList<>();
         for (long index = firstIndex(); index <= lastIndex(); index++) {
             if (index == firstIndex()
@@ -122,8 +122,8 @@ record ProgramStatusHandler(ExternalProgramHost host, ExternalProgramNode progra
     private List<EntryText> describeLastEntries(int count) {
         List<EntryText> texts = new ArrayList<>();
         for (long index = Math.max(firstIndex(), lastIndex() - count + 1); index <= lastIndex(); index++) {
-            ReportedRaftState.LogEntry entry = programNode.reportedState().entryAt(index);
-            String text = LoggedMessage.toPrintable(entry.text(), MAX_ENTRY_TEXT_CHARS);
+            ReportedRaftState.LogEntry entry = programNode.reportedRaftState().entryAt(index);
+            String text = MessageLogEntry.toPrintable(entry.text(), MAX_ENTRY_TEXT_CHARS);
             texts.add(new EntryText(ExternalProgramHost.GROUP_ID, index, entry.term(), text));
         }
         return texts;

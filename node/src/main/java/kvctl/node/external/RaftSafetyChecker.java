@@ -49,7 +49,7 @@ final class RaftSafetyChecker {
      * @return one or two sentences that describe the violation, or null if there is none
      */
     @Nullable
-    String findViolation(String node, ReportedRaftState previous, ReportedRaftState current) {
+    String recordStateAndFindViolation(String node, ReportedRaftState previous, ReportedRaftState current) {
         String[] violations = {
             checkElectionSafety(node, current),
             checkSingleVotePerTerm(node, current),
@@ -58,9 +58,9 @@ final class RaftSafetyChecker {
             checkLogMatching(node, current),
             checkCommitsOnlyCurrentTerm(node, previous, current)
         };
-        evictOldest(leadersByTerm);
-        evictOldest(entries);
-        evictOldest(committed);
+        trimHistory(leadersByTerm);
+        trimHistory(entries);
+        trimHistory(committed);
         for (String each : violations) {
             if (each != null) {
                 return each;
@@ -69,7 +69,7 @@ final class RaftSafetyChecker {
         return null;
     }
 
-    private static void evictOldest(TreeMap<Long, ?> history) {
+    private static void trimHistory(TreeMap<Long, ?> history) {
         while (history.size() > MAX_HISTORY_SIZE) {
             history.pollFirstEntry();
         }
@@ -96,10 +96,11 @@ final class RaftSafetyChecker {
         if (voted == null || voted.term() < current.term() || voted.vote().equals(current.vote())) {
             return null;
         }
-        String conflict = current.vote().isEmpty() ? "has forgotten that vote" : "then for " + describe(current.vote());
+        String conflict =
+                current.vote().isEmpty() ? "has forgotten that vote" : "then for " + truncateForMessage(current.vote());
         return ("%s voted for %s in term %d, and %s. A node votes at most once per term, even across restarts"
                         + " (§5.2).")
-                .formatted(node, describe(voted.vote()), current.term(), conflict);
+                .formatted(node, truncateForMessage(voted.vote()), current.term(), conflict);
     }
 
     private String checkStateMachineSafety(String node, ReportedRaftState current) {
@@ -114,10 +115,10 @@ final class RaftSafetyChecker {
                         "%s has committed %s as entry %d, where %s had committed %s. A committed entry never changes (§5.4.3)."
                                 .formatted(
                                         node,
-                                        describe(current.entryAt(index)),
+                                        describeEntry(current.entryAt(index)),
                                         index,
                                         earlier.node,
-                                        describe(earlier.item));
+                                        describeEntry(earlier.item));
             }
         }
         return violation;
@@ -134,7 +135,7 @@ final class RaftSafetyChecker {
                     && entry.reportedInTerm < current.term()
                     && !entry.item.equals(current.entryAt(each.getKey()))) {
                 return "%s leads term %d without entry %d, %s, which %s had committed. A leader has all committed entries (§5.4)."
-                        .formatted(node, current.term(), each.getKey(), describe(entry.item), entry.node);
+                        .formatted(node, current.term(), each.getKey(), describeEntry(entry.item), entry.node);
             }
         }
         return null;
@@ -185,11 +186,11 @@ final class RaftSafetyChecker {
                         .formatted(node, current.term(), current.commitIndex(), lastCommitted.term());
     }
 
-    private static String describe(LogEntry item) {
+    private static String describeEntry(LogEntry item) {
         return "'" + item.text() + "' of term " + item.term();
     }
 
-    private static String describe(String text) {
-        return LoggedMessage.truncate(text, MAX_TEXT_CHARS);
+    private static String truncateForMessage(String text) {
+        return MessageLogEntry.truncate(text, MAX_TEXT_CHARS);
     }
 }

@@ -34,7 +34,7 @@ record ReportedRaftState(
         private static final int MAX_TEXT_CHARS = 60;
 
         static LogEntry of(long term, String fullText) {
-            return new LogEntry(term, LoggedMessage.truncate(fullText, MAX_TEXT_CHARS), fullText.hashCode());
+            return new LogEntry(term, MessageLogEntry.truncate(fullText, MAX_TEXT_CHARS), fullText.hashCode());
         }
     }
 
@@ -53,9 +53,9 @@ record ReportedRaftState(
         JsonNode vote = body.path("vote");
         return new ReportedRaftState(
                 role,
-                parseNumber(body, "term", 0),
-                parseNumber(body, "commit", -1),
-                parseNumber(body, "first", 1),
+                parseOptionalInteger(body, "term", 0),
+                parseOptionalInteger(body, "commit", -1),
+                parseOptionalInteger(body, "first", 1),
                 body.hasNonNull("log") ? parseLog(body.get("log")) : null,
                 vote.isMissingNode() ? null : vote.isNull() ? "" : vote.asText());
     }
@@ -64,7 +64,7 @@ record ReportedRaftState(
      * Parses an optional integer field. The value -1 is accepted, because programs with zero-based indexes use it to
      * mean none.
      */
-    private static long parseNumber(JsonNode body, String name, long defaultValue)
+    private static long parseOptionalInteger(JsonNode body, String name, long defaultValue)
             throws MaelstromMessage.MalformedMessageException {
         JsonNode number = body.path(name);
         if (number.isMissingNode() || number.isNull()) {
@@ -85,7 +85,7 @@ record ReportedRaftState(
                 break;
             }
             JsonNode content = entry instanceof ObjectNode fields ? fields.without("term") : entry.path(1);
-            log.add(LogEntry.of(term.asInt(), content.isValueNode() ? content.asText("") : toCanonicalText(content)));
+            log.add(LogEntry.of(term.asInt(), content.isValueNode() ? content.asText("") : toCanonicalJson(content)));
         }
         if (!entries.isArray() || log.size() < entries.size()) {
             throw new MaelstromMessage.MalformedMessageException(
@@ -95,16 +95,16 @@ record ReportedRaftState(
     }
 
     /** Formats JSON with its object fields sorted, so that equal values give the same text on every node. */
-    private static String toCanonicalText(JsonNode json) {
+    private static String toCanonicalJson(JsonNode json) {
         if (json.isValueNode() || json.isMissingNode()) {
             return json.toString();
         }
         List<String> parts = new ArrayList<>();
         if (json.isArray()) {
-            json.forEach(each -> parts.add(toCanonicalText(each)));
+            json.forEach(each -> parts.add(toCanonicalJson(each)));
             return "[" + String.join(",", parts) + "]";
         }
-        json.fieldNames().forEachRemaining(name -> parts.add(name + ":" + toCanonicalText(json.get(name))));
+        json.fieldNames().forEachRemaining(name -> parts.add(name + ":" + toCanonicalJson(json.get(name))));
         parts.sort(null);
         return "{" + String.join(",", parts) + "}";
     }

@@ -65,14 +65,14 @@ public final class DelayedMessageQueue<T> {
         for (int copies = 1 + rules.sampleDuplicateCount(); copies > 0; copies--) {
             long dueMs = nowMs + rules.sampleDelayMs();
             long reorderDelayMs = rules.sampleReorderDelayMs();
-            add(
+            addOrDropIfFull(
                     rules,
                     new Item<>(message, size + ITEM_OVERHEAD_BYTES, dueMs + reorderDelayMs, nextSequence++),
                     reorderDelayMs > 0);
         }
     }
 
-    private void add(LinkFaultRules rules, Item<T> item, boolean isReordered) {
+    private void addOrDropIfFull(LinkFaultRules rules, Item<T> item, boolean isReordered) {
         if (bytes + item.bytes > MAX_LINK_BYTES || totalBytes.get() + item.bytes > MAX_TOTAL_BYTES) {
             rules.recordOverflow();
             return;

@@ -58,7 +58,7 @@ final class DiskFaultInjector implements DiskFaultHook {
                 .sum();
     }
 
-    boolean isFailing() {
+    boolean hasFailingDiskFault() {
         return rules.stream().anyMatch(rule -> rule.fault() instanceof Fault.FailingDisk);
     }
 

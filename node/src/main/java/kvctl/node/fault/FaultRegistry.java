@@ -31,7 +31,7 @@ public final class FaultRegistry {
     private final boolean enabled;
     private final Map<String, InjectedFault> injected = new LinkedHashMap<>(); // Accessed only on the event loop.
     private final Set<PartitionFilter> filters = ConcurrentHashMap.newKeySet();
-    private final ReceivedProbes probes = new ReceivedProbes();
+    private final ReceivedProbeHistory probes = new ReceivedProbeHistory();
     private final DiskFaultInjector disk = new DiskFaultInjector();
     private final AtomicLong delayedBytes = new AtomicLong();
     private volatile ActiveRules active;
@@ -126,7 +126,7 @@ public final class FaultRegistry {
         return faults;
     }
 
-    boolean usesByteStreams() {
+    boolean hasByteStreamLinks() {
         return usesByteStreams;
     }
 
@@ -212,11 +212,11 @@ public final class FaultRegistry {
     /**
      * Returns the time that the node's timers see, with clock faults applied, when the real clock reads {@code realMs}.
      */
-    public long applyClockSkew(long realMs) {
+    public long toSkewedTimeMs(long realMs) {
         return skew.toSkewedMs(realMs);
     }
 
-    public DiskFaultHook diskFaults() {
+    public DiskFaultHook diskFaultHook() {
         return disk;
     }
 
@@ -243,7 +243,7 @@ public final class FaultRegistry {
         return maxNodeId;
     }
 
-    ReceivedProbes receivedProbes() {
+    ReceivedProbeHistory receivedProbes() {
         return probes;
     }
 
@@ -310,7 +310,7 @@ public final class FaultRegistry {
         }
     }
 
-    public List<FaultStatus> listStatuses() {
+    public List<FaultStatus> listFaultStatuses() {
         long nowMs = nowMs();
         List<FaultStatus> statuses = new ArrayList<>();
         for (InjectedFault each : injected.values()) {
@@ -375,11 +375,11 @@ public final class FaultRegistry {
         }
     }
 
-    void registerFilter(PartitionFilter filter) {
+    void registerPartitionFilter(PartitionFilter filter) {
         filters.add(filter);
     }
 
-    void unregisterFilter(PartitionFilter filter) {
+    void unregisterPartitionFilter(PartitionFilter filter) {
         filters.remove(filter);
     }
 

@@ -63,7 +63,7 @@ public final class FaultRequestHandler {
         } else if (request instanceof Request.GetProbes) {
             return new Response.ProbesReply(faults.receivedProbes().list(faults.nowMs()));
         }
-        return new Response.FaultsReply(faults.listStatuses());
+        return new Response.FaultsReply(faults.listFaultStatuses());
     }
 
     private Response handleProbe(Request.SendProbe probe) {
@@ -104,12 +104,12 @@ public final class FaultRequestHandler {
                         + " runs an external program: kvctl can inject faults into its links, but not its disk or"
                         + " its clock.";
             }
-            if (faults.usesByteStreams() && isMessageLevelFault(fault)) {
+            if (faults.hasByteStreamLinks() && isMessageLevelFault(fault)) {
                 return ("'%s' needs messages, but the links of %s carry byte streams: use cut, delay, clog or"
                                 + " throttle.")
                         .formatted(fault.text(String::valueOf).split(" ", 2)[0], nodeName);
             }
-            if (!faults.usesByteStreams() && fault instanceof Fault.Throttle) {
+            if (!faults.hasByteStreamLinks() && fault instanceof Fault.Throttle) {
                 return "'throttle' needs a program with a port, but " + nodeName
                         + " does not run one: use delay or clog.";
             }

@@ -37,10 +37,10 @@ public final class LinkFaultRules {
 
     /** Records that a message was dropped because the queue of delayed messages was full. */
     void recordOverflow() {
-        rules.stream().filter(rule -> delaysMessages(rule.fault())).findFirst().ifPresent(ActiveFault::recordOverflow);
+        rules.stream().filter(rule -> isDelayingFault(rule.fault())).findFirst().ifPresent(ActiveFault::recordOverflow);
     }
 
-    private static boolean delaysMessages(Fault fault) {
+    private static boolean isDelayingFault(Fault fault) {
         return fault instanceof Fault.Clog || fault instanceof Fault.Delay || fault instanceof Fault.Reorder;
     }
 
@@ -74,7 +74,7 @@ public final class LinkFaultRules {
     /** Decides at random whether one message is dropped. */
     boolean shouldDrop() {
         for (ActiveFault rule : rules) {
-            if (rule.fault() instanceof Fault.Drop drop && shouldApplyRule(rule, drop.chance())) {
+            if (rule.fault() instanceof Fault.Drop drop && triggerWithProbability(rule, drop.chance())) {
                 return true;
             }
         }
@@ -85,7 +85,7 @@ public final class LinkFaultRules {
     int sampleDuplicateCount() {
         int copies = 0;
         for (ActiveFault rule : rules) {
-            if (rule.fault() instanceof Fault.Duplicate duplicate && shouldApplyRule(rule, duplicate.chance())) {
+            if (rule.fault() instanceof Fault.Duplicate duplicate && triggerWithProbability(rule, duplicate.chance())) {
                 copies++;
             }
         }
@@ -113,14 +113,14 @@ public final class LinkFaultRules {
     long sampleReorderDelayMs() {
         long sum = 0;
         for (ActiveFault rule : rules) {
-            if (rule.fault() instanceof Fault.Reorder reorder && shouldApplyRule(rule, reorder.chance())) {
+            if (rule.fault() instanceof Fault.Reorder reorder && triggerWithProbability(rule, reorder.chance())) {
                 sum += 1 + randomSourceFor(rule).nextInt(reorder.withinMs());
             }
         }
         return sum;
     }
 
-    private boolean shouldApplyRule(ActiveFault rule, int probability) {
+    private boolean triggerWithProbability(ActiveFault rule, int probability) {
         boolean triggered = randomSourceFor(rule).nextInt(Fault.CERTAIN) < probability;
         if (triggered) {
             rule.recordHit();

@@ -110,12 +110,12 @@ public final class PartitionFilter extends ChannelDuplexHandler {
     public void handlerAdded(ChannelHandlerContext ctx) {
         context = ctx;
         channel = ctx.channel();
-        faults.registerFilter(this);
+        faults.registerPartitionFilter(this);
     }
 
     @Override
     public void handlerRemoved(ChannelHandlerContext ctx) {
-        faults.unregisterFilter(this);
+        faults.unregisterPartitionFilter(this);
     }
 
     @Override

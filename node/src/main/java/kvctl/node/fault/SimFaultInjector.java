@@ -6,7 +6,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
-import kvctl.node.core.ReplicaClock;
+import kvctl.node.core.RaftTimerClock;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import org.jspecify.annotations.Nullable;
@@ -26,7 +26,7 @@ public final class SimFaultInjector {
     private final List<SimulatedLink> linksWithDelayedMessages = new ArrayList<>();
 
     /** The clock that the replicas use, or null if they use the process clock directly. */
-    private @Nullable ReplicaClock clock;
+    private @Nullable RaftTimerClock clock;
 
     private long sleptMs;
 
@@ -124,8 +124,8 @@ public final class SimFaultInjector {
      * Gives the replicas the same clock as in a real node, which is subject to clock faults and does not count process
      * pauses.
      */
-    public void enableReplicaClock() {
-        clock = new ReplicaClock(host.nowMs(), 0, faults::applyClockSkew);
+    public void enableReplicaClockFaults() {
+        clock = new RaftTimerClock(host.nowMs(), 0, faults::toSkewedTimeMs);
     }
 
     /** Returns the current time as the replicas see it. */
@@ -140,10 +140,10 @@ public final class SimFaultInjector {
 
     /**
      * Returns and resets the elapsed time that the replicas' clock has not counted, such as process pauses. See
-     * {@link ReplicaClock#takeSkippedMs}.
+     * {@link RaftTimerClock#getAndResetSkippedMs}.
      */
-    public long takeUncountedTimeMs() {
-        return clock == null ? 0 : clock.takeSkippedMs();
+    public long takeSkippedClockTimeMs() {
+        return clock == null ? 0 : clock.getAndResetSkippedMs();
     }
 
     /**
@@ -165,6 +165,6 @@ public final class SimFaultInjector {
     }
 
     public boolean shouldFailSyncs() {
-        return faults.diskFaultInjector().isFailing();
+        return faults.diskFaultInjector().hasFailingDiskFault();
     }
 }

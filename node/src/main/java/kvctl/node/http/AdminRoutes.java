@@ -12,9 +12,9 @@ import java.util.Objects;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import kvctl.node.net.Gateway;
-import kvctl.node.net.HostMetrics;
-import kvctl.node.net.NodeMonitor;
-import kvctl.protocol.Build;
+import kvctl.node.net.HostMonitor;
+import kvctl.node.net.NodeStatusProvider;
+import kvctl.protocol.BuildInfo;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
@@ -48,7 +48,7 @@ final class AdminRoutes {
     }
 
     /** Returns whether the request is for the status events that {@link StatusEventStream} sends. */
-    static boolean isStatusStream(HttpRequest request) {
+    static boolean isStatusStreamRequest(HttpRequest request) {
         return pathOf(request).equals("/v1/events") && request.method().equals(HttpMethod.GET);
     }
 
@@ -73,11 +73,11 @@ final class AdminRoutes {
     static CompletableFuture<HttpReply> route(HttpRequest request, Gateway gateway) throws HttpException {
         String path = pathOf(request);
         CompletableFuture<HttpReply> response = switch (path) {
-            case "/" -> fetchStatus(gateway).thenApply(status -> HomePage.render(gateway.cluster(), status));
+            case "/" -> fetchLocalNodeStatus(gateway).thenApply(status -> HomePage.render(gateway.cluster(), status));
             case "/healthz" -> CompletableFuture.completedFuture(HttpReply.textLine(HttpResponseStatus.OK, "ok"));
-            case "/readyz" -> fetchStatus(gateway).thenApply(AdminRoutes::readinessResponse);
+            case "/readyz" -> fetchLocalNodeStatus(gateway).thenApply(AdminRoutes::readinessResponse);
             case "/metrics" -> serveMetrics(gateway);
-            case "/v1/status" -> fetchStatus(gateway).thenApply(AdminRoutes::jsonResponse);
+            case "/v1/status" -> fetchLocalNodeStatus(gateway).thenApply(AdminRoutes::jsonResponse);
             case "/v1/config" ->
                 CompletableFuture.completedFuture(jsonResponse(gateway.cluster().shardMap()));
             case "/v1/events", "/v1/watch" -> throw KeyRequest.methodNotAllowed(request.method(), "GET");
@@ -104,17 +104,17 @@ final class AdminRoutes {
                         HttpReply.of(HttpResponseStatus.OK, asset.contentType() + "; charset=utf-8", asset.bytes()));
     }
 
-    private static CompletableFuture<NodeStatus> fetchStatus(Gateway gateway) {
+    private static CompletableFuture<NodeStatus> fetchLocalNodeStatus(Gateway gateway) {
         return gateway.clients()
-                .shared()
+                .sharedClient()
                 .statusAsync(gateway.cluster().localNode().id());
     }
 
     private static CompletableFuture<HttpReply> serveMetrics(Gateway gateway) {
-        NodeMonitor monitor = gateway.monitor();
+        NodeStatusProvider monitor = gateway.monitor();
         ShardMap map = gateway.cluster().shardMap();
         CompletableFuture<List<NodeStatus>> peerStatuses = fetchPeerStatuses(gateway, map);
-        CompletableFuture<HostMetrics.ResourceUsage> usage = monitor.readResourceUsage();
+        CompletableFuture<HostMonitor.ResourceUsage> usage = monitor.readResourceUsage();
         CompletableFuture<Response> shards = monitor.queryLocalNode(new Request.GetShards());
         CompletableFuture<Response> status = monitor.queryLocalNode(new Request.GetStatus());
         return CompletableFuture.allOf(peerStatuses, usage, shards, status).thenApply(done -> {
@@ -138,12 +138,12 @@ final class AdminRoutes {
                             gateway.connections().count())),
                     runtime.totalMemory() - runtime.freeMemory(),
                     new PrometheusFormatter.PeerInfo(
-                            map, peerStatuses.join(), monitor.hostMetrics().peerLinks()),
+                            map, peerStatuses.join(), monitor.hostMonitor().peerLinkStates()),
                     new PrometheusFormatter.HostInfo(
                             usage.join(),
-                            monitor.hostMetrics().lastBackupMs(),
-                            monitor.hostMetrics().certificateExpiry(),
-                            Build.CURRENT));
+                            monitor.hostMonitor().lastBackupMs(),
+                            monitor.hostMonitor().certificateExpiry(),
+                            BuildInfo.CURRENT));
             return HttpReply.of(
                     HttpResponseStatus.OK,
                     METRICS_CONTENT_TYPE,
@@ -163,7 +163,7 @@ final class AdminRoutes {
                 .distinct()
                 .filter(id -> id != selfId && gateway.cluster().isReachable(id))
                 .map(id -> gateway.clients()
-                        .shared()
+                        .sharedClient()
                         .statusAsync(id, PEER_STATUS_TIMEOUT_MS)
                         .exceptionally(failure -> null))
                 .toList();

@@ -30,7 +30,7 @@ import java.util.regex.Pattern;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.node.auth.AccessPolicy;
-import kvctl.node.loop.RealClock;
+import kvctl.node.loop.MonotonicClock;
 import kvctl.node.net.ChunkedContent;
 import kvctl.node.net.ConnectionRegistry;
 import kvctl.node.net.Gateway;
@@ -97,22 +97,22 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
     @Override
     public void channelRead(ChannelHandlerContext context, Object part) {
         queuedParts.add((HttpObject) part);
-        processQueuedParts();
+        processQueuedHttpObjects();
     }
 
     private void resumeProcessing() {
         readyForInput = true;
-        processQueuedParts();
+        processQueuedHttpObjects();
     }
 
-    private void processQueuedParts() {
+    private void processQueuedHttpObjects() {
         if (processing) {
             return; // Reentrant call after a request was answered synchronously; the outer loop continues.
         }
         processing = true;
         while (readyForInput && !queuedParts.isEmpty() && !shouldClose()) {
             HttpObject part = queuedParts.poll();
-            processPart(part);
+            processHttpObject(part);
             ReferenceCountUtil.release(part);
         }
         processing = false;
@@ -128,7 +128,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
         return queuedParts.isEmpty() ? halfClosed || draining : draining && queuedParts.peek() instanceof HttpRequest;
     }
 
-    private void processPart(HttpObject part) {
+    private void processHttpObject(HttpObject part) {
         if (part.decoderResult().isFailure()) {
             rejectMalformedRequest(part.decoderResult().cause());
         } else if (part instanceof HttpRequest head) {
@@ -174,7 +174,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
             boolean isTxn = AdminRoutes.isTxnRequest(head);
             KeyRequest keyRequest = isTxn || AdminRoutes.isWatchRequest(head) ? null : KeyRequest.parse(head);
             // A DNS rebinding attacker has no token, so any host name is accepted with a valid token.
-            boolean hasToken = gateway.cluster().access().isKnownToken(parseBearerToken(head));
+            boolean hasToken = gateway.cluster().accessPolicy().isKnownToken(parseBearerToken(head));
             CsrfGuard.check(
                     head,
                     isTls(),
@@ -182,7 +182,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
                     isTxn || keyRequest != null && keyRequest.isWrite());
             checkConnectionLimitAndToken(head);
             gateway.connections().markAuthenticated(ctx.channel());
-            if (AdminRoutes.isStatusStream(head) || AdminRoutes.isWatchRequest(head)) {
+            if (AdminRoutes.isStatusStreamRequest(head) || AdminRoutes.isWatchRequest(head)) {
                 startEventStream(head);
             } else if (isTxn) {
                 String id =
@@ -192,7 +192,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
             } else if (keyRequest == null) {
                 AdminRoutes.route(head, gateway).whenComplete(this::respond);
             } else if (keyRequest.key() == null) {
-                readBody(() -> routeKeyRequest(mergeBodyOrReject(keyRequest)));
+                readBody(() -> routeKeyRequest(mergeBodyIntoRequestOrReject(keyRequest)));
             } else {
                 routeKeyRequest(keyRequest);
             }
@@ -215,7 +215,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
             throw HttpException.serviceUnavailable("Too many clients are watching "
                     + gateway.cluster().localNode().name() + ".");
         }
-        if (AdminRoutes.isStatusStream(head)) {
+        if (AdminRoutes.isStatusStreamRequest(head)) {
             streaming = true;
             new StatusEventStream(ctx, gateway).start();
             return;
@@ -236,7 +236,8 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
     private void executeTxn(@Nullable String id) {
         try {
             TxnRequest txnRequest = TxnRequest.parse(body.bytes(), id, System.currentTimeMillis());
-            KvClient client = gateway.clients().forRequest(ctx.channel(), RealClock.nowMs() - body.reservationWaitMs());
+            KvClient client = gateway.clients()
+                    .clientForRequest(ctx.channel(), MonotonicClock.nowMs() - body.reservationWaitMs());
             client.txnAsync(txnRequest.txn(), txnRequest.id())
                     .whenComplete((result, failure) -> respond(
                             failure == null
@@ -255,8 +256,9 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
      * connection over the limit.
      */
     private void serveHealthCheck(HttpRequest head) throws HttpException {
-        boolean isAuthorized = gateway.cluster().access().roleOf(parseBearerToken(head)) != AccessPolicy.Role.NOBODY;
-        boolean keepOpen = isAuthorized && !gateway.connections().isOverLimit();
+        boolean isAuthorized =
+                gateway.cluster().accessPolicy().roleOf(parseBearerToken(head)) != AccessPolicy.Role.NOBODY;
+        boolean keepOpen = isAuthorized && !gateway.connections().isOverConnectionLimit();
         if (keepOpen) {
             gateway.connections().markAuthenticated(ctx.channel());
         }
@@ -285,12 +287,12 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
     }
 
     private void checkConnectionLimitAndToken(HttpRequest head) throws HttpException {
-        if (gateway.connections().isOverLimit()) {
+        if (gateway.connections().isOverConnectionLimit()) {
             throw HttpException.serviceUnavailable(gateway.cluster().localNode().name() + " has too many connections.")
                     .withHeader(HttpHeaderNames.CONNECTION, HttpHeaderValues.CLOSE);
         }
         String token = parseBearerToken(head);
-        if (gateway.cluster().access().roleOf(token) == AccessPolicy.Role.NOBODY) {
+        if (gateway.cluster().accessPolicy().roleOf(token) == AccessPolicy.Role.NOBODY) {
             throw new HttpException(
                             HttpResponseStatus.UNAUTHORIZED,
                             token.isEmpty() ? MISSING_TOKEN_MESSAGE : "The token is wrong.")
@@ -343,12 +345,12 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
             } else if (requestComplete) {
                 executeKeyRequest(keyRequest);
             } else {
-                readBody(() -> executeKeyRequest(mergeBodyOrReject(keyRequest)));
+                readBody(() -> executeKeyRequest(mergeBodyIntoRequestOrReject(keyRequest)));
             }
         });
     }
 
-    private @Nullable KeyRequest mergeBodyOrReject(KeyRequest keyRequest) {
+    private @Nullable KeyRequest mergeBodyIntoRequestOrReject(KeyRequest keyRequest) {
         try {
             String type = request.headers().get(HttpHeaderNames.CONTENT_TYPE, "");
             boolean isRestPath = request.uri().startsWith("/v1/");
@@ -375,8 +377,9 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
                     .toReply(acceptsJson()));
             return;
         }
-        long receivedAtMs = RealClock.nowMs() - (body == null ? 0 : body.reservationWaitMs());
-        KeyHandler.execute(keyRequest, gateway.clients().forRequest(ctx.channel(), receivedAtMs), gateway.cluster())
+        long receivedAtMs = MonotonicClock.nowMs() - (body == null ? 0 : body.reservationWaitMs());
+        KeyHandler.execute(
+                        keyRequest, gateway.clients().clientForRequest(ctx.channel(), receivedAtMs), gateway.cluster())
                 .whenComplete((result, failure) -> {
                     try {
                         if (failure != null) {
@@ -449,7 +452,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
     }
 
     private void respond(HttpReply reply) {
-        if (reply.status().equals(HttpResponseStatus.SERVICE_UNAVAILABLE) && isEventSource()) {
+        if (reply.status().equals(HttpResponseStatus.SERVICE_UNAVAILABLE) && isEventSourceRequest()) {
             writeResponse(ServerSentEvents.toReconnectResponse(reply), true);
             return;
         }
@@ -460,8 +463,8 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
     }
 
     /** Returns whether the request is for an event stream and has the Accept header that a browser's EventSource sends. */
-    private boolean isEventSource() {
-        return (AdminRoutes.isStatusStream(request) || AdminRoutes.isWatchRequest(request))
+    private boolean isEventSourceRequest() {
+        return (AdminRoutes.isStatusStreamRequest(request) || AdminRoutes.isWatchRequest(request))
                 && request.headers().containsValue(HttpHeaderNames.ACCEPT, ServerSentEvents.MEDIA_TYPE, true);
     }
 
@@ -484,7 +487,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
         response.headers()
                 .set(HttpHeaderNames.CONNECTION, close ? HttpHeaderValues.CLOSE : HttpHeaderValues.KEEP_ALIVE);
         responded = true;
-        send(response, isHead ? null : reply.largeBody()).addListener(done -> {
+        writeToChannel(response, isHead ? null : reply.largeBody()).addListener(done -> {
             if (close || !done.isSuccess()) {
                 ctx.close();
             } else if (requestComplete) {
@@ -500,7 +503,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
      *
      * @param largeBody the body to stream, or null if the response already contains its whole body
      */
-    private ChannelFuture send(FullHttpResponse response, @Nullable StreamedJsonDocument largeBody) {
+    private ChannelFuture writeToChannel(FullHttpResponse response, @Nullable StreamedJsonDocument largeBody) {
         if (largeBody == null) {
             return ctx.writeAndFlush(response);
         }
@@ -530,7 +533,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
             if (streaming) {
                 ctx.close();
             } else {
-                processQueuedParts();
+                processQueuedHttpObjects();
             }
         }
     }

@@ -103,7 +103,7 @@ final class Json {
         } else if (value instanceof Record fields) {
             out.writeStartObject();
             for (RecordComponent component : fields.getClass().getRecordComponents()) {
-                writeField(component.getName(), readComponent(fields, component));
+                writeField(component.getName(), readRecordComponent(fields, component));
             }
             out.writeEndObject();
         } else {
@@ -122,7 +122,7 @@ final class Json {
         }
     }
 
-    private static Object readComponent(Record fields, RecordComponent component) {
+    private static Object readRecordComponent(Record fields, RecordComponent component) {
         try {
             return component.getAccessor().invoke(fields);
         } catch (ReflectiveOperationException e) {

@@ -125,7 +125,7 @@ final class KeyHandler {
     static boolean isLocalStaleRead(KeyRequest request, ClusterView cluster) {
         Reads reads = request.consistency().reads();
         Freshness.Level level = reads == null ? cluster.topology().service().read() : reads.level();
-        return !request.isWrite() && level == Freshness.Level.STALE && cluster.hasLocalReplica(request.key());
+        return !request.isWrite() && level == Freshness.Level.STALE && cluster.hasStableLocalReplica(request.key());
     }
 
     /**
@@ -162,7 +162,7 @@ final class KeyHandler {
                     "Kvctl-Read",
                     "%s; term=%d; index=%d; heard-ms=%d"
                             .formatted(
-                                    readLevelName(result),
+                                    readConsistencyName(result),
                                     result.relaxed().term(),
                                     result.index(),
                                     result.relaxed().heardMs()));
@@ -179,14 +179,14 @@ final class KeyHandler {
     }
 
     /** Adds the shard, group and log index on which a result is based to the fields of a JSON response. */
-    static void addLogPosition(Map<String, Object> fields, Result result, ShardMap map) {
+    static void addShardAndLogIndex(Map<String, Object> fields, Result result, ShardMap map) {
         ShardMap.Group group = map.group(result.groupId());
         fields.put("shard", result.shardId());
         fields.put("group", group == null ? null : group.name());
         fields.put("index", result.index());
     }
 
-    private static String readLevelName(Result result) {
+    private static String readConsistencyName(Result result) {
         return result.relaxed().level().name().toLowerCase(Locale.ROOT);
     }
 
@@ -206,9 +206,9 @@ final class KeyHandler {
             fields.put("ttl_ms", result.ttlMs());
         }
         fields.put("version", result.version());
-        addLogPosition(fields, result, map);
+        addShardAndLogIndex(fields, result, map);
         if (result.relaxed() != null) {
-            fields.put("read", readLevelName(result));
+            fields.put("read", readConsistencyName(result));
             fields.put("term", result.relaxed().term());
             fields.put("heard_ms", result.relaxed().heardMs());
         }

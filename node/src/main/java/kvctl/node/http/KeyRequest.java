@@ -111,7 +111,7 @@ record KeyRequest(
         Map<String, String> parameters = new TreeMap<>();
         try {
             path = decoder.path();
-            addParameter(decoder, parameters, PARAMETERS);
+            addDecodedParameters(decoder, parameters, PARAMETERS);
         } catch (IllegalArgumentException e) {
             throw HttpException.badRequest("The URL can't be decoded: " + e.getMessage());
         }
@@ -122,7 +122,7 @@ record KeyRequest(
             return null;
         }
         if (isKeyInPath) {
-            addParameter("key", path.substring(KEY_PATH_PREFIX.length()), parameters);
+            addUniqueParameter("key", path.substring(KEY_PATH_PREFIX.length()), parameters);
         }
         addRequestIdFromHeaders(request, parameters);
         String key = parameters.get("key");
@@ -152,7 +152,7 @@ record KeyRequest(
     static Map<String, String> parseParameters(HttpRequest request, List<String> allowed) throws HttpException {
         Map<String, String> parameters = new TreeMap<>();
         try {
-            addParameter(
+            addDecodedParameters(
                     new QueryStringDecoder(request.uri(), ISO_8859_1, true, MAX_PARAMETERS, true), parameters, allowed);
         } catch (IllegalArgumentException e) {
             throw HttpException.badRequest("The URL can't be decoded: " + e.getMessage());
@@ -168,7 +168,7 @@ record KeyRequest(
         for (String header : List.of(HttpException.REQUEST_ID_HEADER, "Idempotency-Key")) {
             String id = request.headers().get(header);
             if (id != null) {
-                addParameter("request-id", id, parameters);
+                addUniqueParameter("request-id", id, parameters);
             }
         }
     }
@@ -179,21 +179,21 @@ record KeyRequest(
             throw HttpException.badRequest(
                     "Send the whole value, without Content-Range: writing a part of it is not supported.");
         }
-        if (!hasOnlyEncoding(
+        if (!allEncodingsEqual(
                 "identity", ConditionalHeaders.splitHeaderValues(headers, HttpHeaderNames.CONTENT_ENCODING))) {
             throw new HttpException(
                             HttpResponseStatus.UNSUPPORTED_MEDIA_TYPE,
                             "Send the value without Content-Encoding: it would be stored in its compressed form.")
                     .withHeader(HttpHeaderNames.ACCEPT_ENCODING, "identity");
         }
-        if (!hasOnlyEncoding(
+        if (!allEncodingsEqual(
                 "chunked", ConditionalHeaders.splitHeaderValues(headers, HttpHeaderNames.TRANSFER_ENCODING))) {
             throw new HttpException(
                     HttpResponseStatus.NOT_IMPLEMENTED, "The only Transfer-Encoding that works is chunked.");
         }
     }
 
-    private static boolean hasOnlyEncoding(String coding, List<String> items) {
+    private static boolean allEncodingsEqual(String coding, List<String> items) {
         return items.stream().allMatch(each -> each.isEmpty() || each.equalsIgnoreCase(coding));
     }
 
@@ -246,26 +246,28 @@ record KeyRequest(
         return operation;
     }
 
-    static HttpException methodNotAllowed(HttpMethod method, String allowed) {
+    static HttpException methodNotAllowed(HttpMethod method, String allowedMethods) {
         return new HttpException(
-                        HttpResponseStatus.METHOD_NOT_ALLOWED, method + " is not allowed here; use " + allowed + ".")
-                .withHeader(HttpHeaderNames.ALLOW, allowed);
+                        HttpResponseStatus.METHOD_NOT_ALLOWED,
+                        method + " is not allowed here; use " + allowedMethods + ".")
+                .withHeader(HttpHeaderNames.ALLOW, allowedMethods);
     }
 
-    private static void addParameter(QueryStringDecoder decoder, Map<String, String> parameters, List<String> allowed)
-            throws HttpException {
+    private static void addDecodedParameters(
+            QueryStringDecoder decoder, Map<String, String> parameters, List<String> allowed) throws HttpException {
         for (Map.Entry<String, List<String>> each : decoder.parameters().entrySet()) {
             if (!allowed.contains(each.getKey())) {
                 throw HttpException.badRequest(
                         "There is no parameter '" + each.getKey() + "'; use " + String.join(", ", allowed) + ".");
             }
             for (String value : each.getValue()) {
-                addParameter(each.getKey(), value, parameters);
+                addUniqueParameter(each.getKey(), value, parameters);
             }
         }
     }
 
-    private static void addParameter(String name, String value, Map<String, String> parameters) throws HttpException {
+    private static void addUniqueParameter(String name, String value, Map<String, String> parameters)
+            throws HttpException {
         if (parameters.putIfAbsent(name, value) != null) {
             throw HttpException.badRequest("There is more than one " + name + ".");
         }
@@ -301,18 +303,18 @@ record KeyRequest(
         }
         // An operation's fingerprint, the hash that detects a reused request id, must stay the same across releases,
         // because a retry may arrive after an upgrade.
-        HashStream64 fingerprint = Hashing.xxh3_64()
+        HashStream64 hasher = Hashing.xxh3_64()
                 .hashStream()
                 .putString(operation.name())
                 .putLong(expectedVersions.isEmpty() ? -1 : expectedVersions.get(0));
         if (value != null) {
-            fingerprint.putByteArray(value);
+            hasher.putByteArray(value);
         }
         Stream.of("ttl", "by")
                 .filter(parameters::containsKey)
                 .map(parameters::get)
-                .forEach(fingerprint::putString);
-        return toRequestId(id, key, fingerprint.getAsLong(), epochMs);
+                .forEach(hasher::putString);
+        return toRequestId(id, key, hasher.getAsLong(), epochMs);
     }
 
     /**
@@ -390,7 +392,8 @@ record KeyRequest(
         Map<String, String> all = new TreeMap<>(parameters);
         String encoded = text.replace("#", "%23"); // The decoder treats the text as a URL, which would end at a '#'.
         try {
-            addParameter(new QueryStringDecoder(encoded, ISO_8859_1, false, MAX_PARAMETERS, true), all, PARAMETERS);
+            addDecodedParameters(
+                    new QueryStringDecoder(encoded, ISO_8859_1, false, MAX_PARAMETERS, true), all, PARAMETERS);
         } catch (IllegalArgumentException e) {
             throw HttpException.badRequest("The form can't be decoded (a % is written %25): " + e.getMessage());
         }

@@ -7,8 +7,8 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 import kvctl.node.loop.NodeMetrics;
-import kvctl.node.net.HostMetrics;
-import kvctl.protocol.Build;
+import kvctl.node.net.HostMonitor;
+import kvctl.protocol.BuildInfo;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.QuorumHealth;
 import kvctl.protocol.Role;
@@ -58,7 +58,7 @@ final class PrometheusFormatter {
          * Returns whether the local replica must still copy its group's data before it is useful: it is recovering, is
          * a learner or needs a snapshot.
          */
-        boolean isCopyingData(NodeStatus.Replica local) {
+        boolean needsDataCopy(NodeStatus.Replica local) {
             Map<Integer, NodeStatus.Replica> all = replicasByNodeId(local.groupId());
             Integer leader = Voice.leader(all);
             return local.is(Role.FORGETFUL)
@@ -83,7 +83,10 @@ final class PrometheusFormatter {
      * @param certificateExpiry when the certificates expire, or null if TLS is disabled
      */
     record HostInfo(
-            HostMetrics.ResourceUsage usage, long lastBackupMs, Tls.@Nullable Ends certificateExpiry, Build build) {}
+            HostMonitor.ResourceUsage usage,
+            long lastBackupMs,
+            Tls.@Nullable Ends certificateExpiry,
+            BuildInfo build) {}
 
     static String format(MetricsSnapshot snapshot) {
         PrometheusFormatter out = new PrometheusFormatter();
@@ -100,8 +103,8 @@ final class PrometheusFormatter {
         NodeMetrics metrics = snapshot.metrics();
         writeFamilyHeader("kvctl_requests_total", COUNTER, "Answered requests, by result.");
         for (NodeMetrics.ResponseCount each : metrics.responseCounts()) {
-            writeSample("kvctl_requests_total", "kind", each.kind(), "outcome", each.outcome())
-                    .writeValue(each.count());
+            writeSampleNameAndLabels("kvctl_requests_total", "kind", each.kind(), "outcome", each.outcome())
+                    .writeSampleValue(each.count());
         }
         writeFamilyHeader("kvctl_request_seconds", "histogram", "Time from a request's arrival to its response.");
         writeHistogram("kvctl_request_seconds", metrics.readLatency(), "kind", "read");
@@ -110,21 +113,21 @@ final class PrometheusFormatter {
                 "kvctl_commit_seconds",
                 "histogram",
                 "Duration of durable commits; each is one disk sync for all groups.");
-        writeHistogram("kvctl_commit_seconds", metrics.commitLatency());
+        writeHistogram("kvctl_commit_seconds", metrics.storageCommitLatency());
         writeFamilyHeader("kvctl_waiting_requests", GAUGE, "Requests queued for the node's main loop.");
-        writeSample("kvctl_waiting_requests").writeValue(snapshot.queuedRequests());
+        writeSampleNameAndLabels("kvctl_waiting_requests").writeSampleValue(snapshot.queuedRequests());
         writeFamilyHeader("kvctl_unread_answer_bytes", GAUGE, "Bytes of responses that clients have not read yet.");
-        writeSample("kvctl_unread_answer_bytes").writeValue(snapshot.unreadResponseBytes());
+        writeSampleNameAndLabels("kvctl_unread_answer_bytes").writeSampleValue(snapshot.unreadResponseBytes());
         writeFamilyHeader("kvctl_connections", GAUGE, "Open connections.");
         snapshot.connections()
-                .forEach((protocol, count) ->
-                        writeSample("kvctl_connections", "protocol", protocol).writeValue(count));
+                .forEach((protocol, count) -> writeSampleNameAndLabels("kvctl_connections", "protocol", protocol)
+                        .writeSampleValue(count));
     }
 
     private void writeNodeMetrics(MetricsSnapshot snapshot) {
         NodeStatus status = snapshot.status();
         writeFamilyHeader("kvctl_node_info", GAUGE, "Names of the node and its cluster.");
-        writeSample(
+        writeSampleNameAndLabels(
                         "kvctl_node_info",
                         "name",
                         status.name(),
@@ -132,7 +135,7 @@ final class PrometheusFormatter {
                         Integer.toString(status.nodeId()),
                         "cluster_id",
                         snapshot.peerInfo().map().clusterId())
-                .writeValue(1);
+                .writeSampleValue(1);
         writeMetric("kvctl_uptime_seconds", GAUGE, "Time since the process started.", status.uptimeMs() / 1000);
         writeMetric("kvctl_resident_bytes", GAUGE, "Resident memory of the process.", status.rssBytes());
         writeMetric("kvctl_heap_bytes", GAUGE, "Java heap in use.", snapshot.heapBytes());
@@ -180,18 +183,20 @@ final class PrometheusFormatter {
      * follow the conventions of the official Prometheus client libraries.
      */
     private void writeHostMetrics(MetricsSnapshot snapshot) {
-        Build build = snapshot.host().build();
+        BuildInfo build = snapshot.host().build();
         writeFamilyHeader("kvctl_build_info", GAUGE, "The release that the node runs, and its commit.");
-        writeSample("kvctl_build_info", "version", build.version(), "commit", build.commit())
-                .writeValue(1);
+        writeSampleNameAndLabels("kvctl_build_info", "version", build.version(), "commit", build.commit())
+                .writeSampleValue(1);
         Tls.Ends certificateExpiry = snapshot.host().certificateExpiry();
         if (certificateExpiry != null) {
             String name = "kvctl_certificate_end_timestamp_seconds";
             writeFamilyHeader(name, GAUGE, "Expiry time of the certificates that the node uses.");
-            writeSample(name, "certificate", "node").writeValue(certificateExpiry.certificateMs() / 1000);
-            writeSample(name, "certificate", "authority").writeValue(certificateExpiry.authorityMs() / 1000);
+            writeSampleNameAndLabels(name, "certificate", "node")
+                    .writeSampleValue(certificateExpiry.certificateMs() / 1000);
+            writeSampleNameAndLabels(name, "certificate", "authority")
+                    .writeSampleValue(certificateExpiry.authorityMs() / 1000);
         }
-        HostMetrics.ResourceUsage usage = snapshot.host().usage();
+        HostMonitor.ResourceUsage usage = snapshot.host().usage();
         if (usage.cpuTimeMs() > 0) {
             writeSecondsMetric("process_cpu_seconds_total", COUNTER, "User and system CPU time.", usage.cpuTimeMs());
             writeSecondsMetric(
@@ -203,7 +208,7 @@ final class PrometheusFormatter {
         }
         writeFamilyHeader(
                 "kvctl_pause_seconds", "histogram", "Pauses of the node's main loop that were longer than 0.2 s.");
-        writeHistogram("kvctl_pause_seconds", snapshot.metrics().loopStalls());
+        writeHistogram("kvctl_pause_seconds", snapshot.metrics().loopStallHistogram());
         writeMetric(
                 "kvctl_last_backup_timestamp_seconds",
                 GAUGE,
@@ -222,21 +227,22 @@ final class PrometheusFormatter {
                 .toList();
         for (ShardMap.Group group : groups) {
             QuorumHealth quorum = QuorumHealth.of(group, snapshot.replicasByNodeId(group.groupId()), List.of());
-            writeSample("kvctl_group_can_lose", "group", group.name()).writeValue(quorum.tolerableFailures());
+            writeSampleNameAndLabels("kvctl_group_can_lose", "group", group.name())
+                    .writeSampleValue(quorum.tolerableFailures());
         }
         writeFamilyHeader("kvctl_group_nodes", GAUGE, "Configured number of nodes in the group.");
-        groups.forEach(group -> writeSample("kvctl_group_nodes", "group", group.name())
-                .writeValue(group.nodeIds().size()));
+        groups.forEach(group -> writeSampleNameAndLabels("kvctl_group_nodes", "group", group.name())
+                .writeSampleValue(group.nodeIds().size()));
         List<Vitals.Link> links = snapshot.peerInfo().links();
         writeFamilyHeader("kvctl_peer_connected", GAUGE, "1 while this node is connected to the peer.");
-        links.forEach(
-                link -> writeSample("kvctl_peer_connected", "peer", link.peer()).writeValue(link.isUp() ? 1 : 0));
+        links.forEach(link -> writeSampleNameAndLabels("kvctl_peer_connected", "peer", link.peer())
+                .writeSampleValue(link.isUp() ? 1 : 0));
         writeFamilyHeader(
                 "kvctl_peer_refused",
                 GAUGE,
                 "1 while the peer responds, but one side rejects the other's certificate, token or" + " identity.");
-        links.forEach(link -> writeSample("kvctl_peer_refused", "peer", link.peer())
-                .writeValue(link.refusal().isEmpty() ? 0 : 1));
+        links.forEach(link -> writeSampleNameAndLabels("kvctl_peer_refused", "peer", link.peer())
+                .writeSampleValue(link.refusal().isEmpty() ? 0 : 1));
     }
 
     /** Extracts the value of one metric from a replica's status. */
@@ -248,52 +254,53 @@ final class PrometheusFormatter {
         NodeStatus status = snapshot.status();
         writeFamilyHeader("kvctl_raft_role", GAUGE, "1 for the role that this node has in the group.");
         status.replicas()
-                .forEach(r -> writeSample("kvctl_raft_role", "group", r.group(), "role", r.role())
-                        .writeValue(1));
-        writePerReplica(
+                .forEach(r -> writeSampleNameAndLabels("kvctl_raft_role", "group", r.group(), "role", r.role())
+                        .writeSampleValue(1));
+        writePerReplicaMetric(
                 status,
                 "kvctl_raft_copying",
                 GAUGE,
                 "1 while the replica copies the group's data from the others.",
-                r -> snapshot.isCopyingData(r) ? 1 : 0);
-        writePerReplica(
+                r -> snapshot.needsDataCopy(r) ? 1 : 0);
+        writePerReplicaMetric(
                 status,
                 "kvctl_raft_is_leader",
                 GAUGE,
                 "1 if this node leads the group.",
                 r -> r.is(Role.LEADER) ? 1 : 0);
-        writePerReplica(
+        writePerReplicaMetric(
                 status,
                 "kvctl_raft_knows_leader",
                 GAUGE,
                 "0 while the group's leader is unknown.",
                 r -> r.leaderId() == 0 ? 0 : 1);
-        writePerReplica(status, "kvctl_raft_term", GAUGE, "Current term.", NodeStatus.Replica::term);
-        writePerReplica(
+        writePerReplicaMetric(status, "kvctl_raft_term", GAUGE, "Current term.", NodeStatus.Replica::term);
+        writePerReplicaMetric(
                 status,
                 "kvctl_raft_commit_index",
                 GAUGE,
                 "Index of the last committed entry.",
                 NodeStatus.Replica::commitIndex);
-        writePerReplica(
+        writePerReplicaMetric(
                 status,
                 "kvctl_raft_applied_index",
                 GAUGE,
                 "Index of the last applied entry.",
                 NodeStatus.Replica::lastApplied);
-        writePerReplica(
+        writePerReplicaMetric(
                 status,
                 "kvctl_raft_last_index",
                 GAUGE,
                 "Index of the last log entry.",
                 NodeStatus.Replica::lastLogIndex);
-        writePerReplica(
+        writePerReplicaMetric(
                 status,
                 "kvctl_raft_log_bytes",
                 GAUGE,
                 "Size of the log since the last snapshot.",
                 NodeStatus.Replica::logBytes);
-        writePerReplica(status, "kvctl_keys", GAUGE, "Number of keys in the group's shards.", NodeStatus.Replica::keys);
+        writePerReplicaMetric(
+                status, "kvctl_keys", GAUGE, "Number of keys in the group's shards.", NodeStatus.Replica::keys);
         writeFollowerLag(snapshot);
     }
 
@@ -303,7 +310,7 @@ final class PrometheusFormatter {
                 "kvctl_raft_follower_lag", GAUGE, "Entries by which a follower lags, according to its leader.");
         for (NodeStatus.Replica replica : status.replicas()) {
             for (NodeStatus.Peer peer : replica.peers()) {
-                writeSample(
+                writeSampleNameAndLabels(
                                 "kvctl_raft_follower_lag",
                                 "group",
                                 replica.group(),
@@ -311,15 +318,15 @@ final class PrometheusFormatter {
                                 Integer.toString(peer.nodeId()),
                                 "follower_name",
                                 snapshot.peerInfo().map().nodeName(peer.nodeId()))
-                        .writeValue(replica.lastLogIndex() - peer.matchIndex());
+                        .writeSampleValue(replica.lastLogIndex() - peer.matchIndex());
             }
         }
     }
 
-    private void writePerReplica(NodeStatus status, String name, String type, String help, ReplicaMetric metric) {
+    private void writePerReplicaMetric(NodeStatus status, String name, String type, String help, ReplicaMetric metric) {
         writeFamilyHeader(name, type, help);
         for (NodeStatus.Replica replica : status.replicas()) {
-            writeSample(name, "group", replica.group()).writeValue(metric.value(replica));
+            writeSampleNameAndLabels(name, "group", replica.group()).writeSampleValue(metric.value(replica));
         }
     }
 
@@ -330,18 +337,18 @@ final class PrometheusFormatter {
                 "Shards of the replicas on this node, by state; all but the serving ones are " + "moving.");
         Map<String, Integer> states = new TreeMap<>(Map.of("serving", 0, "copying", 0, "frozen", 0, "receiving", 0));
         snapshot.shards().forEach(shard -> states.merge(shard.state(), 1, Integer::sum));
-        states.forEach(
-                (state, count) -> writeSample("kvctl_shards", "state", state).writeValue(count));
+        states.forEach((state, count) ->
+                writeSampleNameAndLabels("kvctl_shards", "state", state).writeSampleValue(count));
     }
 
     private void writeMetric(String name, String type, String help, long value) {
         writeFamilyHeader(name, type, help);
-        writeSample(name).writeValue(value);
+        writeSampleNameAndLabels(name).writeSampleValue(value);
     }
 
     private void writeSecondsMetric(String name, String type, String help, long ms) {
         writeFamilyHeader(name, type, help);
-        writeSample(name);
+        writeSampleNameAndLabels(name);
         text.append(formatDecimal(ms / 1000.0)).append('\n');
     }
 
@@ -360,11 +367,11 @@ final class PrometheusFormatter {
             String[] all = Arrays.copyOf(labels, labels.length + 2);
             all[labels.length] = "le";
             all[labels.length + 1] = upperBound;
-            writeSample(name + "_bucket", all).writeValue(sum);
+            writeSampleNameAndLabels(name + "_bucket", all).writeSampleValue(sum);
         }
-        writeSample(name + "_sum", labels);
+        writeSampleNameAndLabels(name + "_sum", labels);
         text.append(histogram.sumSeconds()).append('\n');
-        writeSample(name + "_count", labels).writeValue(sum);
+        writeSampleNameAndLabels(name + "_count", labels).writeSampleValue(sum);
     }
 
     private static String formatDecimal(double number) {
@@ -375,7 +382,7 @@ final class PrometheusFormatter {
      * Writes the name and labels of a sample, whose value must follow. {@code labels} alternates between names and
      * values.
      */
-    private PrometheusFormatter writeSample(String name, String... labels) {
+    private PrometheusFormatter writeSampleNameAndLabels(String name, String... labels) {
         text.append(name);
         for (int i = 0; i < labels.length; i += 2) {
             text.append(i == 0 ? '{' : ',')
@@ -391,7 +398,7 @@ final class PrometheusFormatter {
         return this;
     }
 
-    private void writeValue(long value) {
+    private void writeSampleValue(long value) {
         text.append(value).append('\n');
     }
 }

@@ -3,8 +3,8 @@ package kvctl.node.http;
 import io.netty.buffer.ByteBuf;
 import java.util.Arrays;
 import java.util.concurrent.Future;
-import kvctl.node.loop.RealClock;
-import kvctl.node.net.MemoryLimiter;
+import kvctl.node.loop.MonotonicClock;
+import kvctl.node.net.GatewayMemoryLimiter;
 import kvctl.protocol.Limits;
 
 /**
@@ -17,7 +17,7 @@ public final class RequestBody {
     /** Bodies up to this size need no memory reservation. */
     private static final int MAX_UNRESERVED_BYTES = 16 << 10;
 
-    private final MemoryLimiter memory;
+    private final GatewayMemoryLimiter memory;
     private final long declaredLength;
     private final int reservationBytes;
     private byte[] bytes;
@@ -32,7 +32,7 @@ public final class RequestBody {
      *
      * @param length the declared content length, at most {@link #MAX_BYTES}, or -1 if it is not known in advance
      */
-    RequestBody(MemoryLimiter memory, long length) {
+    RequestBody(GatewayMemoryLimiter memory, long length) {
         this.memory = memory;
         this.declaredLength = length;
         this.reservationBytes = length < 0 ? MAX_BYTES : length <= MAX_UNRESERVED_BYTES ? 0 : (int) length;
@@ -51,10 +51,10 @@ public final class RequestBody {
             task.run();
             return;
         }
-        long startMs = RealClock.nowMs();
+        long startMs = MonotonicClock.nowMs();
         Runnable onGranted = () -> {
             hasReservation = true;
-            reservationWaitMs = RealClock.nowMs() - startMs;
+            reservationWaitMs = MonotonicClock.nowMs() - startMs;
             readTimeout = memory.scheduleReadTimeout(onReadTimeout);
             task.run();
         };

@@ -62,30 +62,30 @@ final class StatusEventStream {
         }
         pollInFlight = true;
         Replicas.entryTexts(
-                        gateway.clients().shared(),
+                        gateway.clients().sharedClient(),
                         gateway.cluster().localNode().id(),
                         RECENT_ENTRY_COUNT,
                         REQUEST_TIMEOUT_MS)
-                .thenAccept(this::sendUpdates);
+                .thenAccept(this::sendLogEntriesIfChanged);
         gateway.clients()
-                .shared()
+                .sharedClient()
                 .sightAsync(gateway.cluster().localNode().id(), lastEventNumber, REQUEST_TIMEOUT_MS)
                 .whenComplete((diagnostics, failure) -> {
                     pollInFlight = false;
                     if (diagnostics != null) {
-                        sendUpdates(diagnostics);
+                        sendStatusUpdates(diagnostics);
                     }
                 });
     }
 
-    private void sendUpdates(List<EntryText> latest) {
+    private void sendLogEntriesIfChanged(List<EntryText> latest) {
         if (!latest.equals(lastSentEntries)) {
             lastSentEntries = latest;
             sendEvent("entries", lastSentEntries);
         }
     }
 
-    private void sendUpdates(NodeSight diagnostics) {
+    private void sendStatusUpdates(NodeSight diagnostics) {
         ShardMap map = gateway.cluster().shardMap();
         if (lastSentMap == null || lastSentMap.revision() != map.revision()) {
             lastSentMap = map;

@@ -109,8 +109,8 @@ record TxnRequest(Txn txn, @Nullable RequestId id) {
         checkValid(in.nextToken() == JsonToken.START_OBJECT, "The body is not an object");
         for (String name = in.nextFieldName(); name != null; name = in.nextFieldName()) {
             switch (name) {
-                case "if" -> readSteps(in, name, TxnRequest::parseCondition, conditions);
-                case "then" -> readSteps(in, name, TxnRequest::parseWrite, writes);
+                case "if" -> readConditionsOrWrites(in, name, TxnRequest::parseCondition, conditions);
+                case "then" -> readConditionsOrWrites(in, name, TxnRequest::parseWrite, writes);
                 default -> throw invalidTxn("A transaction has no field '" + name + "'");
             }
         }
@@ -118,7 +118,7 @@ record TxnRequest(Txn txn, @Nullable RequestId id) {
         return new Txn(conditions, writes);
     }
 
-    private static <T> void readSteps(JsonParser in, String arrayName, StepParser<T> parser, List<T> steps)
+    private static <T> void readConditionsOrWrites(JsonParser in, String arrayName, StepParser<T> parser, List<T> steps)
             throws IOException, HttpException {
         checkValid(in.nextToken() == JsonToken.START_ARRAY, "'" + arrayName + "' is not an array");
         while (in.nextToken() != JsonToken.END_ARRAY) {
@@ -192,7 +192,7 @@ record TxnRequest(Txn txn, @Nullable RequestId id) {
             fields.put("sum", result.sum());
         }
         fields.put("version", result.version());
-        KeyHandler.addLogPosition(fields, result, map);
+        KeyHandler.addShardAndLogIndex(fields, result, map);
         HttpResponseStatus status = result.done() ? HttpResponseStatus.OK : HttpResponseStatus.PRECONDITION_FAILED;
         return HttpReply.of(status, HttpReply.JSON_CONTENT_TYPE, Json.encode(fields));
     }

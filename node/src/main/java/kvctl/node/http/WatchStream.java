@@ -16,8 +16,8 @@ import java.util.function.Consumer;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.client.Watch;
-import kvctl.node.net.EventMemoryBudget;
 import kvctl.node.net.Gateway;
+import kvctl.node.net.WatchEventMemoryBudget;
 import kvctl.protocol.KeyEvent;
 
 /**
@@ -35,7 +35,7 @@ final class WatchStream {
 
     private final ChannelHandlerContext ctx;
     private final Watch watch;
-    private final EventMemoryBudget.ClientAccount account;
+    private final WatchEventMemoryBudget.ClientMemoryAccount account;
 
     /** The events that were taken from the watch but are not completely written yet. They all have the same version. */
     private final ArrayDeque<KeyEvent> pendingEvents = new ArrayDeque<>();
@@ -50,10 +50,10 @@ final class WatchStream {
                 parameters.getOrDefault("key", parameters.get("prefix")).getBytes(ISO_8859_1);
         this.ctx = ctx;
         this.watch = gateway.clients()
-                .forWatches()
+                .watchClient()
                 .watch(scope, watched, request.headers().get("Last-Event-ID", parameters.get("after")));
-        this.account = gateway.memory().eventBudget().openAccount(ctx.channel());
-        watch.internEvents(event -> account.reserveShared(event, 0));
+        this.account = gateway.memory().watchEventBudget().openAccount(ctx.channel());
+        watch.setEventInterner(event -> account.reserveForSharedEvent(event, 0));
         ctx.channel().closeFuture().addListener(done -> watch.close());
     }
 
@@ -71,7 +71,10 @@ final class WatchStream {
             ServerSentEvents.startStream(ctx);
             Future<?> timer = ctx.executor()
                     .scheduleAtFixedRate(
-                            this::sendPosition, POSITION_INTERVAL_SECONDS, POSITION_INTERVAL_SECONDS, TimeUnit.SECONDS);
+                            this::sendResumePosition,
+                            POSITION_INTERVAL_SECONDS,
+                            POSITION_INTERVAL_SECONDS,
+                            TimeUnit.SECONDS);
             ctx.channel().closeFuture().addListener(done -> timer.cancel(false));
             String position = watch.position();
             ServerSentEvents.sendEvent(ctx, "begun", position, Map.of("position", position));
@@ -89,7 +92,7 @@ final class WatchStream {
                 : HttpException.of(failure);
     }
 
-    private void sendPosition() {
+    private void sendResumePosition() {
         if (pendingEvents.isEmpty() && ctx.channel().isWritable()) {
             ServerSentEvents.sendId(ctx, watch.position());
         }

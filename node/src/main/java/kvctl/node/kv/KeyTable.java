@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  * {@code ends}) has an empty row for each key with a TTL, keyed by shard (2 bytes), expiry time (8 bytes) and key.
  */
 final class KeyTable {
-    private static final int EXPIRY_OFFSET = Shard.PREFIX_BYTES;
+    private static final int EXPIRY_OFFSET = ShardMetadata.PREFIX_BYTES;
     private static final int KEY_OFFSET = EXPIRY_OFFSET + Long.BYTES;
     private static final byte[] EMPTY = new byte[0];
 
@@ -50,7 +50,7 @@ final class KeyTable {
     }
 
     /** Returns the row of a key, or null if the key does not exist or has expired. */
-    byte @Nullable [] read(Shard shard, byte[] key) {
+    byte @Nullable [] read(ShardMetadata shard, byte[] key) {
         byte[] row = readStoredRow(key);
         return KvRowCodec.expiryMs(row) <= shard.timeMs ? null : row;
     }
@@ -59,7 +59,7 @@ final class KeyTable {
      * Returns the row of a key like {@link #read}, for a caller that may write the key next. If the key has expired,
      * its row is deleted first.
      */
-    byte @Nullable [] readForUpdate(Shard shard, byte[] key) {
+    byte @Nullable [] readForUpdate(ShardMetadata shard, byte[] key) {
         byte[] row = readStoredRow(key);
         if (KvRowCodec.expiryMs(row) > shard.timeMs) {
             return row;
@@ -71,21 +71,21 @@ final class KeyTable {
     private byte @Nullable [] readStoredRow(byte[] key) {
         byte[] row = kv.get(key);
         totalBytesRead += row == null ? 0 : row.length;
-        return row == null ? null : rows.verify(key, row);
+        return row == null ? null : rows.verifyChecksum(key, row);
     }
 
     /**
      * Writes a value without a TTL and gives it the shard's next version. The old row is read only if the shard may
      * contain keys with a TTL.
      */
-    void put(Shard shard, byte[] key, byte[] value) {
+    void put(ShardMetadata shard, byte[] key, byte[] value) {
         if (shard.hasExpiringKeys()) {
             byte[] old = readForUpdate(shard, key);
             shard.version++;
-            replace(shard, key, old, value, KvRowCodec.NO_EXPIRY);
+            replaceValue(shard, key, old, value, KvRowCodec.NO_EXPIRY);
         } else {
             shard.version++;
-            store(shard, key, kv.valueLength(key), value, KvRowCodec.NO_EXPIRY);
+            writeRowAndPublishEvent(shard, key, kv.valueLength(key), value, KvRowCodec.NO_EXPIRY);
         }
     }
 
@@ -94,41 +94,41 @@ final class KeyTable {
      *
      * @param old the previous row, as returned by {@link #readForUpdate}
      */
-    void replace(Shard shard, byte[] key, byte @Nullable [] old, byte[] value, long expiryMs) {
+    void replaceValue(ShardMetadata shard, byte[] key, byte @Nullable [] old, byte[] value, long expiryMs) {
         updateExpiryIndex(shard, key, KvRowCodec.expiryMs(old), expiryMs);
-        store(shard, key, old == null ? -1 : old.length, value, expiryMs);
+        writeRowAndPublishEvent(shard, key, old == null ? -1 : old.length, value, expiryMs);
     }
 
-    private void store(Shard shard, byte[] key, int oldBytes, byte[] value, long expiryMs) {
+    private void writeRowAndPublishEvent(ShardMetadata shard, byte[] key, int oldBytes, byte[] value, long expiryMs) {
         byte[] row = rows.encodeRow(key, shard.version, expiryMs, value);
         kv.put(key, row);
-        updateCounters(shard, key, oldBytes, -1);
-        updateCounters(shard, key, row.length, 1);
+        updateKeyCountAndSize(shard, key, oldBytes, -1);
+        updateKeyCountAndSize(shard, key, row.length, 1);
         events.add(shard, KeyEvent.Kind.PUT, key, row, KvRowCodec.valueOffset(row), shard.version);
     }
 
     /** Deletes a row and publishes a watch event for the deletion, with the shard's current version. */
-    void delete(Shard shard, byte[] key, byte[] old) {
+    void delete(ShardMetadata shard, byte[] key, byte[] old) {
         delete(shard, key, old, KeyEvent.Kind.DELETE);
     }
 
-    private void delete(Shard shard, byte[] key, byte[] old, KeyEvent.Kind eventKind) {
+    private void delete(ShardMetadata shard, byte[] key, byte[] old, KeyEvent.Kind eventKind) {
         kv.delete(key);
         updateExpiryIndex(shard, key, KvRowCodec.expiryMs(old), KvRowCodec.NO_EXPIRY);
-        updateCounters(shard, key, old.length, -1);
+        updateKeyCountAndSize(shard, key, old.length, -1);
         events.add(shard, eventKind, key, EMPTY, 0, shard.version);
     }
 
     /** Publishes an event to watchers without modifying any row. */
-    void publishEvent(Shard shard, KeyEvent event) {
-        events.add(shard, event.kind(), Shard.rowKey(shard.id, event.key()), event.value(), 0, event.version());
+    void publishWatchEvent(ShardMetadata shard, KeyEvent event) {
+        events.add(shard, event.kind(), ShardMetadata.rowKey(shard.id, event.key()), event.value(), 0, event.version());
     }
 
     /**
      * Restores those keys from a backup that do not exist in the shard. Each is written like a put: it gets a new
      * version and produces a watch event.
      */
-    CachedWriteResult restore(Shard shard, RestoreCommand restore, long index) {
+    CachedWriteResult restoreMissingKeys(ShardMetadata shard, RestoreCommand restore, long index) {
         if (restore.version() > shard.version) {
             shard.skipAheadToVersion(restore.version());
         }
@@ -137,13 +137,13 @@ final class KeyTable {
         }
         int added = 0;
         for (Response.Row saved : restore.rows()) {
-            byte[] key = Shard.rowKey(shard.id, saved.key());
+            byte[] key = ShardMetadata.rowKey(shard.id, saved.key());
             if (shard.hasExpiringKeys() ? readForUpdate(shard, key) == null : kv.valueLength(key) < 0) {
                 if (restore.keepsVersions()) {
                     restoreWithSavedVersion(shard, key, saved);
                 } else {
                     shard.version++;
-                    replace(shard, key, null, saved.value(), shard.expiryForTtl(saved.ttlMs()));
+                    replaceValue(shard, key, null, saved.value(), shard.expiryForTtl(saved.ttlMs()));
                 }
                 added++;
             }
@@ -155,27 +155,27 @@ final class KeyTable {
      * Restores a key from a backup with its saved version, as older releases did, so that their log entries replay to
      * the same state.
      */
-    private void restoreWithSavedVersion(Shard shard, byte[] key, Response.Row saved) {
+    private void restoreWithSavedVersion(ShardMetadata shard, byte[] key, Response.Row saved) {
         byte[] row = rows.encodeRow(key, saved.version(), shard.expiryForTtl(saved.ttlMs()), saved.value());
         kv.put(key, row);
         updateExpiryIndex(shard, key, KvRowCodec.NO_EXPIRY, KvRowCodec.expiryMs(row));
-        updateCounters(shard, key, row.length, 1);
+        updateKeyCountAndSize(shard, key, row.length, 1);
     }
 
     /**
      * Returns whether the key is stored with this version. An expired key still counts until its row is deleted, which
      * produces a watch event.
      */
-    boolean hasVersion(Shard shard, byte[] key, long version) {
+    boolean hasVersion(ShardMetadata shard, byte[] key, long version) {
         byte[] row = readStoredRow(key);
-        return row != null && shard.versionOf(row) == version;
+        return row != null && shard.keyVersionOf(row) == version;
     }
 
     /**
      * Stores a row that was migrated from another group, or deletes it if {@code row} is null. The shard's counters are
      * not updated, because they arrive with the last chunk.
      */
-    void installRow(Shard shard, byte[] key, byte @Nullable [] row) {
+    void installMigratedRow(ShardMetadata shard, byte[] key, byte @Nullable [] row) {
         updateExpiryIndex(
                 shard,
                 key,
@@ -193,14 +193,14 @@ final class KeyTable {
      *
      * @param rowBytes the size of the row, or -1 if there is no row
      */
-    private static void updateCounters(Shard shard, byte[] key, int rowBytes, int sign) {
+    private static void updateKeyCountAndSize(ShardMetadata shard, byte[] key, int rowBytes, int sign) {
         if (rowBytes >= 0) {
             shard.keyCount += sign;
             shard.sizeBytes += sign * KvRowCodec.sizeBytes(key, rowBytes);
         }
     }
 
-    private void updateExpiryIndex(Shard shard, byte[] key, long oldExpiryMs, long newExpiryMs) {
+    private void updateExpiryIndex(ShardMetadata shard, byte[] key, long oldExpiryMs, long newExpiryMs) {
         if (oldExpiryMs != newExpiryMs && oldExpiryMs != KvRowCodec.NO_EXPIRY) {
             expiryIndex.delete(expiryIndexKey(key, oldExpiryMs));
         }
@@ -217,9 +217,9 @@ final class KeyTable {
 
     private static byte[] expiryIndexKey(byte[] key, long expiryMs) {
         return ByteBuffer.allocate(key.length + Long.BYTES)
-                .put(key, 0, Shard.PREFIX_BYTES)
+                .put(key, 0, ShardMetadata.PREFIX_BYTES)
                 .putLong(expiryMs)
-                .put(key, Shard.PREFIX_BYTES, key.length - Shard.PREFIX_BYTES)
+                .put(key, ShardMetadata.PREFIX_BYTES, key.length - ShardMetadata.PREFIX_BYTES)
                 .array();
     }
 
@@ -227,7 +227,7 @@ final class KeyTable {
      * Deletes the rows of up to {@code maxRows} expired keys, earliest expiry first, and updates the shard's next
      * expiry time.
      */
-    void sweepExpired(Shard shard, int maxRows) {
+    void sweepExpired(ShardMetadata shard, int maxRows) {
         if (!shard.hasExpiringKeys()) {
             return;
         }
@@ -238,10 +238,10 @@ final class KeyTable {
                 ? shard.nextExpiryKey
                 : expiryIndexKey(shard.keyPrefix(), shard.nextExpiryMs);
         expiryIndex.scan(from, (indexKey, row) -> {
-            if (!shard.ownsKey(indexKey)) {
+            if (!shard.containsRowKey(indexKey)) {
                 return false;
             }
-            rows.verify(indexKey, row);
+            rows.verifyChecksum(indexKey, row);
             earliest.add(indexKey);
             return earliest.size() <= maxRows && expiryMsFromIndexKey(indexKey) <= shard.timeMs;
         });
@@ -254,7 +254,7 @@ final class KeyTable {
                 shard.nextExpiryKey = indexKey;
                 return;
             }
-            byte[] key = Shard.rowKey(shard.id, Arrays.copyOfRange(indexKey, KEY_OFFSET, indexKey.length));
+            byte[] key = ShardMetadata.rowKey(shard.id, Arrays.copyOfRange(indexKey, KEY_OFFSET, indexKey.length));
             byte[] row = readStoredRow(key);
             Invariant.check(
                     KvRowCodec.expiryMs(row) == expiryMsFromIndexKey(indexKey),
@@ -270,11 +270,11 @@ final class KeyTable {
         return ByteBuffer.wrap(indexKey).getLong(EXPIRY_OFFSET);
     }
 
-    private void deleteExpired(Shard shard, byte[] key, byte[] row) {
+    private void deleteExpired(ShardMetadata shard, byte[] key, byte[] row) {
         shard.version++;
         delete(shard, key, row, KeyEvent.Kind.EXPIRE);
         if (shard.status == ShardState.Status.COPYING) {
-            changeLog.recordKeyChange(shard, Arrays.copyOfRange(key, Shard.PREFIX_BYTES, key.length));
+            changeLog.recordKeyChange(shard, Arrays.copyOfRange(key, ShardMetadata.PREFIX_BYTES, key.length));
         }
     }
 }

@@ -54,7 +54,7 @@ final class KvRowCodec {
     }
 
     /** Returns the value of a key-value row with {@code suffix} appended. A null row counts as an empty value. */
-    static byte[] appendToValue(byte @Nullable [] row, byte[] suffix) {
+    static byte[] valueWithSuffix(byte @Nullable [] row, byte[] suffix) {
         if (row == null) {
             return suffix;
         }
@@ -68,7 +68,7 @@ final class KvRowCodec {
      * long.
      */
     static long sizeBytes(byte[] key, int rowBytes) {
-        return (long) key.length - Shard.PREFIX_BYTES + rowBytes - HEADER_BYTES;
+        return (long) key.length - ShardMetadata.PREFIX_BYTES + rowBytes - HEADER_BYTES;
     }
 
     /**
@@ -88,7 +88,7 @@ final class KvRowCodec {
      * Returns the remaining TTL to report to a client for a key that has not expired: at least 1 ms, or 0 if the key
      * has no TTL.
      */
-    static long ttlMs(byte[] row, long timeMs) {
+    static long remainingTtlMs(byte[] row, long timeMs) {
         return expiryMs(row) == NO_EXPIRY ? 0 : Math.max(1, expiryMs(row) - timeMs);
     }
 
@@ -112,7 +112,7 @@ final class KvRowCodec {
      *
      * @throws IllegalStateException if the row is corrupt; this stops the node, so corrupt data is never served
      */
-    byte[] verify(byte[] key, byte[] row) {
+    byte[] verifyChecksum(byte[] key, byte[] row) {
         if (!checksum.isValid(key, row)) {
             throw new IllegalStateException(
                     "a stored row is corrupt, its key is " + HexFormat.of().formatHex(key));
@@ -122,6 +122,6 @@ final class KvRowCodec {
 
     /** Verifies a row that was built with {@link #startRow} and returns a reader for its contents. */
     BytesReader openReader(byte[] key, byte[] row) {
-        return new BytesReader(verify(key, row), RowChecksum.BYTES, row.length);
+        return new BytesReader(verifyChecksum(key, row), RowChecksum.BYTES, row.length);
     }
 }

@@ -15,7 +15,7 @@ import kvctl.node.kv.command.MigrationCommand;
 import kvctl.node.kv.command.RaiseKeyVersionsCommand;
 import kvctl.node.kv.command.RestoreCommand;
 import kvctl.node.kv.command.ShardChunk;
-import kvctl.node.kv.command.ShardUpgradeCommand;
+import kvctl.node.kv.command.ShardFormatUpgradeCommand;
 import kvctl.node.kv.command.TxnCommand;
 import kvctl.node.kv.command.WriteCommand;
 import kvctl.protocol.KeyEvent;
@@ -75,7 +75,7 @@ public final class KvStateMachine implements StateMachine {
     private final GroupTables.Table kv;
     private final KvRowCodec rows = new KvRowCodec();
     private final SortedSet<Integer> initialShards;
-    private final ShardTable shards;
+    private final ShardMetadataTable shards;
     private final SessionTable sessions;
     private final MigrationChangeLog changeLog;
     private final MigrationApplier migrations;
@@ -129,7 +129,7 @@ public final class KvStateMachine implements StateMachine {
         this.initialShards = new TreeSet<>(initialShards);
         kv = tables.table("kv");
         GroupTables.Table sessionTable = tables.table("sessions");
-        shards = new ShardTable(tables.table("shards"), rows);
+        shards = new ShardMetadataTable(tables.table("shards"), rows);
         sessions = new SessionTable(sessionTable, rows, sessionsPerShard);
         changeLog = new MigrationChangeLog(tables, rows);
         keys = new KeyTable(tables, rows, changeLog, events);
@@ -190,10 +190,10 @@ public final class KvStateMachine implements StateMachine {
 
     /** Reloads all in-memory state from the tables if they have been replaced, for example by a snapshot. */
     private void reloadIfTablesReplaced() {
-        if (loadedGeneration == tables.generation()) {
+        if (loadedGeneration == tables.snapshotGeneration()) {
             return;
         }
-        loadedGeneration = tables.generation();
+        loadedGeneration = tables.snapshotGeneration();
         migrationStepCount++;
         lastApplied = tables.lastApplied();
         lastAppliedTerm = tables.lastAppliedTerm();
@@ -224,7 +224,7 @@ public final class KvStateMachine implements StateMachine {
         for (int i = 0; i < entries.size() && keys.totalBytesRead < readLimit; i++) {
             Entry entry = entries.get(i);
             Invariant.check(entry.index() == lastApplied + 1, "entries follow each other", entry.index(), lastApplied);
-            boolean isCommand = entry.kind() == Entry.Kind.COMMAND;
+            boolean isCommand = entry.kind() == Entry.EntryKind.COMMAND;
             lastApplied = entry.index();
             lastAppliedTerm = entry.term();
             replies.add(isCommand ? applyCommand(entry.index(), entry.command()) : null);
@@ -241,19 +241,21 @@ public final class KvStateMachine implements StateMachine {
             return migrations.apply(MigrationCommand.decode(command), nowMs.getAsLong());
         }
         if (RaiseKeyVersionsCommand.matchesOpcode(command)) {
-            return applyRaiseKeyVersions(RaiseKeyVersionsCommand.decode(command).floor());
+            return applyRaiseMinKeyVersion(
+                    RaiseKeyVersionsCommand.decode(command).floor());
         }
-        if (ShardUpgradeCommand.matchesOpcode(command)) {
-            return upgradeShardAndWrite(index, DeduplicatedCommand.decode(ShardUpgradeCommand.unwrap(command)));
+        if (ShardFormatUpgradeCommand.matchesOpcode(command)) {
+            return upgradeShardFormatAndApplyWrite(
+                    index, DeduplicatedCommand.decode(ShardFormatUpgradeCommand.unwrap(command)));
         }
         return ClockTickCommand.matchesOpcode(command)
                 ? applyClockTick(ClockTickCommand.decode(command))
                 : applyWrite(index, DeduplicatedCommand.decode(command));
     }
 
-    private Response applyRaiseKeyVersions(long floor) {
-        for (Shard shard : List.copyOf(shards.all())) {
-            if (shard.needsKeyVersionsRaised(floor)) {
+    private Response applyRaiseMinKeyVersion(long floor) {
+        for (ShardMetadata shard : List.copyOf(shards.all())) {
+            if (shard.needsVersionFloorRaised(floor)) {
                 shard.skipAheadToVersion(Math.max(floor, shard.version + 1));
                 shard.versionFloor = shard.version;
                 shard.isUpgraded = true;
@@ -263,8 +265,8 @@ public final class KvStateMachine implements StateMachine {
         return new Response.Ok();
     }
 
-    private Response upgradeShardAndWrite(long index, DeduplicatedCommand command) {
-        Shard shard = shards.find(command.shardId());
+    private Response upgradeShardFormatAndApplyWrite(long index, DeduplicatedCommand command) {
+        ShardMetadata shard = shards.getOrDefault(command.shardId());
         if (shard.isServed()) {
             shard.isUpgraded = true;
             shards.markDirty(shard);
@@ -273,7 +275,7 @@ public final class KvStateMachine implements StateMachine {
     }
 
     private Response applyClockTick(ClockTickCommand tick) {
-        Shard shard = shards.find(tick.shardId());
+        ShardMetadata shard = shards.getOrDefault(tick.shardId());
         if (shard.isServed()) {
             advanceShardClock(shard, tick.timestampMs());
             keys.sweepExpired(shard, tick.maxRows());
@@ -286,45 +288,45 @@ public final class KvStateMachine implements StateMachine {
      * Advances the shard clock to the timestamp of a log entry. A leader does not reset its estimate of that clock to
      * timestamps that it issued itself, because the estimate would fall behind by their commit latency.
      */
-    private void advanceShardClock(Shard shard, long timestampMs) {
+    private void advanceShardClock(ShardMetadata shard, long timestampMs) {
         shard.timeMs = Math.max(shard.timeMs, timestampMs);
         if (shard.timestampTerm != lastAppliedTerm) {
-            shard.resyncClock(nowMs.getAsLong());
+            shard.resetClockEstimate(nowMs.getAsLong());
         }
     }
 
     private Response applyWrite(long index, DeduplicatedCommand command) {
         Request.Tag tag = command.tag();
-        Shard shard = shards.find(command.shardId());
+        ShardMetadata shard = shards.getOrDefault(command.shardId());
         if (!shard.isServed()) {
             // This check precedes the session lookup, because a write to the wrong group must not be recorded in a
             // session (HAZARDS E2, G4).
             return wrongGroupResponse(shard);
         }
         boolean isNamed = tag.isNamed();
-        tag = sessions.resolveRequestId(shard, tag);
+        tag = sessions.resolveIdempotencyKey(shard, tag);
         Session session = sessions.find(shard, tag);
         List<SessionId> evicted = List.of();
         if (session == null) {
-            if (!tag.isNamed() && SessionTable.isExpired(shard, tag)) {
+            if (!tag.isNamed() && SessionTable.mayHaveBeenEvicted(shard, tag)) {
                 return sessionExpiredResponse(shard, "The session of " + tag.sessionMs());
             }
             evicted = sessions.evictIfFull(shard);
             tag = tag.isNamed() ? sessions.registerIdempotencyKey(shard, tag) : tag;
-            session = sessions.open(shard, tag);
+            session = sessions.createSession(shard, tag);
         } else if (isNamed && session.findResult(tag.seq()) == null) {
             return REQUEST_ID_REUSED;
         } else if (!isNamed && session.isBelowSequenceWindow(tag.seq())) {
             return sessionExpiredResponse(shard, "Write " + tag.seq() + " of its session");
         } else {
             CachedWriteResult cached = session.findResult(tag.seq());
-            if (cached != null && !WriteFingerprints.isRetry(command, cached)) {
+            if (cached != null && !WriteFingerprints.matchesCachedWrite(command, cached)) {
                 return REQUEST_ID_REUSED;
             } else if (cached != null) {
                 return cached.toResponse(groupId);
             }
         }
-        CachedWriteResult result = execute(index, command, shard);
+        CachedWriteResult result = executeWrite(index, command, shard);
         sessions.cacheResult(
                 session, tag, shard.isUpgraded ? result.withFingerprint(WriteFingerprints.of(command)) : result);
         if (shard.status == ShardState.Status.COPYING) {
@@ -333,7 +335,7 @@ public final class KvStateMachine implements StateMachine {
             }
             changeLog.recordSessionChange(shard, session.id);
             if (isNamed) {
-                changeLog.recordSessionChange(shard, session.id.idempotencyRowId());
+                changeLog.recordSessionChange(shard, session.id.idempotencyKeyRowId());
             }
             evicted.forEach(row -> changeLog.recordSessionChange(shard, row));
         }
@@ -342,7 +344,7 @@ public final class KvStateMachine implements StateMachine {
         return result.toResponse(groupId);
     }
 
-    private Response wrongGroupResponse(Shard shard) {
+    private Response wrongGroupResponse(ShardMetadata shard) {
         return new Response.Refused(
                 Response.Code.WRONG_GROUP,
                 "Group %d does not serve shard %d: there it is %s."
@@ -350,16 +352,16 @@ public final class KvStateMachine implements StateMachine {
                 0);
     }
 
-    private static Response sessionExpiredResponse(Shard shard, String subject) {
+    private static Response sessionExpiredResponse(ShardMetadata shard, String subject) {
         return Response.Refused.expired(
                 subject + " is no longer known in shard " + shard.id
                         + ": an earlier try may or may not have been applied.",
                 shard.sessionFloorMs);
     }
 
-    private CachedWriteResult execute(long index, DeduplicatedCommand command, Shard shard) {
+    private CachedWriteResult executeWrite(long index, DeduplicatedCommand command, ShardMetadata shard) {
         if (command instanceof WriteCommand write) {
-            return execute(index, write.write(), shard);
+            return executeWrite(index, write.write(), shard);
         }
         if (command.timestampMs() > 0) {
             advanceShardClock(shard, command.timestampMs());
@@ -371,17 +373,17 @@ public final class KvStateMachine implements StateMachine {
         }
         return command instanceof TxnCommand txn
                 ? new TxnExecutor(keys, shard, index).execute(txn.txn())
-                : keys.restore(shard, (RestoreCommand) command, index);
+                : keys.restoreMissingKeys(shard, (RestoreCommand) command, index);
     }
 
-    private CachedWriteResult execute(long index, Request.Write write, Shard shard) {
-        byte[] key = Shard.rowKey(shard.id, write.key());
+    private CachedWriteResult executeWrite(long index, Request.Write write, ShardMetadata shard) {
+        byte[] key = ShardMetadata.rowKey(shard.id, write.key());
         if (write.op() == Op.PUT) {
             keys.put(shard, key, write.value());
             return new CachedWriteResult(CachedWriteResult.WRITTEN, shard.version, index, write.value().length);
         }
         byte[] old = keys.readForUpdate(shard, key);
-        long version = shard.versionOf(old);
+        long version = shard.keyVersionOf(old);
         boolean conditionHolds = switch (write.op()) {
             case CAS -> version == write.expectedVersion();
             case DELETE -> old != null && (write.expectedVersion() == 0 || version == write.expectedVersion());
@@ -391,7 +393,7 @@ public final class KvStateMachine implements StateMachine {
             return new CachedWriteResult(CachedWriteResult.UNCHANGED, version, index, shard.version);
         }
         boolean isAppend = write.op() == Op.APPEND;
-        byte[] value = isAppend ? KvRowCodec.appendToValue(old, write.value()) : write.value();
+        byte[] value = isAppend ? KvRowCodec.valueWithSuffix(old, write.value()) : write.value();
         if (value.length > Limits.MAX_VALUE_BYTES) {
             return new CachedWriteResult(CachedWriteResult.VALUE_TOO_LARGE, value.length, index);
         }
@@ -399,7 +401,7 @@ public final class KvStateMachine implements StateMachine {
         if (write.op() == Op.DELETE) {
             keys.delete(shard, key, old);
         } else {
-            keys.replace(shard, key, old, value, isAppend ? KvRowCodec.expiryMs(old) : KvRowCodec.NO_EXPIRY);
+            keys.replaceValue(shard, key, old, value, isAppend ? KvRowCodec.expiryMs(old) : KvRowCodec.NO_EXPIRY);
         }
         return new CachedWriteResult(CachedWriteResult.WRITTEN, shard.version, index, value.length);
     }
@@ -413,17 +415,17 @@ public final class KvStateMachine implements StateMachine {
      */
     public Response get(int shardId, Request.Get request) {
         reloadIfTablesReplaced();
-        Shard shard = shards.find(shardId);
+        ShardMetadata shard = shards.getOrDefault(shardId);
         if (!shard.isServed()) {
             return wrongGroupResponse(shard);
         }
         shard.reads++;
-        byte[] row = keys.read(shard, Shard.rowKey(shardId, request.key()));
+        byte[] row = keys.read(shard, ShardMetadata.rowKey(shardId, request.key()));
         if (row == null) {
             return new Response.NotFound(shard.version, groupId, lastApplied);
         }
-        long ttlMs = KvRowCodec.ttlMs(row, shard.estimateTimeMs(nowMs.getAsLong()));
-        return new Response.Value(KvRowCodec.value(row), shard.versionOf(row), groupId, lastApplied, ttlMs);
+        long ttlMs = KvRowCodec.remainingTtlMs(row, shard.estimateShardClockMs(nowMs.getAsLong()));
+        return new Response.Value(KvRowCodec.value(row), shard.keyVersionOf(row), groupId, lastApplied, ttlMs);
     }
 
     /**
@@ -440,26 +442,24 @@ public final class KvStateMachine implements StateMachine {
             return new Response.Refused(
                     Response.Code.BAD_REQUEST, "A page has at least 1 row, not " + scan.limit() + ".", 0);
         }
-        Shard shard = shards.find(scan.shardId());
+        ShardMetadata shard = shards.getOrDefault(scan.shardId());
         if (!shard.isServed()) {
             return wrongGroupResponse(shard);
         }
         shard.reads++;
         ScanPageReader page = readPage(shard, scan, Math.min(scan.limit(), Limits.MAX_PAGE_ROWS), false);
-        return page.hasMore()
-                        && page.count
-                                == 0 // A scan that has found no rows yet cannot return a page, because clients resume
-                                     // after a page's last row.
+        // A scan that has found no rows yet cannot return a page, because clients resume after a page's last row.
+        return page.hasMore() && page.count == 0
                 ? new Response.Counted(0, page.nextKey, shard.version, groupId, lastApplied)
                 : new Response.Page(page.pageRows, page.hasMore(), shard.version, groupId, lastApplied);
     }
 
-    private ScanPageReader readPage(Shard shard, Request.Scan scan, int limit, boolean countOnly) {
-        byte[] prefix = Shard.rowKey(shard.id, scan.prefix());
-        byte[] from = Shard.rowKey(shard.id, scan.from());
+    private ScanPageReader readPage(ShardMetadata shard, Request.Scan scan, int limit, boolean countOnly) {
+        byte[] prefix = ShardMetadata.rowKey(shard.id, scan.prefix());
+        byte[] from = ShardMetadata.rowKey(shard.id, scan.from());
         ScanPageReader.PageLimits bounds = new ScanPageReader.PageLimits(limit, Limits.TARGET_PAGE_BYTES, countOnly);
         ScanPageReader page = new ScanPageReader(
-                rows, prefix, bounds, shard.timeMs, shard.estimateTimeMs(nowMs.getAsLong()), shard.versionFloor);
+                rows, prefix, bounds, shard.timeMs, shard.estimateShardClockMs(nowMs.getAsLong()), shard.versionFloor);
         kv.scan(Arrays.compareUnsigned(from, prefix) < 0 ? prefix : from, page);
         return page;
     }
@@ -474,7 +474,7 @@ public final class KvStateMachine implements StateMachine {
      */
     public Response countKeys(Request.Scan scan) {
         reloadIfTablesReplaced();
-        Shard shard = shards.find(scan.shardId());
+        ShardMetadata shard = shards.getOrDefault(scan.shardId());
         if (!shard.isServed()) {
             return wrongGroupResponse(shard);
         }
@@ -494,19 +494,19 @@ public final class KvStateMachine implements StateMachine {
      * @return {@link Response.Events}, or {@link Response.Refused} with CONFLICT if some of the events have been
      *     discarded, or with WRONG_GROUP if the next events are in another group
      */
-    public Response readEvents(Request.Watch watch, long afterVersion) {
+    public Response readWatchEvents(Request.Watch watch, long afterVersion) {
         reloadIfTablesReplaced();
-        events.markWatched();
-        Shard shard = shards.find(watch.shardId());
+        events.enableLargerCapacity();
+        ShardMetadata shard = shards.getOrDefault(watch.shardId());
         long after = afterVersion == Request.Watch.NOW ? shard.events.lastVersion() : afterVersion;
-        if (!shard.isServed() && (after < shard.events.completeAfterVersion() || after >= shard.events.lastVersion())) {
+        if (!shard.isServed() && (after < shard.events.historyStartVersion() || after >= shard.events.lastVersion())) {
             return wrongGroupResponse(shard);
         }
-        if (after < shard.events.completeAfterVersion()
+        if (after < shard.events.historyStartVersion()
                 && watch.scope() == KeyEvent.Scope.KEY
-                && keys.hasVersion(shard, Shard.rowKey(shard.id, watch.watched()), after)) {
+                && keys.hasVersion(shard, ShardMetadata.rowKey(shard.id, watch.watched()), after)) {
             // The watched key is unchanged, so none of the events evicted from the buffer concerned it.
-            after = shard.events.completeAfterVersion();
+            after = shard.events.historyStartVersion();
         }
         return shard.events.readPage(watch, after, groupId, lastApplied);
     }
@@ -521,11 +521,11 @@ public final class KvStateMachine implements StateMachine {
      * Opens a point-in-time view of a shard that can be read later, or returns null if this group does not serve the
      * shard. Must not be called during {@link #apply}.
      */
-    public @Nullable ShardView openShardView(int shardId) {
+    public @Nullable ShardSnapshot openShardView(int shardId) {
         reloadIfTablesReplaced();
-        Shard shard = shards.find(shardId);
+        ShardMetadata shard = shards.getOrDefault(shardId);
         return shard.isServed()
-                ? new ShardView(tables.openView(), rows, shard, groupId, lastApplied, nowMs.getAsLong())
+                ? new ShardSnapshot(tables.openView(), rows, shard, groupId, lastApplied, nowMs.getAsLong())
                 : null;
     }
 
@@ -535,7 +535,7 @@ public final class KvStateMachine implements StateMachine {
      */
     public ShardState shardState(int shardId) {
         reloadIfTablesReplaced();
-        return shards.find(shardId).toState();
+        return shards.getOrDefault(shardId).toShardState();
     }
 
     /** Returns the states of all shards that are not GONE, ordered by shard id. */
@@ -543,7 +543,7 @@ public final class KvStateMachine implements StateMachine {
         reloadIfTablesReplaced();
         return shards.all().stream()
                 .filter(shard -> shard.status != ShardState.Status.GONE)
-                .map(Shard::toState)
+                .map(ShardMetadata::toShardState)
                 .toList();
     }
 
@@ -557,9 +557,9 @@ public final class KvStateMachine implements StateMachine {
     }
 
     /** Returns whether this group serves reads and writes for the shard, as of the last applied entry. */
-    public boolean serves(int shardId) {
+    public boolean servesShard(int shardId) {
         reloadIfTablesReplaced();
-        return shards.find(shardId).isServed();
+        return shards.getOrDefault(shardId).isServed();
     }
 
     /**
@@ -569,15 +569,15 @@ public final class KvStateMachine implements StateMachine {
      */
     public boolean isWriteCertainToSucceed(Request.Write write, int shardId) {
         reloadIfTablesReplaced();
-        Shard shard = shards.find(shardId);
+        ShardMetadata shard = shards.getOrDefault(shardId);
         if (shard.status != ShardState.Status.SERVING
                 || write.tag().isNamed()
-                || SessionTable.isExpired(shard, write.tag())
+                || SessionTable.mayHaveBeenEvicted(shard, write.tag())
                 || isRequestIdUsed(shard, write.tag())) {
             return false;
         }
         if (write.op() == Op.APPEND) {
-            byte[] old = kv.get(Shard.rowKey(shardId, write.key()));
+            byte[] old = kv.get(ShardMetadata.rowKey(shardId, write.key()));
             int sizeBytes = write.value().length + (old == null ? 0 : old.length);
             // Stay well below the value size limit, because other appends to this key may be in flight.
             return sizeBytes < Limits.MAX_VALUE_BYTES / 2;
@@ -585,45 +585,45 @@ public final class KvStateMachine implements StateMachine {
         return write.op() == Op.PUT || write.op() == Op.DELETE && write.expectedVersion() == 0;
     }
 
-    private boolean isRequestIdUsed(Shard shard, Request.Tag tag) {
+    private boolean isRequestIdUsed(ShardMetadata shard, Request.Tag tag) {
         Session session = sessions.find(shard, tag);
         return session != null && (session.isBelowSequenceWindow(tag.seq()) || session.findResult(tag.seq()) != null);
     }
 
     /**
      * Returns whether the shard has been upgraded to the format of protocol version 6, by applying an
-     * {@link ShardUpgradeCommand} or a {@link RaiseKeyVersionsCommand}.
+     * {@link ShardFormatUpgradeCommand} or a {@link RaiseKeyVersionsCommand}.
      */
     public boolean isShardFormatUpgraded(int shardId) {
         reloadIfTablesReplaced();
-        return shards.find(shardId).isUpgraded;
+        return shards.getOrDefault(shardId).isUpgraded;
     }
 
     /**
      * Returns whether this group has, since the node started, held a shard that was upgraded to the format of protocol
      * version 6.
      */
-    public boolean hasHeldUpgradedShard() {
+    public boolean hasHeldShardInUpgradedFormat() {
         reloadIfTablesReplaced();
-        return shards.hasHeldUpgradedShard();
+        return shards.hasHeldNewFormatShard();
     }
 
     /**
      * Returns whether the shard is served and has a minimum key version below {@code floor}, so that a
      * {@link RaiseKeyVersionsCommand} would change it.
      */
-    public boolean needsKeyVersionsRaised(int shardId, long floor) {
+    public boolean needsMinKeyVersionRaised(int shardId, long floor) {
         reloadIfTablesReplaced();
-        return shards.find(shardId).needsKeyVersionsRaised(floor);
+        return shards.getOrDefault(shardId).needsVersionFloorRaised(floor);
     }
 
     /**
      * Returns whether any served shard has a minimum key version below {@code floor}, so that a
      * {@link RaiseKeyVersionsCommand} would change it.
      */
-    public boolean needsKeyVersionsRaised(long floor) {
+    public boolean needsMinKeyVersionRaised(long floor) {
         reloadIfTablesReplaced();
-        return shards.all().stream().anyMatch(shard -> shard.needsKeyVersionsRaised(floor));
+        return shards.all().stream().anyMatch(shard -> shard.needsVersionFloorRaised(floor));
     }
 
     /**
@@ -637,9 +637,9 @@ public final class KvStateMachine implements StateMachine {
      * @return the chunk, or null if this replica has not yet applied the COPY command for that configuration, if the
      *     shard is being dropped or has been dropped, or if the cursor comes from an incompatible release
      */
-    public @Nullable ShardChunk readChunk(int shardId, long configNumber, byte[] cursor, int maxBytes) {
+    public @Nullable ShardChunk readMigrationChunk(int shardId, long configNumber, byte[] cursor, int maxBytes) {
         reloadIfTablesReplaced();
-        Shard shard = shards.find(shardId);
+        ShardMetadata shard = shards.getOrDefault(shardId);
         boolean isOutgoing = shard.status == ShardState.Status.COPYING || shard.status == ShardState.Status.FROZEN;
         if (!isOutgoing || shard.dropping || shard.configNumber != configNumber) {
             return null;
@@ -660,7 +660,7 @@ public final class KvStateMachine implements StateMachine {
      * Returns whether a migration cursor is in the catch-up phase, in which all rows have been copied and only logged
      * changes remain.
      */
-    public static boolean isCatchUpPhase(byte[] cursor) {
+    public static boolean isMigrationInCatchUpPhase(byte[] cursor) {
         try {
             return MigrationCursor.fromBytes(cursor).phase() == MigrationCursor.Phase.CHANGES;
         } catch (ProtocolException e) {
@@ -674,14 +674,14 @@ public final class KvStateMachine implements StateMachine {
      */
     public long shardVersion(int shardId) {
         reloadIfTablesReplaced();
-        return shards.find(shardId).version;
+        return shards.getOrDefault(shardId).version;
     }
 
     /** Returns the number of keys in all shards that the group serves. */
     public long keyCount() {
         reloadIfTablesReplaced();
         return shards.all().stream()
-                .filter(Shard::isServed)
+                .filter(ShardMetadata::isServed)
                 .mapToLong(shard -> shard.keyCount)
                 .sum();
     }
@@ -689,13 +689,13 @@ public final class KvStateMachine implements StateMachine {
     /** Returns the number of keys in one shard. */
     public long keyCount(int shardId) {
         reloadIfTablesReplaced();
-        return shards.find(shardId).keyCount;
+        return shards.getOrDefault(shardId).keyCount;
     }
 
     /** Returns the total size of the keys and values in one shard, in bytes. */
-    public long sizeBytes(int shardId) {
+    public long shardSizeBytes(int shardId) {
         reloadIfTablesReplaced();
-        return shards.find(shardId).sizeBytes;
+        return shards.getOrDefault(shardId).sizeBytes;
     }
 
     /**
@@ -727,7 +727,7 @@ public final class KvStateMachine implements StateMachine {
     }
 
     @Override
-    public SnapshotSink receiveSnapshot(long lastIncludedIndex, long lastIncludedTerm) {
-        return tables.receiveSnapshot(lastIncludedIndex, lastIncludedTerm);
+    public SnapshotSink startReceivingSnapshot(long lastIncludedIndex, long lastIncludedTerm) {
+        return tables.startReceivingSnapshot(lastIncludedIndex, lastIncludedTerm);
     }
 }

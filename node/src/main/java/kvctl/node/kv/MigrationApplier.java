@@ -38,10 +38,10 @@ final class MigrationApplier {
     private final KeyTable keys;
     private final GroupTables.Table sessionTable;
     private final List<GroupTables.Table> tables;
-    private final ShardTable shards;
+    private final ShardMetadataTable shards;
     private final SessionTable sessions;
 
-    MigrationApplier(GroupTables tables, ShardTable shards, KeyTable keys, SessionTable sessions) {
+    MigrationApplier(GroupTables tables, ShardMetadataTable shards, KeyTable keys, SessionTable sessions) {
         this.keys = keys;
         this.sessionTable = tables.table("sessions");
         this.tables = Stream.of("kv", "sessions", "changes", "touched", "ends")
@@ -57,7 +57,7 @@ final class MigrationApplier {
      * @param nowMs the time on this node's clock, from which the clock of a newly installed shard continues
      */
     Response apply(MigrationCommand command, long nowMs) {
-        Shard shard = shards.find(command.shardId());
+        ShardMetadata shard = shards.getOrDefault(command.shardId());
         return switch (command.op()) {
             case COPY -> applyCopy(shard, command);
             case FREEZE -> applyFreeze(shard, command);
@@ -66,7 +66,7 @@ final class MigrationApplier {
         };
     }
 
-    private Response applyCopy(Shard shard, MigrationCommand copy) {
+    private Response applyCopy(ShardMetadata shard, MigrationCommand copy) {
         if (shard.status == ShardState.Status.SERVING && copy.configNumber() > shard.configNumber) {
             shard.transitionTo(ShardState.Status.COPYING, copy.configNumber());
             shard.peerGroupId = copy.peerGroupId();
@@ -78,7 +78,7 @@ final class MigrationApplier {
         return isDuplicate ? OK : conflictResponse(shard, copy);
     }
 
-    private Response applyFreeze(Shard shard, MigrationCommand freeze) {
+    private Response applyFreeze(ShardMetadata shard, MigrationCommand freeze) {
         if (isInState(shard, ShardState.Status.COPYING, freeze)) {
             shard.status = ShardState.Status.FROZEN;
             shards.markDirty(shard);
@@ -87,7 +87,7 @@ final class MigrationApplier {
         return isInState(shard, ShardState.Status.FROZEN, freeze) ? OK : conflictResponse(shard, freeze);
     }
 
-    private Response applyInstall(Shard shard, MigrationCommand install, long nowMs) {
+    private Response applyInstall(ShardMetadata shard, MigrationCommand install, long nowMs) {
         ShardChunk chunk = install.chunk();
         boolean isFirstChunk = shard.status == ShardState.Status.GONE
                 && shard.configNumber < chunk.configNumber()
@@ -108,38 +108,38 @@ final class MigrationApplier {
         shard.totalBytes = chunk.totalBytes();
         if (chunk.isLast()) {
             shard.transitionTo(ShardState.Status.SERVING, chunk.configNumber());
-            shard.resyncClock(nowMs);
+            shard.resetClockEstimate(nowMs);
         }
         shards.markDirty(shard);
         return OK;
     }
 
-    private void installChunk(Shard shard, ShardChunk chunk) {
+    private void installChunk(ShardMetadata shard, ShardChunk chunk) {
         boolean[] hasCounters = {false};
         try {
             MigrationChunkCodec.read(chunk.rows(), new MigrationChunkCodec.ChunkRecordVisitor() {
                 @Override
                 public void visitKey(byte[] plainKey, byte @Nullable [] row) {
-                    keys.installRow(shard, Shard.rowKey(shard.id, plainKey), row);
+                    keys.installMigratedRow(shard, ShardMetadata.rowKey(shard.id, plainKey), row);
                 }
 
                 @Override
                 public void visitSession(byte[] plainKey, byte @Nullable [] row) {
-                    putOrDelete(sessionTable, Shard.rowKey(shard.id, plainKey), row);
+                    putOrDelete(sessionTable, ShardMetadata.rowKey(shard.id, plainKey), row);
                 }
 
                 @Override
-                public void visitCounters(BytesReader counters) throws ProtocolException {
-                    shard.readCounters(counters);
+                public void visitShardCounters(BytesReader counters) throws ProtocolException {
+                    shard.decodeMigratedCounters(counters);
                     shard.events = new WatchEventBuffer.ShardEventBuffer(shard.version);
                     hasCounters[0] = true;
                 }
 
                 @Override
-                public void visitClockAndEvents(long timeMs, WatchEventBuffer.RecentEventBatch events) {
+                public void visitClockAndWatchEvents(long timeMs, WatchEventBuffer.RecentEventBatch events) {
                     shard.timeMs = timeMs;
                     shard.events = new WatchEventBuffer.ShardEventBuffer(events.completeAfter());
-                    events.events().forEach(event -> keys.publishEvent(shard, event));
+                    events.events().forEach(event -> keys.publishWatchEvent(shard, event));
                 }
 
                 @Override
@@ -166,7 +166,7 @@ final class MigrationApplier {
         }
     }
 
-    private Response applyDrop(Shard shard, MigrationCommand drop) {
+    private Response applyDrop(ShardMetadata shard, MigrationCommand drop) {
         if (isInState(shard, ShardState.Status.GONE, drop)) {
             return OK;
         }
@@ -186,7 +186,7 @@ final class MigrationApplier {
                     Response.Code.BUSY, "Shard " + shard.id + " has more rows to delete: drop it again.", 0);
         }
         shard.transitionTo(ShardState.Status.GONE, drop.configNumber());
-        shard.clearCounters();
+        shard.resetToEmpty();
         return OK;
     }
 
@@ -195,13 +195,13 @@ final class MigrationApplier {
      *
      * @return true if no rows remain
      */
-    private boolean deleteRowBatch(Shard shard) {
+    private boolean deleteRowBatch(ShardMetadata shard) {
         List<byte[]> found = new ArrayList<>();
         long[] bytes = {0};
         for (GroupTables.Table table : tables) {
             int before = found.size();
             table.scan(shard.keyPrefix(), (key, row) -> {
-                if (!shard.ownsKey(key) || found.size() == MAX_DROP_ROWS || bytes[0] >= MAX_DROP_BYTES) {
+                if (!shard.containsRowKey(key) || found.size() == MAX_DROP_ROWS || bytes[0] >= MAX_DROP_BYTES) {
                     return false;
                 }
                 found.add(key);
@@ -213,11 +213,11 @@ final class MigrationApplier {
         return found.size() < MAX_DROP_ROWS && bytes[0] < MAX_DROP_BYTES;
     }
 
-    private static boolean isInState(Shard shard, ShardState.Status status, MigrationCommand command) {
+    private static boolean isInState(ShardMetadata shard, ShardState.Status status, MigrationCommand command) {
         return shard.status == status && shard.configNumber == command.configNumber();
     }
 
-    private static Response conflictResponse(Shard shard, MigrationCommand command) {
+    private static Response conflictResponse(ShardMetadata shard, MigrationCommand command) {
         String message = "No %s of shard %d under configuration %d: it is %s under %d."
                 .formatted(
                         command.op().name().toLowerCase(Locale.ROOT),

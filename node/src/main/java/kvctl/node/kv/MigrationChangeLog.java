@@ -40,19 +40,19 @@ final class MigrationChangeLog {
         this.rows = rows;
     }
 
-    void recordKeyChange(Shard shard, byte[] plainKey) {
-        recordChange(shard, false, Shard.rowKey(shard.id, plainKey));
+    void recordKeyChange(ShardMetadata shard, byte[] plainKey) {
+        recordChange(shard, false, ShardMetadata.rowKey(shard.id, plainKey));
     }
 
-    void recordSessionChange(Shard shard, SessionId session) {
+    void recordSessionChange(ShardMetadata shard, SessionId session) {
         recordChange(shard, true, session.rowKey());
     }
 
-    private void recordChange(Shard shard, boolean isSession, byte[] rowKey) {
-        byte[] indexKey = indexKey(isSession, rowKey);
+    private void recordChange(ShardMetadata shard, boolean isSession, byte[] rowKey) {
+        byte[] indexKey = changeNumberIndexKey(isSession, rowKey);
         byte[] indexRow = numberIndex.get(indexKey);
         if (indexRow != null) {
-            table.delete(changeKey(shard, readChangeNumber(indexKey, indexRow)));
+            table.delete(rowKeyForChange(shard, readChangeNumber(indexKey, indexRow)));
         }
         shard.lastChangeNumber++;
         rows.startRow().varint(shard.lastChangeNumber);
@@ -60,7 +60,7 @@ final class MigrationChangeLog {
         BytesWriter out = rows.startRow();
         out.bool(isSession);
         out.bytes(rowKey);
-        byte[] key = changeKey(shard, shard.lastChangeNumber);
+        byte[] key = rowKeyForChange(shard, shard.lastChangeNumber);
         table.put(key, rows.finishRow(key));
     }
 
@@ -68,12 +68,12 @@ final class MigrationChangeLog {
      * Returns the changes after the given change number, up to about {@code maxBytes}. At least one change is returned
      * if any exists.
      */
-    List<Change> changesAfter(Shard shard, long number, int maxBytes) {
+    List<Change> changesAfter(ShardMetadata shard, long number, int maxBytes) {
         List<Change> found = new ArrayList<>();
         int[] bytes = {0};
         if (number < shard.lastChangeNumber) {
-            table.scan(changeKey(shard, number + 1), (key, row) -> {
-                if (!shard.ownsKey(key)) {
+            table.scan(rowKeyForChange(shard, number + 1), (key, row) -> {
+                if (!shard.containsRowKey(key)) {
                     return false;
                 }
                 found.add(readChange(key, row));
@@ -84,7 +84,7 @@ final class MigrationChangeLog {
         return found;
     }
 
-    private static byte[] changeKey(Shard shard, long number) {
+    private static byte[] rowKeyForChange(ShardMetadata shard, long number) {
         return ByteBuffer.allocate(ROW_KEY_BYTES)
                 .put(shard.keyPrefix())
                 .putLong(number)
@@ -95,7 +95,7 @@ final class MigrationChangeLog {
      * Returns the key under which a row's change number is indexed. Like all table keys of a shard, it starts with the
      * shard prefix.
      */
-    private static byte[] indexKey(boolean isSession, byte[] rowKey) {
+    private static byte[] changeNumberIndexKey(boolean isSession, byte[] rowKey) {
         byte[] indexKey = Arrays.copyOf(rowKey, rowKey.length + 1);
         indexKey[rowKey.length] = (byte) (isSession ? 1 : 0);
         return indexKey;
@@ -112,7 +112,7 @@ final class MigrationChangeLog {
     private Change readChange(byte[] key, byte[] row) {
         try {
             BytesReader in = rows.openReader(key, row);
-            Change change = new Change(ByteBuffer.wrap(key).getLong(Shard.PREFIX_BYTES), in.bool(), in.bytes());
+            Change change = new Change(ByteBuffer.wrap(key).getLong(ShardMetadata.PREFIX_BYTES), in.bool(), in.bytes());
             in.end();
             return change;
         } catch (ProtocolException e) {

@@ -44,13 +44,13 @@ final class MigrationChunkCodec {
          * Receives the shard's counters: its version, key count, size, session count and session floor (the highest
          * evicted session id).
          */
-        void visitCounters(BytesReader counters) throws ProtocolException;
+        void visitShardCounters(BytesReader counters) throws ProtocolException;
 
         /**
          * Receives the shard clock and the recent watch events of a shard that has used timestamps or TTLs. This record
          * follows the counters.
          */
-        void visitClockAndEvents(long timeMs, WatchEventBuffer.RecentEventBatch events);
+        void visitClockAndWatchEvents(long timeMs, WatchEventBuffer.RecentEventBatch events);
 
         /**
          * Receives the shard's version floor, the minimum key version set by a checkpoint restore. Only shards in the
@@ -69,15 +69,15 @@ final class MigrationChunkCodec {
         writeRecord(out, row == null ? DELETED_SESSION : SESSION, key, row);
     }
 
-    static void writeShardMetadata(BytesWriter out, Shard shard) {
+    static void writeShardMetadata(BytesWriter out, ShardMetadata shard) {
         out.u8(COUNTERS);
-        shard.writeCounters(out);
+        shard.encodeMigratedCounters(out);
         if (shard.isUpgraded) {
             out.u8(UPGRADED);
             out.varint(shard.versionFloor);
         }
         if (shard.hasUsedTimestampsOrTtls()) {
-            WatchEventBuffer.RecentEventBatch tail = shard.events.recentEventBatch(MAX_EVENT_BYTES);
+            WatchEventBuffer.RecentEventBatch tail = shard.events.eventsForMigration(MAX_EVENT_BYTES);
             out.u8(TIME);
             out.varint(shard.timeMs);
             out.varint(tail.completeAfter());
@@ -86,7 +86,7 @@ final class MigrationChunkCodec {
         }
     }
 
-    private static WatchEventBuffer.RecentEventBatch readEvents(BytesReader in) throws ProtocolException {
+    private static WatchEventBuffer.RecentEventBatch readWatchEvents(BytesReader in) throws ProtocolException {
         long completeAfter = in.varint();
         List<KeyEvent> events = new ArrayList<>();
         for (int remaining = in.count(4); remaining > 0; remaining--) {
@@ -97,8 +97,8 @@ final class MigrationChunkCodec {
 
     private static void writeRecord(BytesWriter out, int kind, byte[] key, byte @Nullable [] row) {
         out.u8(kind);
-        out.varint(key.length - Shard.PREFIX_BYTES);
-        out.raw(key, Shard.PREFIX_BYTES, key.length - Shard.PREFIX_BYTES);
+        out.varint(key.length - ShardMetadata.PREFIX_BYTES);
+        out.raw(key, ShardMetadata.PREFIX_BYTES, key.length - ShardMetadata.PREFIX_BYTES);
         if (row != null) {
             out.bytes(row);
         }
@@ -118,8 +118,8 @@ final class MigrationChunkCodec {
                 case DELETED_KEY -> visitor.visitKey(in.bytes(), null);
                 case SESSION -> visitor.visitSession(in.bytes(), in.bytes());
                 case DELETED_SESSION -> visitor.visitSession(in.bytes(), null);
-                case COUNTERS -> visitor.visitCounters(in);
-                case TIME -> visitor.visitClockAndEvents(in.varint(), readEvents(in));
+                case COUNTERS -> visitor.visitShardCounters(in);
+                case TIME -> visitor.visitClockAndWatchEvents(in.varint(), readWatchEvents(in));
                 case UPGRADED -> visitor.visitMinKeyVersion(in.varint());
                 default -> throw new ProtocolException("unknown chunk record type " + kind);
             }

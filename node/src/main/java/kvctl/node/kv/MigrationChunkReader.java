@@ -32,7 +32,7 @@ final class MigrationChunkReader {
     static ShardChunk createEmptyShardChunk(int shardId, long configNumber) {
         BytesWriter rows = new BytesWriter();
         rows.u32(0);
-        MigrationChunkCodec.writeShardMetadata(rows, new Shard(shardId));
+        MigrationChunkCodec.writeShardMetadata(rows, new ShardMetadata(shardId));
         return new ShardChunk(
                         shardId,
                         configNumber,
@@ -51,7 +51,7 @@ final class MigrationChunkReader {
      *
      * @param before the encoded form of {@code from}
      */
-    ShardChunk read(Shard shard, MigrationCursor from, byte[] before, int maxBytes) {
+    ShardChunk read(ShardMetadata shard, MigrationCursor from, byte[] before, int maxBytes) {
         BytesWriter out = new BytesWriter();
         out.u32(0);
         MigrationCursor cursor = from;
@@ -92,16 +92,16 @@ final class MigrationChunkReader {
                 .fillChecksum();
     }
 
-    private MigrationCursor copyKeys(BytesWriter out, Shard shard, MigrationCursor cursor, int maxBytes) {
+    private MigrationCursor copyKeys(BytesWriter out, ShardMetadata shard, MigrationCursor cursor, int maxBytes) {
         byte[][] nextKey = new byte[1][];
         long[] copied = {cursor.copiedBytes()};
-        kv.scan(Shard.rowKey(shard.id, cursor.position()), (key, row) -> {
-            if (!shard.ownsKey(key)) {
+        kv.scan(ShardMetadata.rowKey(shard.id, cursor.position()), (key, row) -> {
+            if (!shard.containsRowKey(key)) {
                 return false;
             }
             int start = out.size();
-            MigrationChunkCodec.writeKey(out, key, rows.verify(key, row));
-            if (rollBackIfTooLarge(out, start, maxBytes)) {
+            MigrationChunkCodec.writeKey(out, key, rows.verifyChecksum(key, row));
+            if (removeRecordIfChunkTooLarge(out, start, maxBytes)) {
                 nextKey[0] = key;
                 return false;
             }
@@ -109,42 +109,42 @@ final class MigrationChunkReader {
             return true;
         });
         return nextKey[0] == null
-                ? cursor.startPhase(MigrationCursor.Phase.SESSIONS, 0)
+                ? cursor.advanceToPhase(MigrationCursor.Phase.SESSIONS, 0)
                 : cursor.withPosition(copied[0], stripShardPrefix(nextKey[0]));
     }
 
-    private MigrationCursor copySessions(BytesWriter out, Shard shard, MigrationCursor cursor, int maxBytes) {
+    private MigrationCursor copySessions(BytesWriter out, ShardMetadata shard, MigrationCursor cursor, int maxBytes) {
         byte[][] nextKey = new byte[1][];
-        sessions.scan(Shard.rowKey(shard.id, cursor.position()), (key, row) -> {
-            if (!shard.ownsKey(key)) {
+        sessions.scan(ShardMetadata.rowKey(shard.id, cursor.position()), (key, row) -> {
+            if (!shard.containsRowKey(key)) {
                 return false;
             }
             int start = out.size();
-            MigrationChunkCodec.writeSession(out, key, rows.verify(key, row));
-            if (rollBackIfTooLarge(out, start, maxBytes)) {
+            MigrationChunkCodec.writeSession(out, key, rows.verifyChecksum(key, row));
+            if (removeRecordIfChunkTooLarge(out, start, maxBytes)) {
                 nextKey[0] = key;
                 return false;
             }
             return true;
         });
         return nextKey[0] == null
-                ? cursor.startPhase(MigrationCursor.Phase.CHANGES, 0)
+                ? cursor.advanceToPhase(MigrationCursor.Phase.CHANGES, 0)
                 : cursor.withPosition(0, stripShardPrefix(nextKey[0]));
     }
 
-    private MigrationCursor copyChanges(BytesWriter out, Shard shard, MigrationCursor cursor, int maxBytes) {
+    private MigrationCursor copyChanges(BytesWriter out, ShardMetadata shard, MigrationCursor cursor, int maxBytes) {
         long lastCopied = cursor.changeNumber();
         for (MigrationChangeLog.Change change : changeLog.changesAfter(shard, lastCopied, maxBytes)) {
             int start = out.size();
             byte[] key = change.rowKey();
             byte[] row = (change.isSession() ? sessions : kv).get(key);
-            byte[] verifiedRow = row == null ? null : rows.verify(key, row);
+            byte[] verifiedRow = row == null ? null : rows.verifyChecksum(key, row);
             if (change.isSession()) {
                 MigrationChunkCodec.writeSession(out, key, verifiedRow);
             } else {
                 MigrationChunkCodec.writeKey(out, key, verifiedRow);
             }
-            if (rollBackIfTooLarge(out, start, maxBytes)) {
+            if (removeRecordIfChunkTooLarge(out, start, maxBytes)) {
                 break;
             }
             lastCopied = change.number();
@@ -156,7 +156,7 @@ final class MigrationChunkReader {
      * Removes the record written at {@code start} and returns true if that record makes the migration chunk exceed
      * {@code maxBytes}. The first record of a chunk is never removed.
      */
-    private static boolean rollBackIfTooLarge(BytesWriter out, int start, int maxBytes) {
+    private static boolean removeRecordIfChunkTooLarge(BytesWriter out, int start, int maxBytes) {
         boolean tooLarge = start > ShardChunk.CRC_BYTES && out.size() > maxBytes;
         if (tooLarge) {
             out.truncate(start);
@@ -165,6 +165,6 @@ final class MigrationChunkReader {
     }
 
     private static byte[] stripShardPrefix(byte[] key) {
-        return Arrays.copyOfRange(key, Shard.PREFIX_BYTES, key.length);
+        return Arrays.copyOfRange(key, ShardMetadata.PREFIX_BYTES, key.length);
     }
 }

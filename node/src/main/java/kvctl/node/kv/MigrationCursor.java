@@ -35,7 +35,7 @@ record MigrationCursor(Phase phase, long changeNumber, long copiedBytes, byte[] 
     }
 
     /** Returns a migration cursor at the start of a later phase of the shard copy. */
-    MigrationCursor startPhase(Phase nextPhase, long newCopiedBytes) {
+    MigrationCursor advanceToPhase(Phase nextPhase, long newCopiedBytes) {
         return new MigrationCursor(nextPhase, changeNumber, newCopiedBytes, EMPTY);
     }
 

@@ -66,22 +66,22 @@ final class ScanPageReader implements RowVisitor {
             return false;
         }
         if (count == bounds.maxRows || bytes >= Limits.TARGET_PAGE_BYTES || skippedBytes >= bounds.maxSkippedBytes) {
-            nextKey = Arrays.copyOfRange(key, Shard.PREFIX_BYTES, key.length);
+            nextKey = Arrays.copyOfRange(key, ShardMetadata.PREFIX_BYTES, key.length);
             return false;
         }
-        if (KvRowCodec.expiryMs(rows.verify(key, row)) <= expiryCutoffMs) {
+        if (KvRowCodec.expiryMs(rows.verifyChecksum(key, row)) <= expiryCutoffMs) {
             skippedBytes += SKIPPED_ROW_OVERHEAD_BYTES + row.length;
             return true;
         }
         count++;
         bytes += KvRowCodec.sizeBytes(key, row.length);
         if (!bounds.countOnly) {
-            byte[] plainKey = Arrays.copyOfRange(key, Shard.PREFIX_BYTES, key.length);
+            byte[] plainKey = Arrays.copyOfRange(key, ShardMetadata.PREFIX_BYTES, key.length);
             pageRows.add(new Response.Row(
                     plainKey,
                     KvRowCodec.value(row),
                     KvRowCodec.version(row, versionFloor),
-                    KvRowCodec.ttlMs(row, timeMs)));
+                    KvRowCodec.remainingTtlMs(row, timeMs)));
         }
         return true;
     }

@@ -80,11 +80,11 @@ final class Session {
         System.arraycopy(details, slot, details, slot + 1, to - slot);
         System.arraycopy(fingerprints, slot, fingerprints, slot + 1, to - slot);
         System.arraycopy(kinds, slot, kinds, slot + 1, to - slot);
-        setSlot(slot, seq, result);
+        storeResultInSlot(slot, seq, result);
         to++;
     }
 
-    private void setSlot(int slot, long seq, CachedWriteResult result) {
+    private void storeResultInSlot(int slot, long seq, CachedWriteResult result) {
         seqs[slot] = seq;
         numbers[slot] = result.number();
         indexes[slot] = result.index();
@@ -102,9 +102,9 @@ final class Session {
             return;
         }
         int capacity = from >= seqs.length / 2 ? seqs.length : 2 * seqs.length;
-        seqs = copyLiveSlots(seqs, capacity);
-        numbers = copyLiveSlots(numbers, capacity);
-        indexes = copyLiveSlots(indexes, capacity);
+        seqs = copyOccupiedSlots(seqs, capacity);
+        numbers = copyOccupiedSlots(numbers, capacity);
+        indexes = copyOccupiedSlots(indexes, capacity);
         long[] newDetails = new long[capacity];
         System.arraycopy(details, from, newDetails, 0, to - from);
         details = newDetails;
@@ -116,7 +116,7 @@ final class Session {
         from = 0;
     }
 
-    private long[] copyLiveSlots(long[] source, int capacity) {
+    private long[] copyOccupiedSlots(long[] source, int capacity) {
         long[] target = new long[capacity];
         System.arraycopy(source, from, target, 0, to - from);
         return target;
@@ -126,7 +126,7 @@ final class Session {
      * Encodes the session's row: {@code ackedBelow} and the number of results, then for each result its sequence number
      * relative to {@code ackedBelow}, kind, number, log index, detail and optional fingerprint.
      */
-    void write(BytesWriter out) {
+    void writeTo(BytesWriter out) {
         out.varint(ackedBelow);
         out.varint(to - from);
         for (int i = from; i < to; i++) {
@@ -142,7 +142,7 @@ final class Session {
         }
     }
 
-    static Session read(SessionId id, BytesReader in) throws ProtocolException {
+    static Session readFrom(SessionId id, BytesReader in) throws ProtocolException {
         Session session = new Session(id);
         session.ackedBelow = in.varint();
         int size = in.count(5);
@@ -158,7 +158,8 @@ final class Session {
             int kind = in.u8();
             CachedWriteResult result =
                     new CachedWriteResult(kind & ~HAS_FINGERPRINT, in.varint(), in.varint(), in.varint());
-            session.setSlot(i, seq, (kind & HAS_FINGERPRINT) == 0 ? result : result.withFingerprint(in.u32()));
+            session.storeResultInSlot(
+                    i, seq, (kind & HAS_FINGERPRINT) == 0 ? result : result.withFingerprint(in.u32()));
         }
         session.to = size;
         in.end();

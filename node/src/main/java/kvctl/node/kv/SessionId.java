@@ -18,7 +18,7 @@ record SessionId(int shardId, long sessionMs, long sessionRandom) {
      * Returns the id of the row that maps an idempotency key to this session's start time. That row exists only if the
      * session belongs to a write with an idempotency key, and it sorts before all sessions.
      */
-    SessionId idempotencyRowId() {
+    SessionId idempotencyKeyRowId() {
         return new SessionId(shardId, 0, sessionRandom);
     }
 
@@ -36,7 +36,7 @@ record SessionId(int shardId, long sessionMs, long sessionRandom) {
         return new SessionId(in.getShort() & 0xffff, in.getLong(), in.getLong());
     }
 
-    boolean isAtOrBelow(long floorMs, long floorRandom) {
+    boolean isAtOrBelowEvictionFloor(long floorMs, long floorRandom) {
         return sessionMs < floorMs || sessionMs == floorMs && Long.compareUnsigned(sessionRandom, floorRandom) <= 0;
     }
 }

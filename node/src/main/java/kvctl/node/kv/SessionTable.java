@@ -47,13 +47,13 @@ final class SessionTable {
      * Returns the request id under which a write is deduplicated. If the write has an idempotency key that already has
      * a session, this is its id in that session; otherwise it is the given id.
      */
-    Request.Tag resolveRequestId(Shard shard, Request.Tag tag) {
+    Request.Tag resolveIdempotencyKey(ShardMetadata shard, Request.Tag tag) {
         if (!tag.isNamed()) {
             return tag;
         }
         byte[] key = SessionId.of(shard.id, tag).rowKey();
         byte[] row = table.get(key);
-        return row == null ? tag : toSessionTag(tag, readSessionStartMs(key, row));
+        return row == null ? tag : toRequestIdInSession(tag, readSessionStartMs(key, row));
     }
 
     /**
@@ -65,7 +65,7 @@ final class SessionTable {
      * Otherwise the session would be the next one to be evicted, because the lowest id is evicted first, and a retry
      * would be applied again.
      */
-    Request.Tag registerIdempotencyKey(Shard shard, Request.Tag tag) {
+    Request.Tag registerIdempotencyKey(ShardMetadata shard, Request.Tag tag) {
         long clientLagMs = shard.sessionFloorMs - tag.sentMs();
         long sessionMs = clientLagMs < 0
                 ? tag.sentMs()
@@ -73,16 +73,16 @@ final class SessionTable {
         byte[] key = SessionId.of(shard.id, tag).rowKey();
         rows.startRow().varint(sessionMs);
         table.put(key, rows.finishRow(key));
-        return toSessionTag(tag, sessionMs);
+        return toRequestIdInSession(tag, sessionMs);
     }
 
-    private static Request.Tag toSessionTag(Request.Tag named, long sessionMs) {
+    private static Request.Tag toRequestIdInSession(Request.Tag named, long sessionMs) {
         return new Request.Tag(sessionMs, named.sessionRandom(), named.what() + 1, 0);
     }
 
     /** Returns the session to which a request id belongs, or null if the shard has no such session. */
     @Nullable
-    Session find(Shard shard, Request.Tag tag) {
+    Session find(ShardMetadata shard, Request.Tag tag) {
         SessionId id = SessionId.of(shard.id, tag);
         Session session = cache.get(id);
         if (session != null || shard.sessionCount == 0) {
@@ -97,15 +97,15 @@ final class SessionTable {
      * Returns whether the session id is at or below the highest id that the shard has evicted. Such a session may have
      * been evicted, so its new writes cannot be distinguished from retries.
      */
-    static boolean isExpired(Shard shard, Request.Tag tag) {
-        return SessionId.of(shard.id, tag).isAtOrBelow(shard.sessionFloorMs, shard.sessionFloorRandom);
+    static boolean mayHaveBeenEvicted(ShardMetadata shard, Request.Tag tag) {
+        return SessionId.of(shard.id, tag).isAtOrBelowEvictionFloor(shard.sessionFloorMs, shard.sessionFloorRandom);
     }
 
     /**
      * Creates the session of a client that has not written to this shard before. The shard must have capacity for
      * another session.
      */
-    Session open(Shard shard, Request.Tag tag) {
+    Session createSession(ShardMetadata shard, Request.Tag tag) {
         shard.sessionCount++;
         Session session = addToCache(new Session(SessionId.of(shard.id, tag)));
         save(session);
@@ -119,7 +119,7 @@ final class SessionTable {
      *     caller records each as a numbered change for a migration, so a missing row must not be listed: releases
      *     without idempotency keys must arrive at the same numbers.
      */
-    List<SessionId> evictIfFull(Shard shard) {
+    List<SessionId> evictIfFull(ShardMetadata shard) {
         if (shard.sessionCount < maxPerShard) {
             return List.of();
         }
@@ -131,18 +131,18 @@ final class SessionTable {
         SessionId id = SessionId.fromRowKey(lowest[0]);
         Invariant.check(id.shardId() == shard.id, "a full shard has sessions", id.shardId(), shard.id);
         table.delete(lowest[0]);
-        boolean hadIdempotencyKey = table.delete(id.idempotencyRowId().rowKey());
+        boolean hadIdempotencyKey = table.delete(id.idempotencyKeyRowId().rowKey());
         Session evicted = cache.remove(id);
         if (evicted != null) {
             cachedResultCount -= evicted.size();
             dirty.remove(evicted);
         }
         shard.sessionCount--;
-        if (!id.isAtOrBelow(shard.sessionFloorMs, shard.sessionFloorRandom)) {
+        if (!id.isAtOrBelowEvictionFloor(shard.sessionFloorMs, shard.sessionFloorRandom)) {
             shard.sessionFloorMs = id.sessionMs();
             shard.sessionFloorRandom = id.sessionRandom();
         }
-        return hadIdempotencyKey ? List.of(id, id.idempotencyRowId()) : List.of(id);
+        return hadIdempotencyKey ? List.of(id, id.idempotencyKeyRowId()) : List.of(id);
     }
 
     /** Caches the result of a write that was just executed, and marks its session as modified. */
@@ -184,7 +184,7 @@ final class SessionTable {
      * Discards the cached sessions of one shard. Called before the shard's rows are received from another group or
      * deleted.
      */
-    void clearCache(Shard shard) {
+    void clearCache(ShardMetadata shard) {
         dirty.removeIf(session -> session.id.shardId() == shard.id);
         cache.values().removeIf(session -> {
             boolean inShard = session.id.shardId() == shard.id;
@@ -204,7 +204,7 @@ final class SessionTable {
     }
 
     private void save(Session session) {
-        session.write(rows.startRow());
+        session.writeTo(rows.startRow());
         byte[] key = session.id.rowKey();
         table.put(key, rows.finishRow(key));
     }
@@ -219,7 +219,7 @@ final class SessionTable {
 
     private Session readSession(SessionId id, byte[] key, byte[] row) {
         try {
-            return Session.read(id, rows.openReader(key, row));
+            return Session.readFrom(id, rows.openReader(key, row));
         } catch (ProtocolException e) {
             throw new IllegalStateException("cannot decode a session row: " + e.getMessage(), e);
         }

@@ -15,7 +15,7 @@ public final class ShardClocks {
      */
     private static final long TIMESTAMP_INTERVAL_MS = 5000;
 
-    private final ShardTable shards;
+    private final ShardMetadataTable shards;
     private final KeyTable keys;
     private final long term;
     private final long nowMs;
@@ -25,7 +25,7 @@ public final class ShardClocks {
      *
      * @param term the term of the last applied entry
      */
-    ShardClocks(ShardTable shards, KeyTable keys, long term, long nowMs) {
+    ShardClocks(ShardMetadataTable shards, KeyTable keys, long term, long nowMs) {
         this.shards = shards;
         this.keys = keys;
         this.term = term;
@@ -37,9 +37,9 @@ public final class ShardClocks {
      * term may call this method (HAZARDS T2).
      */
     public long issueTimestamp(int shardId) {
-        Shard shard = shards.find(shardId);
+        ShardMetadata shard = shards.getOrDefault(shardId);
         shard.timestampTerm = term;
-        return Math.max(1, shard.estimateTimeMs(nowMs));
+        return Math.max(1, shard.estimateShardClockMs(nowMs));
     }
 
     /**
@@ -52,7 +52,7 @@ public final class ShardClocks {
 
     /** Returns whether the shard has ever applied a timestamp or has keys with a TTL. */
     public boolean hasUsedTimestampsOrTtls(int shardId) {
-        return shards.find(shardId).hasUsedTimestampsOrTtls();
+        return shards.getOrDefault(shardId).hasUsedTimestampsOrTtls();
     }
 
     /**
@@ -60,11 +60,11 @@ public final class ShardClocks {
      * advanced yet.
      */
     public boolean isKeyExpiryOverdue(int shardId, byte[] key) {
-        Shard shard = shards.find(shardId);
-        long timeMs = shard.estimateTimeMs(nowMs);
+        ShardMetadata shard = shards.getOrDefault(shardId);
+        long timeMs = shard.estimateShardClockMs(nowMs);
         return shard.nextExpiryMs <= timeMs
                 && shard.isServed()
-                && KvRowCodec.expiryMs(keys.read(shard, Shard.rowKey(shardId, key))) <= timeMs;
+                && KvRowCodec.expiryMs(keys.read(shard, ShardMetadata.rowKey(shardId, key))) <= timeMs;
     }
 
     /**
@@ -72,14 +72,14 @@ public final class ShardClocks {
      * valid TTL if the key is missing or has no TTL.
      */
     public long remainingTtlMs(int shardId, byte[] key) {
-        Shard shard = shards.find(shardId);
-        return KvRowCodec.expiryMs(keys.read(shard, Shard.rowKey(shardId, key))) - shard.timeMs;
+        ShardMetadata shard = shards.getOrDefault(shardId);
+        return KvRowCodec.expiryMs(keys.read(shard, ShardMetadata.rowKey(shardId, key))) - shard.timeMs;
     }
 
     /** Returns the ids of the shards whose clock must be advanced now by a tick command. */
-    public List<Integer> shardsDueForTick() {
+    public List<Integer> shardsDueForClockTick() {
         List<Integer> due = new ArrayList<>();
-        for (Shard shard : shards.shardsWithExpiringKeys()) {
+        for (ShardMetadata shard : shards.shardsWithExpiringKeys()) {
             if (tickDueMs(shard) <= nowMs) {
                 due.add(shard.id);
             }
@@ -93,7 +93,7 @@ public final class ShardClocks {
      */
     public long nextTickMs() {
         long nextMs = Long.MAX_VALUE;
-        for (Shard shard : shards.shardsWithExpiringKeys()) {
+        for (ShardMetadata shard : shards.shardsWithExpiringKeys()) {
             nextMs = Math.min(nextMs, tickDueMs(shard));
         }
         return nextMs;
@@ -103,7 +103,7 @@ public final class ShardClocks {
      * Returns the time on the node's clock at which the shard's next clock tick command is due. Periodic ticks are
      * aligned across shards, so that they share one disk write.
      */
-    private static long tickDueMs(Shard shard) {
+    private static long tickDueMs(ShardMetadata shard) {
         long lastTimestampMs = shard.timeMs - shard.clockOffsetMs;
         return Math.min(
                 shard.nextExpiryMs - shard.clockOffsetMs,

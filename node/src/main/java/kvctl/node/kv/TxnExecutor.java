@@ -20,7 +20,7 @@ final class TxnExecutor {
     private static final byte[] EMPTY = new byte[0];
 
     private final KeyTable keys;
-    private final Shard shard;
+    private final ShardMetadata shard;
     private final long index;
     private final Map<ByteBuffer, BufferedKey> accessedKeys = new LinkedHashMap<>();
     private final List<Txn.Write> messages = new ArrayList<>();
@@ -55,7 +55,7 @@ final class TxnExecutor {
      *
      * @param index the log index of the transaction's entry
      */
-    TxnExecutor(KeyTable keys, Shard shard, long index) {
+    TxnExecutor(KeyTable keys, ShardMetadata shard, long index) {
         this.keys = keys;
         this.shard = shard;
         this.index = index;
@@ -66,7 +66,7 @@ final class TxnExecutor {
             Txn.Condition condition = txn.conditions().get(i);
             BufferedKey key = loadKey(condition.key());
             if (!conditionHolds(condition, key)) {
-                return CachedWriteResult.conditionFailed(i, shard.versionOf(key.oldRow), shard.version, index);
+                return CachedWriteResult.conditionFailed(i, shard.keyVersionOf(key.oldRow), shard.version, index);
             } else if (accessedBytes > Limits.MAX_TXN_ACCESSED_BYTES) {
                 return rejectionResult(CachedWriteResult.TXN_TOO_LARGE);
             }
@@ -87,12 +87,12 @@ final class TxnExecutor {
      */
     private long committedVersion(Txn txn) {
         BufferedKey key = shard.isUpgraded && txn.isTtlUpdate() ? loadKey(txn.firstKey()) : null;
-        return key != null && key.oldRow != null && !key.isChanged() ? shard.versionOf(key.oldRow) : shard.version;
+        return key != null && key.oldRow != null && !key.isChanged() ? shard.keyVersionOf(key.oldRow) : shard.version;
     }
 
     private BufferedKey loadKey(byte[] plainKey) {
         return accessedKeys.computeIfAbsent(ByteBuffer.wrap(plainKey), ignored -> {
-            byte[] rowKey = Shard.rowKey(shard.id, plainKey);
+            byte[] rowKey = ShardMetadata.rowKey(shard.id, plainKey);
             BufferedKey key = new BufferedKey(rowKey, keys.readForUpdate(shard, rowKey));
             accessedBytes += key.value == null ? 0 : key.value.length;
             return key;
@@ -102,8 +102,8 @@ final class TxnExecutor {
     private boolean conditionHolds(Txn.Condition condition, BufferedKey key) {
         long ttlMs = key.expiryMs == KvRowCodec.NO_EXPIRY ? Long.MAX_VALUE : key.expiryMs - shard.timeMs;
         return switch (condition.test()) {
-            case VERSION_IS -> shard.versionOf(key.oldRow) == condition.number();
-            case VERSION_IS_NOT -> shard.versionOf(key.oldRow) != condition.number();
+            case VERSION_IS -> shard.keyVersionOf(key.oldRow) == condition.number();
+            case VERSION_IS_NOT -> shard.keyVersionOf(key.oldRow) != condition.number();
             case VALUE_IS -> Arrays.equals(key.value, condition.value());
             case VALUE_IS_NOT -> !Arrays.equals(key.value, condition.value());
             case TTL_BELOW -> key.value != null && ttlMs < condition.number();
@@ -129,7 +129,7 @@ final class TxnExecutor {
                         key,
                         write.value(),
                         write.number() == Txn.KEEP_TTL ? key.expiryMs : shard.expiryForTtl(write.number()));
-            case APPEND -> append(key, write.value());
+            case APPEND -> appendToValue(key, write.value());
             case DELETE -> setValue(key, null, KvRowCodec.NO_EXPIRY);
             case INCR -> increment(key, write.number());
             case EXPIRE -> setExpiry(key, shard.expiryForTtl(write.number()));
@@ -149,7 +149,7 @@ final class TxnExecutor {
         return key.value == null || key.expiryMs == expiryMs ? null : setValue(key, key.value, expiryMs);
     }
 
-    private CachedWriteResult append(BufferedKey key, byte[] suffix) {
+    private CachedWriteResult appendToValue(BufferedKey key, byte[] suffix) {
         byte[] oldValue = key.value == null ? EMPTY : key.value;
         int length = oldValue.length + suffix.length;
         if (length > Limits.MAX_VALUE_BYTES) {
@@ -186,11 +186,11 @@ final class TxnExecutor {
             if (key.value == null) {
                 keys.delete(shard, key.rowKey, key.oldRow);
             } else {
-                keys.replace(shard, key.rowKey, key.oldRow, key.value, key.expiryMs);
+                keys.replaceValue(shard, key.rowKey, key.oldRow, key.value, key.expiryMs);
             }
         }
         for (Txn.Write message : messages) {
-            keys.publishEvent(
+            keys.publishWatchEvent(
                     shard, new KeyEvent(KeyEvent.Kind.MESSAGE, message.key(), message.value(), shard.version));
         }
     }

@@ -41,7 +41,7 @@ public final class WatchEventBuffer {
         }
 
         KeyEvent toKeyEvent() {
-            byte[] key = Arrays.copyOfRange(rowKey, Shard.PREFIX_BYTES, rowKey.length);
+            byte[] key = Arrays.copyOfRange(rowKey, ShardMetadata.PREFIX_BYTES, rowKey.length);
             return new KeyEvent(kind, key, Arrays.copyOfRange(row, valueOffset, row.length), version);
         }
     }
@@ -66,7 +66,7 @@ public final class WatchEventBuffer {
      * Records an event, and evicts the node's oldest events if the buffer is over capacity. The newest event is always
      * retained, however large it is.
      */
-    void add(Shard shard, KeyEvent.Kind kind, byte[] rowKey, byte[] row, int valueOffset, long version) {
+    void add(ShardMetadata shard, KeyEvent.Kind kind, byte[] rowKey, byte[] row, int valueOffset, long version) {
         BufferedEvent buffered = new BufferedEvent(shard.events, kind, rowKey, row, valueOffset, version);
         shard.events.buffered.add(buffered);
         shard.events.lastVersion = version;
@@ -79,7 +79,7 @@ public final class WatchEventBuffer {
         }
     }
 
-    void markWatched() {
+    void enableLargerCapacity() {
         isWatched = true;
     }
 
@@ -101,7 +101,7 @@ public final class WatchEventBuffer {
             lastVersion = version;
         }
 
-        long completeAfterVersion() {
+        long historyStartVersion() {
             return completeAfter;
         }
 
@@ -133,7 +133,7 @@ public final class WatchEventBuffer {
                     break;
                 }
                 upTo = each.version;
-                if (watch.scope().covers(watch.watched(), each.kind, each.rowKey, Shard.PREFIX_BYTES)) {
+                if (watch.scope().covers(watch.watched(), each.kind, each.rowKey, ShardMetadata.PREFIX_BYTES)) {
                     events.add(each.toKeyEvent());
                     pageBytes += each.sizeBytes();
                 }
@@ -145,7 +145,7 @@ public final class WatchEventBuffer {
          * Returns the newest events that fit into {@code maxBytes}, to be sent to the group to which the shard
          * migrates.
          */
-        RecentEventBatch recentEventBatch(int maxBytes) {
+        RecentEventBatch eventsForMigration(int maxBytes) {
             ArrayDeque<BufferedEvent> tail = newestEvents(completeAfter, maxBytes);
             // If older events were cut off to fit the size limit, some events of the oldest remaining version may be
             // missing, so that version is left out.

@@ -49,9 +49,9 @@ final class WriteFingerprints {
     }
 
     /** Returns whether the command can be a retry of the one that produced the stored result. */
-    static boolean isRetry(DeduplicatedCommand command, CachedWriteResult cached) {
+    static boolean matchesCachedWrite(DeduplicatedCommand command, CachedWriteResult cached) {
         return cached.fingerprint() == NONE
-                ? isConsistentWithResult(command, cached)
+                ? couldHaveProducedResult(command, cached)
                 : cached.fingerprint() == of(command);
     }
 
@@ -59,7 +59,7 @@ final class WriteFingerprints {
      * Returns whether the command could have produced a result that has no fingerprint. Only the kind of command and,
      * for a put, the value size can be compared.
      */
-    private static boolean isConsistentWithResult(DeduplicatedCommand command, CachedWriteResult result) {
+    private static boolean couldHaveProducedResult(DeduplicatedCommand command, CachedWriteResult result) {
         Request.Write write = command instanceof WriteCommand wrapped ? wrapped.write() : null;
         boolean isTxn = command instanceof TxnCommand;
         return switch (result.kind()) {

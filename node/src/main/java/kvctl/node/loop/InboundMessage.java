@@ -26,7 +26,8 @@ public record InboundMessage(
     boolean belongsInLogQueue() {
         return controlMessage == null
                 ? requiresOrderedDelivery(message)
-                : controlMessage instanceof ControlMessage.Piece || controlMessage instanceof ControlMessage.MapNews;
+                : controlMessage instanceof ControlMessage.ShardChunkResponse
+                        || controlMessage instanceof ControlMessage.ShardMapUpdate;
     }
 
     /**

@@ -42,11 +42,11 @@ public final class NodeEventLog implements Outbox {
         if (message instanceof Message.AppendEntries || message instanceof Message.AppendEntriesReply) {
             return; // Fast path: almost all messages are AppendEntries requests or replies.
         }
-        observeMessage(message);
+        flagIfVoteMessage(message);
         if (message instanceof Message.RequestVoteReply reply) {
-            recordVote(groupId, to, reply.voteGranted(), reply.term());
+            recordVoteDecision(groupId, to, reply.voteGranted(), reply.term());
         } else if (message instanceof Message.PreVoteReply reply && !reply.voteGranted()) {
-            recordVote(groupId, to, false, reply.term());
+            recordVoteDecision(groupId, to, false, reply.term());
         } else if (message instanceof Message.TimeoutNow) {
             add("hands-over", groupId, message.term(), to, 0, "");
         }
@@ -56,7 +56,7 @@ public final class NodeEventLog implements Outbox {
      * Records a granted or denied vote. Consecutive denials for the same candidate are recorded once, because a
      * candidate that gets no vote keeps retrying.
      */
-    private void recordVote(int groupId, int to, boolean granted, long term) {
+    private void recordVoteDecision(int groupId, int to, boolean granted, long term) {
         NodeSight.Event last = events.peekLast();
         boolean isRepeat = last != null
                 && !granted
@@ -73,7 +73,7 @@ public final class NodeEventLog implements Outbox {
      *
      * @param nowMs the current time on the replica clock
      */
-    public void recordStateChange(RaftStatus before, RaftStatus current, long nowMs) {
+    public void recordElectionEvents(RaftStatus before, RaftStatus current, long nowMs) {
         int self = current.nodeId();
         boolean isNewTerm = current.currentTerm() > before.currentTerm();
         boolean wasLeader = before.role() == RaftStatus.Role.LEADER;
@@ -102,10 +102,10 @@ public final class NodeEventLog implements Outbox {
     }
 
     /**
-     * Sets the flag that {@link #getAndClearVoteActivity} returns, if this incoming or outgoing message is a vote
+     * Sets the flag that {@link #getAndClearVoteMessageFlag} returns, if this incoming or outgoing message is a vote
      * request or a vote reply.
      */
-    void observeMessage(Message message) {
+    void flagIfVoteMessage(Message message) {
         hasVoteActivity |= message instanceof Message.PreVote
                 || message instanceof Message.PreVoteReply
                 || message instanceof Message.RequestVote
@@ -116,7 +116,7 @@ public final class NodeEventLog implements Outbox {
      * Returns whether any vote messages were seen since the last call, and clears the flag. Replica states are
      * especially likely to have changed in that case.
      */
-    boolean getAndClearVoteActivity() {
+    boolean getAndClearVoteMessageFlag() {
         boolean result = hasVoteActivity;
         hasVoteActivity = false;
         return result;
@@ -127,16 +127,16 @@ public final class NodeEventLog implements Outbox {
      * specification.
      */
     public void recordFaultChanges(Collection<String> before, Collection<String> current) {
-        List<String> ids = current.stream().map(NodeEventLog::faultId).toList();
+        List<String> ids = current.stream().map(NodeEventLog::parseFaultId).toList();
         current.stream().filter(fault -> !before.contains(fault)).forEach(fault -> add("fault", 0, 0, 0, 0, fault));
         // A fault that was replaced under the same id, such as a clock slowdown with a new factor, does not count as
         // healed.
         before.stream()
-                .filter(fault -> !ids.contains(faultId(fault)))
+                .filter(fault -> !ids.contains(parseFaultId(fault)))
                 .forEach(fault -> add("healed", 0, 0, 0, 0, fault));
     }
 
-    private static String faultId(String fault) {
+    private static String parseFaultId(String fault) {
         return fault.split(" ", 2)[0];
     }
 

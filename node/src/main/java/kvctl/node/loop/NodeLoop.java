@@ -8,7 +8,7 @@ import java.util.function.Consumer;
 import kvctl.node.control.ControlMessage;
 import kvctl.node.core.NodeCore;
 import kvctl.node.core.PendingRequest;
-import kvctl.node.core.ReplicaClock;
+import kvctl.node.core.RaftTimerClock;
 import kvctl.node.fault.FaultRegistry;
 import kvctl.protocol.NodeSight;
 import kvctl.protocol.Request;
@@ -61,9 +61,9 @@ public final class NodeLoop {
     private long lastIterationMs;
     private long announceAtMs = Long.MAX_VALUE;
     private long lastMaintenanceMs = Long.MIN_VALUE / 2;
-    private final long phaseMs = RealClock.nowMs();
+    private final long phaseMs = MonotonicClock.nowMs();
     private final FaultRegistry faults;
-    private final ReplicaClock clock;
+    private final RaftTimerClock clock;
     private volatile boolean stopping;
 
     /**
@@ -94,10 +94,14 @@ public final class NodeLoop {
         this.outputs = outputs;
         this.faults = faults;
         this.stateLogger = new StateChangeLogger(
-                core, storage.usage().storageMedium(), faults::activeFaultDescriptions, outputs.metrics(), eventLog);
+                core,
+                storage.diskUsage().storageMedium(),
+                faults::activeFaultDescriptions,
+                outputs.metrics(),
+                eventLog);
         core.setMessageObserver(eventLog);
         this.tracer = new RequestTracer(core);
-        this.clock = new ReplicaClock(RealClock.nowMs(), System.currentTimeMillis(), faults::applyClockSkew);
+        this.clock = new RaftTimerClock(MonotonicClock.nowMs(), System.currentTimeMillis(), faults::toSkewedTimeMs);
         this.fatalErrorHandler = fatalErrorHandler;
         this.thread = new Thread(this::run);
     }
@@ -129,8 +133,8 @@ public final class NodeLoop {
     private void run() {
         try {
             // Record the initial replica states, or an election in the first iteration would not be logged as a change.
-            stateLogger.logChanges(clock.advanceAndGetMs(RealClock.nowMs(), 0));
-            lastIterationMs = RealClock.nowMs();
+            stateLogger.logChanges(clock.advanceAndGetMs(MonotonicClock.nowMs(), 0));
+            lastIterationMs = MonotonicClock.nowMs();
             while (!stopping) {
                 runIteration();
             }
@@ -143,14 +147,14 @@ public final class NodeLoop {
     }
 
     private void runIteration() {
-        long before = clock.advanceAndGetMs(RealClock.nowMs(), 0);
+        long before = clock.advanceAndGetMs(MonotonicClock.nowMs(), 0);
         announceAtMs = core.hasUnannouncedCommits()
                 ? Math.min(announceAtMs, before + COMMIT_ANNOUNCE_DELAY_MS)
                 : Long.MAX_VALUE;
         long dueMs = Math.min(core.nextDeadlineMs(), announceAtMs);
         long wakeMs = Math.min(
-                alignToTimerGrid(core.nextCoarseDeadlineMs()),
-                dueMs < core.nextCoarseDeadlineMs() ? dueMs : Long.MAX_VALUE);
+                alignToTimerGrid(core.nextLowPrecisionTimerMs()),
+                dueMs < core.nextLowPrecisionTimerMs() ? dueMs : Long.MAX_VALUE);
         long sleepMs = dueMs <= before ? 0 : Math.min(wakeMs - before, MAX_SLEEP_MS);
         if (sleepMs > 0) {
             inbox.await(sleepMs);
@@ -158,20 +162,20 @@ public final class NodeLoop {
         inbox.drain(messages, requests, Inbox.MAX_BATCH_REQUESTS, Inbox.MAX_BATCH_BYTES);
         // Read the clock only after draining the inbox. The process may have been paused before the drain, and must not
         // serve the new requests with a time from before the pause (HAZARDS C7).
-        long realMs = RealClock.nowMs();
+        long realMs = MonotonicClock.nowMs();
         long now = clock.advanceAndGetMs(realMs, sleepMs);
         long lateMs = realMs - lastIterationMs - Math.max(0, sleepMs);
         lastIterationMs = realMs;
-        if (lateMs > ReplicaClock.MAX_STEP_MS) {
-            outputs.metrics().loopStalls().add(TimeUnit.MILLISECONDS.toNanos(lateMs));
+        if (lateMs > RaftTimerClock.MAX_STEP_MS) {
+            outputs.metrics().loopStallHistogram().add(TimeUnit.MILLISECONDS.toNanos(lateMs));
         }
         clock.checkWallClockDrift(realMs, System.currentTimeMillis());
-        long skippedMs = clock.takeSkippedMs();
+        long skippedMs = clock.getAndResetSkippedMs();
         if (skippedMs > 0) {
-            core.reportSkippedTime(skippedMs);
+            core.reportProcessPauseTime(skippedMs);
         }
         messages.forEach(inbound -> handleMessage(inbound, now));
-        tracer.onPhaseCompleted(RequestTracer.Phase.RECEIVED);
+        tracer.onPhaseCompleted(RequestTracer.LoopPhase.RECEIVED);
         requests.forEach(pending -> handleRequest(pending, realMs, now));
         messages.clear();
         requests.clear();
@@ -181,15 +185,15 @@ public final class NodeLoop {
         }
         core.beginIteration(now);
         outputs.flushMessages().run();
-        tracer.onPhaseCompleted(RequestTracer.Phase.SENT);
+        tracer.onPhaseCompleted(RequestTracer.LoopPhase.SENT);
         persistUnsavedState();
-        tracer.onPhaseCompleted(RequestTracer.Phase.SAVED);
-        core.finishIteration(clock.advanceAndGetMs(RealClock.nowMs(), 0));
-        tracer.onPhaseCompleted(RequestTracer.Phase.APPLIED);
+        tracer.onPhaseCompleted(RequestTracer.LoopPhase.SAVED);
+        core.finishIteration(clock.advanceAndGetMs(MonotonicClock.nowMs(), 0));
+        tracer.onPhaseCompleted(RequestTracer.LoopPhase.APPLIED);
         outputs.flushMessages().run();
-        tracer.onPhaseCompleted(RequestTracer.Phase.RESPONDED);
+        tracer.onPhaseCompleted(RequestTracer.LoopPhase.RESPONDED);
         outputs.flushResponses().run();
-        if (eventLog.getAndClearVoteActivity() || realMs - lastStatePollMs >= STATE_POLL_INTERVAL_MS) {
+        if (eventLog.getAndClearVoteMessageFlag() || realMs - lastStatePollMs >= STATE_POLL_INTERVAL_MS) {
             // The poll interval is measured in real time, because an injected clock slowdown must not delay updates for
             // diagnostics clients.
             lastStatePollMs = realMs;
@@ -208,9 +212,9 @@ public final class NodeLoop {
             if (inbound.message() instanceof Message.InstallSnapshot chunk && chunk.done()) {
                 outputs.metrics().recordEvent(NodeMetrics.CountedEvent.SNAPSHOT_RECEIVED);
             }
-            eventLog.observeMessage(inbound.message());
+            eventLog.flagIfVoteMessage(inbound.message());
             core.receive(inbound.groupId(), inbound.from(), inbound.message(), nowMs);
-        } else if (inbound.controlMessage() instanceof ControlMessage.Probe probe) {
+        } else if (inbound.controlMessage() instanceof ControlMessage.LinkProbe probe) {
             faults.recordProbeArrival(inbound.from(), probe.number());
         } else {
             core.receive(inbound.from(), inbound.controlMessage(), nowMs);
@@ -227,7 +231,7 @@ public final class NodeLoop {
         } else if (pending.request() instanceof Request.GetWay query) {
             pending.respond(new Response.WayReply(tracer.findTrace(query.wayId())));
         } else if (pending.traceId() != 0) {
-            tracer.handleRequest(pending, realMs, nowMs);
+            tracer.submitAndTrace(pending, realMs, nowMs);
         } else {
             core.handleRequest(pending, realMs, nowMs);
         }
@@ -242,7 +246,7 @@ public final class NodeLoop {
         if (core.hasUnsavedState()) {
             long beforeNs = System.nanoTime();
             core.persistState();
-            outputs.metrics().commitLatency().add(System.nanoTime() - beforeNs);
+            outputs.metrics().storageCommitLatency().add(System.nanoTime() - beforeNs);
         }
     }
 
@@ -256,9 +260,9 @@ public final class NodeLoop {
     }
 
     private void shutDownGracefully() {
-        List<Integer> transferring = core.transferLeaderships(clock.advanceAndGetMs(RealClock.nowMs(), 0));
-        long deadlineMs = RealClock.nowMs() + LEADERSHIP_TRANSFER_TIMEOUT_MS;
-        while (RealClock.nowMs() < deadlineMs && transferring.stream().anyMatch(core::isLeader)) {
+        List<Integer> transferring = core.transferLeaderships(clock.advanceAndGetMs(MonotonicClock.nowMs(), 0));
+        long deadlineMs = MonotonicClock.nowMs() + LEADERSHIP_TRANSFER_TIMEOUT_MS;
+        while (MonotonicClock.nowMs() < deadlineMs && transferring.stream().anyMatch(core::isLeader)) {
             runIteration();
         }
         core.stop();

@@ -152,12 +152,12 @@ public final class NodeMetrics {
      * Returns the histogram of event loop stalls, such as those caused by a paused process, garbage collection or a
      * slow disk.
      */
-    public LatencyHistogram loopStalls() {
+    public LatencyHistogram loopStallHistogram() {
         return loopStalls;
     }
 
     /** Returns the histogram of storage commit latencies. Each commit is one disk flush for all groups. */
-    public LatencyHistogram commitLatency() {
+    public LatencyHistogram storageCommitLatency() {
         return commitLatency;
     }
 }

@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class RequestTracer {
     /** The phases of an event-loop iteration. The tracer inspects the Raft state at the end of each phase. */
-    enum Phase {
+    enum LoopPhase {
         /** The phase that ends when the messages from other nodes have been processed. */
         RECEIVED,
         /** The phase that ends when the Raft messages that need not wait for the disk write have been sent. */
@@ -50,10 +50,10 @@ final class RequestTracer {
     }
 
     /** Passes the request to the node core and starts tracing it, unless it is a write that is rejected immediately. */
-    void handleRequest(PendingRequest pending, long realMs, long nowMs) {
+    void submitAndTrace(PendingRequest pending, long realMs, long nowMs) {
         Request request = pending.request();
         boolean isWrite = request instanceof Request.Write;
-        TracedRequest traced = new TracedRequest(pending, core.groupOf(request.key()));
+        TracedRequest traced = new TracedRequest(pending, core.groupIdForKey(request.key()));
         traced.addStep("taken", 0, System.nanoTime());
         core.handleRequest(pending.withSink(traced), realMs, nowMs);
         if (traced.sink == null && isWrite || !core.localGroupIds().contains(traced.groupId)) {
@@ -62,18 +62,18 @@ final class RequestTracer {
         if (retained.size() == MAX_RETAINED_TRACES) {
             active.remove(retained.remove());
         }
-        RaftStatus status = core.status(traced.groupId);
+        RaftStatus status = core.raftStatus(traced.groupId);
         traced.index = isWrite ? status.lastLogIndex() : 0;
         traced.term = status.currentTerm();
         retained.add(traced);
         active.add(traced);
     }
 
-    void onPhaseCompleted(Phase phase) {
+    void onPhaseCompleted(LoopPhase phase) {
         if (!active.isEmpty()) {
             long nowNs = System.nanoTime();
             active.removeIf(each -> !core.localGroupIds().contains(each.groupId)
-                    || each.recordProgress(phase, core.status(each.groupId), nowNs));
+                    || each.recordProgress(phase, core.raftStatus(each.groupId), nowNs));
         }
     }
 
@@ -143,14 +143,14 @@ final class RequestTracer {
          * Records the processing steps that the traced request completed in this event-loop phase, and returns true
          * once the trace is finished.
          */
-        boolean recordProgress(Phase phase, RaftStatus status, long nowNs) {
+        boolean recordProgress(LoopPhase phase, RaftStatus status, long nowNs) {
             boolean hasNewResponse = sink == null && !isResponseSent;
             boolean isLeader = status.role() == RaftStatus.Role.LEADER && status.currentTerm() == term;
             switch (phase) {
                 case RECEIVED -> {
                     lastReceiveNs = nowNs;
                     if (index != 0 && isLeader) {
-                        recordReplication(status, nowNs);
+                        recordReplicationSteps(status, nowNs);
                     }
                 }
                 case SENT -> {
@@ -167,7 +167,7 @@ final class RequestTracer {
                 }
                 case APPLIED -> {
                     if (hasNewResponse) {
-                        recordApply(status, nowNs);
+                        recordApplySteps(status, nowNs);
                     }
                 }
                 case RESPONDED -> {
@@ -181,8 +181,8 @@ final class RequestTracer {
             return false;
         }
 
-        private void recordReplication(RaftStatus status, long nowNs) {
-            for (RaftStatus.Peer peer : status.peers()) {
+        private void recordReplicationSteps(RaftStatus status, long nowNs) {
+            for (RaftStatus.FollowerStatus peer : status.peers()) {
                 if (peer.matchIndex() >= index) {
                     addStepOnce("has", peer.nodeId(), nowNs);
                 }
@@ -192,7 +192,7 @@ final class RequestTracer {
             }
         }
 
-        private void recordApply(RaftStatus status, long nowNs) {
+        private void recordApplySteps(RaftStatus status, long nowNs) {
             if (index == 0) {
                 if (hasStep("sent", 0) && lastReceiveNs != 0) {
                     addStep("confirmed", 0, lastReceiveNs);

@@ -7,7 +7,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
-import kvctl.node.control.DiskWatermarks;
+import kvctl.node.control.DiskSpaceTracker;
 import kvctl.node.core.NodeCore;
 import kvctl.protocol.ShardMap;
 import kvctl.raft.RaftStatus;
@@ -28,7 +28,7 @@ final class StateChangeLogger {
     private final NodeMetrics metrics;
     private final NodeEventLog eventLog;
     private final Map<Integer, RaftStatus> lastStatuses = new TreeMap<>();
-    private DiskWatermarks.Level lastDiskLevel = DiskWatermarks.Level.ENOUGH;
+    private DiskSpaceTracker.Level lastDiskLevel = DiskSpaceTracker.Level.ENOUGH;
     private List<String> lastFaults = List.of();
     private ShardMap lastMap;
 
@@ -63,11 +63,11 @@ final class StateChangeLogger {
     boolean logChanges(long nowMs) {
         boolean leadersChanged = false;
         for (int groupId : core.localGroupIds()) {
-            RaftStatus current = core.status(groupId);
+            RaftStatus current = core.raftStatus(groupId);
             RaftStatus before = lastStatuses.put(groupId, current);
             if (before != null) {
                 leadersChanged |= logReplicaChanges(core.groupName(groupId), before, current);
-                eventLog.recordStateChange(before, current, nowMs);
+                eventLog.recordElectionEvents(before, current, nowMs);
             } else {
                 logReplicaStart(core.groupName(groupId), current);
             }
@@ -151,7 +151,7 @@ final class StateChangeLogger {
     }
 
     private void logDiskAndFaultChanges() {
-        DiskWatermarks.Level diskLevel = core.freeSpaceLevel();
+        DiskSpaceTracker.Level diskLevel = core.freeSpaceLevel();
         if (diskLevel != lastDiskLevel) {
             lastDiskLevel = diskLevel;
             LOG.warn(

@@ -3,7 +3,7 @@ package kvctl.node.migration;
 import java.util.Set;
 import java.util.function.Supplier;
 import kvctl.node.control.ControlMessage;
-import kvctl.node.control.ControlSender;
+import kvctl.node.control.ControlMessageSender;
 import kvctl.node.controller.Controller;
 import kvctl.node.controller.DesiredMembership;
 import kvctl.node.controller.ReplicaAssignment;
@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * Changes the Raft membership of the groups that this node leads, one step at a time ({@link Members#nextStepToward}),
  * until it matches the desired membership. The next step depends only on the desired membership and the group's own
  * log, so a new leader can take over at any time. The controller is notified when a change is complete
- * ({@link ControlMessage.Placed}), and only then are the removed replicas deleted.
+ * ({@link ControlMessage.MembershipChangeReport}), and only then are the removed replicas deleted.
  *
  * <p>This class is confined to the node's event loop. It does not read the system clock or use random numbers.
  */
@@ -44,7 +44,7 @@ public final class MembershipReconciler {
     private final ShardMigrator.LocalReplicas localGroups;
     private final Supplier<ShardMap> map;
     private final Supplier<DesiredMembership> desired;
-    private final ControlSender sender;
+    private final ControlMessageSender sender;
     private final MigrationProposalTracker proposals;
     private long nextMs;
 
@@ -60,7 +60,7 @@ public final class MembershipReconciler {
             ShardMigrator.LocalReplicas localGroups,
             Supplier<ShardMap> map,
             Supplier<DesiredMembership> desired,
-            ControlSender sender) {
+            ControlMessageSender sender) {
         this.nodeId = nodeId;
         this.raft = raft;
         this.localGroups = localGroups;
@@ -99,14 +99,14 @@ public final class MembershipReconciler {
     }
 
     private void reconcileGroup(int groupId, ReplicaAssignment replicas, long nowMs) {
-        RaftStatus status = raft.status(groupId);
+        RaftStatus status = raft.replicaStatus(groupId);
         Members current = status.members();
         if (current.isJoint() || status.membersIndex() > status.commitIndex()) {
             return;
         }
         Members next = current.nextStepToward(replicas.members());
         if (next.equals(current)) {
-            broadcast(new ControlMessage.Placed(groupId, replicas.requestIndex(), nodeId));
+            sendToAllNodes(new ControlMessage.MembershipChangeReport(groupId, replicas.requestIndex(), nodeId));
             return;
         }
         Set<MembershipRisk> risks = raft.assessMembershipRisks(groupId, members -> next, nowMs);
@@ -119,14 +119,14 @@ public final class MembershipReconciler {
      * Sends a message for the controller to all nodes. While the controller is being moved, it may still run on nodes
      * that the shard map no longer lists for it.
      */
-    private void broadcast(ControlMessage message) {
+    private void sendToAllNodes(ControlMessage message) {
         for (ShardMap.Node to : map.get().nodes()) {
             if (to.nodeId() != nodeId) {
                 sender.send(to.nodeId(), message);
-            } else if (message instanceof ControlMessage.Placed placed) {
-                proposeToController(placed);
+            } else if (message instanceof ControlMessage.MembershipChangeReport placed) {
+                proposeChangeCompleted(placed);
             } else {
-                proposeToController((ControlMessage.Lost) message);
+                proposeNodeReadmission((ControlMessage.DiskLossReport) message);
             }
         }
     }
@@ -137,16 +137,16 @@ public final class MembershipReconciler {
      * Handles a membership message from another node, or a local report that this node has rejected a peer that lost
      * its disk.
      */
-    public void receive(int from, ControlMessage message, long nowMs) {
+    public void handleMessage(int from, ControlMessage message, long nowMs) {
         proposals.setCurrentTime(nowMs);
         if (from == nodeId) {
-            broadcast(message);
-        } else if (message instanceof ControlMessage.Placed placed) {
+            sendToAllNodes(message);
+        } else if (message instanceof ControlMessage.MembershipChangeReport placed) {
             forwardToController(from, placed.tellerId(), placed);
-            proposeToController(placed);
-        } else if (message instanceof ControlMessage.Lost lost) {
+            proposeChangeCompleted(placed);
+        } else if (message instanceof ControlMessage.DiskLossReport lost) {
             forwardToController(from, lost.tellerId(), lost);
-            proposeToController(lost);
+            proposeNodeReadmission(lost);
         }
     }
 
@@ -160,9 +160,13 @@ public final class MembershipReconciler {
         }
     }
 
-    private void proposeToController(ControlMessage.Placed placed) {
+    private void proposeChangeCompleted(ControlMessage.MembershipChangeReport placed) {
         ReplicaAssignment replicas = leadsController()
-                ? localGroups.controller().desiredMembership().assignments().get(placed.groupId())
+                ? localGroups
+                        .controllerStateMachine()
+                        .desiredMembership()
+                        .assignments()
+                        .get(placed.groupId())
                 : null;
         if (replicas != null && !replicas.isComplete() && replicas.requestIndex() == placed.since()) {
             proposeIfNotPending(
@@ -177,22 +181,28 @@ public final class MembershipReconciler {
      * only once the group's membership includes it, and by then it has everything that the group has committed (HAZARDS
      * D11). However, a second process that uses the identity of a running node must not be admitted.
      */
-    private void proposeToController(ControlMessage.Lost lost) {
+    private void proposeNodeReadmission(ControlMessage.DiskLossReport lost) {
         if (!leadsController()
                 || sender.isConnectedWithOtherIncarnation(lost.nodeId(), lost.incarnation())
                 || sender.findOutdatedNode(Hello.CHANGES_MEMBERS, true) != null) {
             return;
         }
-        Long known = localGroups.controller().desiredMembership().incarnations().get(lost.nodeId());
+        Long known = localGroups
+                .controllerStateMachine()
+                .desiredMembership()
+                .incarnations()
+                .get(lost.nodeId());
         boolean isKnownNode = map.get().nodes().stream().anyMatch(node -> node.nodeId() == lost.nodeId());
         if (isKnownNode && (known == null || known != lost.incarnation())) {
             proposeIfNotPending(
-                    lost.nodeId(), lost.incarnation(), Controller.encodeReadmitNode(lost.nodeId(), lost.incarnation()));
+                    lost.nodeId(),
+                    lost.incarnation(),
+                    Controller.encodeReadmitAfterDiskLoss(lost.nodeId(), lost.incarnation()));
         }
     }
 
     private boolean leadsController() {
-        return localGroups.controller() != null && raft.leaderId(ShardMap.CONTROLLER) == nodeId;
+        return localGroups.controllerStateMachine() != null && raft.leaderId(ShardMap.CONTROLLER) == nodeId;
     }
 
     /**
@@ -201,7 +211,7 @@ public final class MembershipReconciler {
      */
     private void proposeIfNotPending(int id, long changeId, byte[] command) {
         StepId step = new StepId(ShardMap.CONTROLLER, id, changeId);
-        if (proposals.tryStartAttempt(step)) {
+        if (proposals.tryStartStep(step)) {
             proposals.propose(step, command, () -> {});
         }
     }

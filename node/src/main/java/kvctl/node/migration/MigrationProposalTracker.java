@@ -70,7 +70,7 @@ final class MigrationProposalTracker {
      * Records an attempt to perform a migration step and returns true, unless the step was already attempted within the
      * retry delay.
      */
-    boolean tryStartAttempt(StepId step) {
+    boolean tryStartStep(StepId step) {
         Long untilMs = retryAtMs.get(step);
         if (untilMs != null && untilMs > nowMs) {
             return false;

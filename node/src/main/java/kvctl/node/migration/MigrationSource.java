@@ -5,7 +5,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.Supplier;
 import kvctl.node.control.ControlMessage;
-import kvctl.node.control.ControlSender;
+import kvctl.node.control.ControlMessageSender;
 import kvctl.node.kv.KvStateMachine;
 import kvctl.node.kv.ShardClocks;
 import kvctl.node.kv.ShardState;
@@ -25,7 +25,7 @@ final class MigrationSource {
     private final MultiRaft raft;
     private final SortedMap<Integer, KvStateMachine> machines;
     private final Supplier<ShardMap> map;
-    private final ControlSender sender;
+    private final ControlMessageSender sender;
     private final MigrationProposalTracker proposals;
     private final Map<StepId, CatchUpProgress> progress = new TreeMap<>();
 
@@ -58,7 +58,7 @@ final class MigrationSource {
             MultiRaft raft,
             SortedMap<Integer, KvStateMachine> machines,
             Supplier<ShardMap> map,
-            ControlSender sender,
+            ControlMessageSender sender,
             MigrationProposalTracker proposals) {
         this.nodeId = nodeId;
         this.raft = raft;
@@ -79,7 +79,7 @@ final class MigrationSource {
      *     it to its leader
      * @return the response if the requester is this node, or null if the response was sent over the network
      */
-    ControlMessage.@Nullable Piece handlePull(int from, ControlMessage.Pull pull) {
+    ControlMessage.@Nullable ShardChunkResponse handlePull(int from, ControlMessage.ShardChunkRequest pull) {
         KvStateMachine machine = machines.get(pull.fromGroupId());
         ShardChunk chunk = null;
         boolean frozen = false;
@@ -87,7 +87,7 @@ final class MigrationSource {
         if (machine != null) {
             ShardState state = machine.shardState(pull.shardId());
             frozen = state.status() == ShardState.Status.FROZEN && state.configNumber() == pull.number();
-            chunk = machine.readChunk(
+            chunk = machine.readMigrationChunk(
                     pull.shardId(),
                     pull.number(),
                     pull.cursor(),
@@ -98,8 +98,8 @@ final class MigrationSource {
                 forwardToLeader(leaderId, pull, chunk);
             }
         }
-        ControlMessage.Piece response =
-                new ControlMessage.Piece(pull.shardId(), pull.number(), pull.toGroupId(), leaderId, frozen, chunk);
+        ControlMessage.ShardChunkResponse response = new ControlMessage.ShardChunkResponse(
+                pull.shardId(), pull.number(), pull.toGroupId(), leaderId, frozen, chunk);
         if (pull.askerId() == nodeId) {
             return response;
         }
@@ -111,8 +111,8 @@ final class MigrationSource {
      * Forwards a pull request to the source group's leader if the leader may have to act on it. Only the leader can
      * start the copy and freeze the shard, and the requester may be unable to reach it.
      */
-    private void forwardToLeader(int leaderId, ControlMessage.Pull pull, ShardChunk chunk) {
-        if (chunkMakesNoProgress(chunk) || KvStateMachine.isCatchUpPhase(pull.cursor())) {
+    private void forwardToLeader(int leaderId, ControlMessage.ShardChunkRequest pull, ShardChunk chunk) {
+        if (chunkMakesNoProgress(chunk) || KvStateMachine.isMigrationInCatchUpPhase(pull.cursor())) {
             sender.send(leaderId, pull);
         }
     }
@@ -126,21 +126,21 @@ final class MigrationSource {
      * Proposes the next migration step (COPY or FREEZE) if one is due. Neither is proposed while migrations are paused,
      * because that could leave a shard that no group serves.
      */
-    private void proposeNextStep(ControlMessage.Pull pull, ShardState state, ShardChunk chunk) {
+    private void proposeNextStep(ControlMessage.ShardChunkRequest pull, ShardState state, ShardChunk chunk) {
         StepId step = new StepId(pull.fromGroupId(), pull.shardId(), pull.number());
         if (map.get().steering().paused()) {
             return;
         }
         if (state.status() == ShardState.Status.SERVING && state.configNumber() < pull.number()) {
-            if (proposals.tryStartAttempt(step)) {
+            if (proposals.tryStartStep(step)) {
                 proposals.propose(
                         step,
                         KvStateMachine.encodeCopyCommand(pull.shardId(), pull.number(), pull.toGroupId()),
                         () -> resendPullResponse(pull));
             }
         } else if (state.status() == ShardState.Status.COPYING && shouldFreeze(step, pull, chunk)) {
-            if (proposals.tryStartAttempt(step)) {
-                proposeTick(step);
+            if (proposals.tryStartStep(step)) {
+                proposeClockTick(step);
                 proposals.propose(
                         step,
                         KvStateMachine.encodeFreezeCommand(pull.shardId(), pull.number()),
@@ -153,9 +153,9 @@ final class MigrationSource {
      * Proposes a clock tick before the shard is frozen. A shard migrates with its last timestamp, so without the tick
      * its TTLs would be extended by the time since that timestamp.
      */
-    private void proposeTick(StepId step) {
+    private void proposeClockTick(StepId step) {
         ShardClocks clocks = machines.get(step.groupId()).shardClocks();
-        if (clocks.hasUsedTimestampsOrTtls(step.shardId()) && raft.isLeaderReady(step.groupId())) {
+        if (clocks.hasUsedTimestampsOrTtls(step.shardId()) && raft.isLeaderWithNoopApplied(step.groupId())) {
             proposals.propose(step, clocks.encodeClockTick(step.shardId(), 1), () -> {});
         }
     }
@@ -164,8 +164,8 @@ final class MigrationSource {
      * Returns whether the shard should be frozen now. All initial rows must have arrived first: a cursor in the
      * catch-up phase proves that the target group has committed them, so it is also able to commit the rest.
      */
-    private boolean shouldFreeze(StepId step, ControlMessage.Pull pull, @Nullable ShardChunk chunk) {
-        if (chunk == null || !KvStateMachine.isCatchUpPhase(pull.cursor())) {
+    private boolean shouldFreeze(StepId step, ControlMessage.ShardChunkRequest pull, @Nullable ShardChunk chunk) {
+        if (chunk == null || !KvStateMachine.isMigrationInCatchUpPhase(pull.cursor())) {
             return false;
         }
         boolean stalled = progress.computeIfAbsent(step, s -> new CatchUpProgress())
@@ -177,7 +177,7 @@ final class MigrationSource {
      * Responds to a pull request again after a migration step was applied, so that the requester does not have to wait
      * for its next retry.
      */
-    private void resendPullResponse(ControlMessage.Pull pull) {
+    private void resendPullResponse(ControlMessage.ShardChunkRequest pull) {
         if (pull.askerId() != nodeId) {
             handlePull(pull.askerId(), pull);
         }
@@ -193,7 +193,7 @@ final class MigrationSource {
                     && current.number() >= state.configNumber()
                     && current.shardGroups()[state.shardId()] != groupId;
             StepId step = new StepId(groupId, state.shardId(), state.configNumber());
-            if (migrated && proposals.tryStartAttempt(step)) {
+            if (migrated && proposals.tryStartStep(step)) {
                 proposals.propose(
                         step, KvStateMachine.encodeDropCommand(state.shardId(), state.configNumber()), () -> {});
             }

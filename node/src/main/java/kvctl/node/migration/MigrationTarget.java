@@ -5,8 +5,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import kvctl.node.control.ControlMessage;
-import kvctl.node.control.ControlSender;
-import kvctl.node.control.DiskWatermarks;
+import kvctl.node.control.ControlMessageSender;
+import kvctl.node.control.DiskSpaceTracker;
 import kvctl.node.kv.KvStateMachine;
 import kvctl.node.kv.ShardState;
 import kvctl.node.kv.command.ShardChunk;
@@ -32,16 +32,16 @@ final class MigrationTarget {
 
     private final int nodeId;
     private final MultiRaft raft;
-    private final DiskWatermarks diskWatermarks;
+    private final DiskSpaceTracker diskWatermarks;
     private final MigrationProposalTracker proposals;
-    private final Map<StepId, Transfer> transfers = new TreeMap<>();
+    private final Map<StepId, IncomingTransfer> transfers = new TreeMap<>();
     private final Map<Integer, Long> throttledUntilMs = new TreeMap<>();
     private ShardMap.Steering steering = ShardMap.Steering.FREE;
 
     /**
      * The in-memory state of a shard that is being received. A new leader needs none of it to continue the migration.
      */
-    private static final class Transfer {
+    private static final class IncomingTransfer {
         int sourceNodeId;
         int unresponsiveNodeId; // The source node that most recently failed to respond.
         boolean awaitingResponse;
@@ -51,7 +51,7 @@ final class MigrationTarget {
         String waitReason = "";
     }
 
-    MigrationTarget(int nodeId, MultiRaft raft, DiskWatermarks diskWatermarks, MigrationProposalTracker proposals) {
+    MigrationTarget(int nodeId, MultiRaft raft, DiskSpaceTracker diskWatermarks, MigrationProposalTracker proposals) {
         this.nodeId = nodeId;
         this.raft = raft;
         this.diskWatermarks = diskWatermarks;
@@ -63,7 +63,7 @@ final class MigrationTarget {
      */
     @Nullable
     String waitReason(StepId step) {
-        Transfer transfer = transfers.get(step);
+        IncomingTransfer transfer = transfers.get(step);
         return transfer == null ? null : transfer.waitReason;
     }
 
@@ -95,16 +95,16 @@ final class MigrationTarget {
      * @return the pull request if it must be handled locally, because this node also hosts a replica of the source
      *     group; otherwise null
      */
-    ControlMessage.@Nullable Pull pullNextChunk(
+    ControlMessage.@Nullable ShardChunkRequest pullNextChunk(
             int groupId,
             ShardState state,
             ShardMap current,
             Map<Integer, Integer> activeBySource,
-            ControlSender sender) {
+            ControlMessageSender sender) {
         StepId step = new StepId(groupId, state.shardId(), current.number());
         boolean isNew = state.status() == ShardState.Status.GONE;
         if (!isNew && state.status() != ShardState.Status.RECEIVING) {
-            transfers.computeIfAbsent(step, s -> new Transfer()).waitReason = "the deletion of its old data";
+            transfers.computeIfAbsent(step, s -> new IncomingTransfer()).waitReason = "the deletion of its old data";
             proposals.scheduleWakeUp(proposals.nowMs() + MigrationProposalTracker.RETRY_DELAY_MS);
             return null;
         }
@@ -116,7 +116,7 @@ final class MigrationTarget {
             return null;
         }
         activeBySource.merge(from, 1, Integer::sum);
-        Transfer transfer = transfers.computeIfAbsent(step, s -> new Transfer());
+        IncomingTransfer transfer = transfers.computeIfAbsent(step, s -> new IncomingTransfer());
         if (transfer.installing) {
             return null;
         }
@@ -125,12 +125,12 @@ final class MigrationTarget {
             return null;
         }
         if (from == ShardMap.NO_GROUP) {
-            proposeInstall(
+            proposeInstallChunk(
                     step, transfer, KvStateMachine.createEmptyShardChunk(state.shardId(), current.number()), from);
             return null;
         }
-        String fullNode = diskWatermarks.findFullNode(
-                current, groupId, KvStateMachine.isCatchUpPhase(state.cursor()), id -> true);
+        String fullNode = diskWatermarks.findFullNodeBlockingWrite(
+                current, groupId, KvStateMachine.isMigrationInCatchUpPhase(state.cursor()), id -> true);
         if (fullNode != null) {
             transfer.waitReason = "the disk of " + fullNode + ", which is nearly full";
             transfer.nextMs = proposals.nowMs() + RESPONSE_TIMEOUT_MS;
@@ -138,14 +138,14 @@ final class MigrationTarget {
             return null;
         }
         long allowedMs = throttledUntilMs.getOrDefault(groupId, 0L);
-        if (allowedMs > proposals.nowMs() && !KvStateMachine.isCatchUpPhase(state.cursor())) {
+        if (allowedMs > proposals.nowMs() && !KvStateMachine.isMigrationInCatchUpPhase(state.cursor())) {
             transfer.waitReason = "the throttle";
             proposals.scheduleWakeUp(allowedMs);
             return null;
         }
         ShardMap.Group source = current.group(from);
-        ControlMessage.Pull pull =
-                new ControlMessage.Pull(state.shardId(), current.number(), from, groupId, nodeId, state.cursor());
+        ControlMessage.ShardChunkRequest pull = new ControlMessage.ShardChunkRequest(
+                state.shardId(), current.number(), from, groupId, nodeId, state.cursor());
         prepareNextPullRequest(transfer, source);
         if (transfer.sourceNodeId != nodeId) {
             sender.send(transfer.sourceNodeId, pull);
@@ -154,7 +154,7 @@ final class MigrationTarget {
         return pull;
     }
 
-    private void prepareNextPullRequest(Transfer transfer, ShardMap.Group source) {
+    private void prepareNextPullRequest(IncomingTransfer transfer, ShardMap.Group source) {
         int leaderId = raft.leaderId(source.groupId());
         if (transfer.sourceNodeId == 0) {
             transfer.sourceNodeId = leaderId != 0 ? leaderId : source.nodeIds().get(0);
@@ -178,9 +178,9 @@ final class MigrationTarget {
      * Handles the response to a pull request. The chunk is installed if it starts at the shard's cursor, and discarded
      * otherwise.
      */
-    void handleChunk(ControlMessage.Piece response, @Nullable KvStateMachine machine, ShardMap current) {
+    void handleChunk(ControlMessage.ShardChunkResponse response, @Nullable KvStateMachine machine, ShardMap current) {
         StepId step = new StepId(response.toGroupId(), response.shardId(), response.number());
-        Transfer transfer = transfers.get(step);
+        IncomingTransfer transfer = transfers.get(step);
         if (transfer == null || transfer.installing || machine == null || !isLeaderOf(step.groupId())) {
             return;
         }
@@ -200,11 +200,11 @@ final class MigrationTarget {
         if (Arrays.equals(machine.shardState(step.shardId()).cursor(), chunk.startCursor())) {
             transfer.emptyResponses = 0;
             throttleNextPull(step.groupId(), chunk);
-            proposeInstall(step, transfer, chunk, current.shardGroups()[step.shardId()]);
+            proposeInstallChunk(step, transfer, chunk, current.shardGroups()[step.shardId()]);
         }
     }
 
-    private void handleEmptyResponse(Transfer transfer, ControlMessage.Piece response) {
+    private void handleEmptyResponse(IncomingTransfer transfer, ControlMessage.ShardChunkResponse response) {
         transfer.emptyResponses++;
         boolean leaderIsElsewhere = response.leaderId() != 0 && response.leaderId() != transfer.sourceNodeId;
         if (leaderIsElsewhere
@@ -230,7 +230,7 @@ final class MigrationTarget {
         }
     }
 
-    private void proposeInstall(StepId step, Transfer transfer, ShardChunk chunk, int fromGroupId) {
+    private void proposeInstallChunk(StepId step, IncomingTransfer transfer, ShardChunk chunk, int fromGroupId) {
         transfer.installing = true;
         transfer.waitReason = "";
         raft.propose(step.groupId(), KvStateMachine.encodeInstallCommand(chunk, fromGroupId), new CompletionCallback() {

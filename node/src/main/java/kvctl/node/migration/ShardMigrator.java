@@ -7,8 +7,8 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Supplier;
 import kvctl.node.control.ControlMessage;
-import kvctl.node.control.ControlSender;
-import kvctl.node.control.DiskWatermarks;
+import kvctl.node.control.ControlMessageSender;
+import kvctl.node.control.DiskSpaceTracker;
 import kvctl.node.controller.Controller;
 import kvctl.node.kv.KvStateMachine;
 import kvctl.node.kv.ShardState;
@@ -24,11 +24,11 @@ import org.jspecify.annotations.Nullable;
  *
  * <ol>
  * <li>The target group's leader requests the chunk after its cursor from a node of the source group
- *     ({@link ControlMessage.Pull}, {@link MigrationTarget}).
+ *     ({@link ControlMessage.ShardChunkRequest}, {@link MigrationTarget}).
  * <li>The source group's leader starts recording changes (COPY), and freezes the shard when few of them remain
  *     ({@link MigrationSource}).
  * <li>Each chunk becomes a log entry of the target group (INSTALL). After the last one, that group serves the shard.
- * <li>The target group's leader notifies the controller ({@link ControlMessage.Arrived}), whose leader commits an entry
+ * <li>The target group's leader notifies the controller ({@link ControlMessage.ShardMigrationReport}), whose leader commits an entry
  *     that updates the shard map.
  * <li>The source group's leader sees the updated map and deletes its copy of the shard (DROP).
  * </ol>
@@ -43,10 +43,10 @@ public final class ShardMigrator {
 
         /** Returns the controller's state machine, or null if this node has no replica of the controller. */
         @Nullable
-        Controller controller();
+        Controller controllerStateMachine();
 
         /** Returns the tracker of free disk space on the cluster's nodes. */
-        DiskWatermarks diskWatermarks();
+        DiskSpaceTracker diskWatermarks();
     }
 
     private final int nodeId;
@@ -54,7 +54,7 @@ public final class ShardMigrator {
     private final LocalReplicas localGroups;
     private final SortedMap<Integer, KvStateMachine> machines;
     private final Supplier<ShardMap> map;
-    private final ControlSender sender;
+    private final ControlMessageSender sender;
     private final MigrationProposalTracker proposals;
     private final MigrationSource source;
     private final MigrationTarget target;
@@ -74,7 +74,7 @@ public final class ShardMigrator {
             MultiRaft raft,
             LocalReplicas localGroups,
             Supplier<ShardMap> map,
-            ControlSender sender) {
+            ControlMessageSender sender) {
         this.nodeId = nodeId;
         this.raft = raft;
         this.localGroups = localGroups;
@@ -163,9 +163,10 @@ public final class ShardMigrator {
                     reportMigrationCompleted(groupId, shard, current);
                     continue;
                 }
-                ControlMessage.Pull localPull = target.pullNextChunk(groupId, state, current, taken, sender);
+                ControlMessage.ShardChunkRequest localPull =
+                        target.pullNextChunk(groupId, state, current, taken, sender);
                 if (localPull != null) {
-                    receive(nodeId, localPull, proposals.nowMs());
+                    handleMessage(nodeId, localPull, proposals.nowMs());
                 }
             }
         }
@@ -174,10 +175,11 @@ public final class ShardMigrator {
     private void reportMigrationCompleted(int groupId, int shardId, ShardMap current) {
         StepId step = new StepId(groupId, shardId, current.number());
         target.finishTransfer(step);
-        if (!proposals.tryStartAttempt(step)) {
+        if (!proposals.tryStartStep(step)) {
             return;
         }
-        ControlMessage.Arrived arrived = new ControlMessage.Arrived(shardId, current.number(), nodeId);
+        ControlMessage.ShardMigrationReport arrived =
+                new ControlMessage.ShardMigrationReport(shardId, current.number(), nodeId);
         // Notify all nodes: while the controller is being moved, it may still run on nodes that the shard map no longer
         // lists for it.
         for (ShardMap.Node to : current.nodes()) {
@@ -193,28 +195,28 @@ public final class ShardMigrator {
      * Proposes to record a completed shard migration, if this node leads the controller and the migration is still
      * pending there.
      */
-    private void handleMigrationCompleted(ControlMessage.Arrived arrived) {
-        Controller controller = localGroups.controller();
+    private void handleMigrationCompleted(ControlMessage.ShardMigrationReport arrived) {
+        Controller controller = localGroups.controllerStateMachine();
         boolean pending = controller != null
                 && isLeaderOf(ShardMap.CONTROLLER)
                 && controller.isMigrationPending(arrived.shardId(), arrived.number());
         StepId step = new StepId(ShardMap.CONTROLLER, arrived.shardId(), arrived.number());
-        if (pending && proposals.tryStartAttempt(step)) {
+        if (pending && proposals.tryStartStep(step)) {
             proposals.propose(step, Controller.encodeShardMoved(arrived.shardId(), arrived.number()), () -> {});
         }
     }
 
     /** Handles a shard migration message. Other control messages are ignored. */
-    public void receive(int from, ControlMessage message, long nowMs) {
+    public void handleMessage(int from, ControlMessage message, long nowMs) {
         proposals.setCurrentTime(nowMs);
-        if (message instanceof ControlMessage.Pull pull) {
-            ControlMessage.Piece localResponse = source.handlePull(from, pull);
+        if (message instanceof ControlMessage.ShardChunkRequest pull) {
+            ControlMessage.ShardChunkResponse localResponse = source.handlePull(from, pull);
             if (localResponse != null) {
-                receive(nodeId, localResponse, nowMs);
+                handleMessage(nodeId, localResponse, nowMs);
             }
-        } else if (message instanceof ControlMessage.Piece response) {
+        } else if (message instanceof ControlMessage.ShardChunkResponse response) {
             target.handleChunk(response, machines.get(response.toGroupId()), map.get());
-        } else if (message instanceof ControlMessage.Arrived arrived) {
+        } else if (message instanceof ControlMessage.ShardMigrationReport arrived) {
             int leaderId = raft.leaderId(ShardMap.CONTROLLER);
             if (from == arrived.tellerId() && leaderId != 0 && leaderId != nodeId && leaderId != from) {
                 // Forward the message, because its sender may be unable to reach the controller's leader.

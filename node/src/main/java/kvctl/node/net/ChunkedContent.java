@@ -26,11 +26,11 @@ public final class ChunkedContent {
     private static final int MAX_EXPANSION = 6;
 
     /** Encodes any slice of an array, independently of the other slices, to at most six times its size. */
-    public interface Encoder {
+    public interface SliceEncoder {
         void encode(byte[] source, int offset, int length, ByteBuf out);
     }
 
-    private record Part(byte[] source, Encoder encoder) {}
+    private record Part(byte[] source, SliceEncoder encoder) {}
 
     private final ArrayDeque<Part> parts = new ArrayDeque<>();
     private int offset;
@@ -40,7 +40,7 @@ public final class ChunkedContent {
         return add(bytes, (source, from, length, out) -> out.writeBytes(source, from, length));
     }
 
-    public ChunkedContent add(byte[] source, Encoder encoder) {
+    public ChunkedContent add(byte[] source, SliceEncoder encoder) {
         parts.add(new Part(source, encoder));
         return this;
     }

@@ -33,7 +33,7 @@ final class ChunkedWriter extends ChannelOutboundHandlerAdapter {
         }
         queue.add(new PendingWrite(message, promise));
         if (!isWriting) {
-            setWriting(ctx, true);
+            setWriteInProgress(ctx, true);
             scheduleWrites(ctx);
         }
     }
@@ -56,14 +56,14 @@ final class ChunkedWriter extends ChannelOutboundHandlerAdapter {
                     if (done.isSuccess()) {
                         scheduleWrites(ctx);
                     } else {
-                        fail(ctx, done.cause());
+                        closeAndFailWrites(ctx, done.cause());
                     }
                 });
                 return;
             }
         }
         if (queue.isEmpty()) {
-            setWriting(ctx, false);
+            setWriteInProgress(ctx, false);
         } else {
             scheduleWrites(ctx);
         }
@@ -87,7 +87,7 @@ final class ChunkedWriter extends ChannelOutboundHandlerAdapter {
     }
 
     /** Closes the connection, because part of a message is missing, and fails the queued writes. */
-    private void fail(ChannelHandlerContext ctx, Throwable cause) {
+    private void closeAndFailWrites(ChannelHandlerContext ctx, Throwable cause) {
         ctx.close();
         for (PendingWrite write = queue.poll(); write != null; write = queue.poll()) {
             ReferenceCountUtil.release(write.message);
@@ -96,7 +96,7 @@ final class ChunkedWriter extends ChannelOutboundHandlerAdapter {
         isWriting = false;
     }
 
-    private void setWriting(ChannelHandlerContext ctx, boolean writing) {
+    private void setWriteInProgress(ChannelHandlerContext ctx, boolean writing) {
         isWriting = writing;
         ChannelOutboundBuffer buffer = ctx.channel().unsafe().outboundBuffer();
         if (buffer != null) {

@@ -7,7 +7,7 @@ import java.util.function.Consumer;
 import kvctl.node.fault.DelayedMessageQueue;
 import kvctl.node.fault.FaultRegistry;
 import kvctl.node.fault.LinkFaultRules;
-import kvctl.node.loop.RealClock;
+import kvctl.node.loop.MonotonicClock;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Frame;
 
@@ -63,7 +63,7 @@ final class ClientFaultFilter {
             deliverDueMessages(); // Deliver previously delayed requests first.
             requestHandler.accept(request);
         } else {
-            delayedRequests.enqueue(rules, request, request.bytes(), RealClock.nowMs());
+            delayedRequests.enqueue(rules, request, request.bytes(), MonotonicClock.nowMs());
             deliverDueMessages();
         }
     }
@@ -79,9 +79,9 @@ final class ClientFaultFilter {
             }
             if (rules == null) {
                 deliverDueMessages();
-                write(frame);
+                writeToChannel(frame);
             } else {
-                delayedResponses.enqueue(rules, frame, frame.length, RealClock.nowMs());
+                delayedResponses.enqueue(rules, frame, frame.length, MonotonicClock.nowMs());
                 deliverDueMessages();
             }
         });
@@ -102,11 +102,11 @@ final class ClientFaultFilter {
         if (closed) {
             return;
         }
-        long nowMs = RealClock.nowMs();
+        long nowMs = MonotonicClock.nowMs();
         LinkFaultRules requestRules = faults.inboundRulesFrom(clientNodeId);
         LinkFaultRules responseRules = faults.outboundRulesTo(clientNodeId);
         delayedRequests.deliverDue(requestRules, nowMs, requestHandler);
-        delayedResponses.deliverDue(responseRules, nowMs, this::write);
+        delayedResponses.deliverDue(responseRules, nowMs, this::writeToChannel);
         long dueMs = Math.min(delayedRequests.nextDueMs(requestRules), delayedResponses.nextDueMs(responseRules));
         if (dueMs != Long.MAX_VALUE && dueMs != timerDueMs) {
             // Schedule only one timer per due time, because under load some message is always delayed.
@@ -115,7 +115,7 @@ final class ClientFaultFilter {
         }
     }
 
-    private void write(byte[] frame) {
+    private void writeToChannel(byte[] frame) {
         BytesWriter bytes = new BytesWriter(frame.length);
         bytes.raw(frame, 0, frame.length);
         out.write(channel, bytes);

@@ -35,7 +35,7 @@ public final class ClusterView {
         return self.topology();
     }
 
-    public AccessPolicy access() {
+    public AccessPolicy accessPolicy() {
         return self.access();
     }
 
@@ -54,7 +54,7 @@ public final class ClusterView {
     }
 
     /** Returns whether this node has a replica of the key's shard and the shard is not migrating to another group. */
-    public boolean hasLocalReplica(byte[] key) {
+    public boolean hasStableLocalReplica(byte[] key) {
         ShardMap latest = shardMap();
         int shardId = Shards.forKey(key, latest.shardGroups().length);
         ShardMap.Group owner = latest.owner(shardId);
@@ -64,7 +64,7 @@ public final class ClusterView {
     }
 
     /** Returns whether this node leads the group or has led it at any time since it started. */
-    public boolean hasBeenLeader(int groupId) {
+    public boolean hasLocalNodeLed(int groupId) {
         return core.hasLedSinceStartup(groupId);
     }
 

@@ -50,7 +50,7 @@ public final class ConnectionRegistry {
     }
 
     /** Returns whether the number of HTTP and RESP connections exceeds the limit. */
-    public boolean isOverLimit() {
+    public boolean isOverConnectionLimit() {
         return channels.size() > MAX_CONNECTIONS;
     }
 

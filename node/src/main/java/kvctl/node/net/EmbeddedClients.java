@@ -10,7 +10,7 @@ import java.util.stream.Stream;
 import kvctl.client.Credentials;
 import kvctl.client.KvClient;
 import kvctl.node.auth.NodeIdentity;
-import kvctl.node.loop.RealClock;
+import kvctl.node.loop.MonotonicClock;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -28,7 +28,7 @@ public final class EmbeddedClients {
      */
     private static final long REQUEST_TIMEOUT_MS = 5000;
 
-    private record EmbeddedClient(EmbeddedTransport transport, KvClient client) {}
+    private record EmbeddedClient(EmbeddedClientTransport transport, KvClient client) {}
 
     private final NodeIdentity self;
     private final Server server;
@@ -45,7 +45,7 @@ public final class EmbeddedClients {
     }
 
     /** Returns the client that all connections share. It is created on first use, and recreated if it has failed. */
-    public KvClient shared() {
+    public KvClient sharedClient() {
         client = ensureRunning(client, Long.MAX_VALUE);
         return client.client();
     }
@@ -54,7 +54,7 @@ public final class EmbeddedClients {
      * Returns a separate embedded client for watches. A watch always has one request in flight for each of its shards,
      * which would make all other requests of a shared client wait.
      */
-    public KvClient forWatches() {
+    public KvClient watchClient() {
         watchClient = ensureRunning(watchClient, InboundConnection.MAX_RESPONSE_BYTES);
         return watchClient.client();
     }
@@ -64,8 +64,8 @@ public final class EmbeddedClients {
             return embedded;
         }
         String address = self.node().host() + ":" + self.node().port();
-        EmbeddedTransport transport =
-                new EmbeddedTransport(eventLoop, blockingExecutor, server, self.tls(), address, maxLocalResponseBytes);
+        EmbeddedClientTransport transport = new EmbeddedClientTransport(
+                eventLoop, blockingExecutor, server, self.tls(), address, maxLocalResponseBytes);
         return new EmbeddedClient(
                 transport,
                 KvClient.builder()
@@ -85,19 +85,20 @@ public final class EmbeddedClients {
      * before the remote client times out, and no further attempt is started once that client has disconnected.
      * Otherwise a client that retries an abandoned request could see it applied several times (HAZARDS A4).
      *
-     * @param receivedAtMs when the request arrived, according to {@link RealClock}
+     * @param receivedAtMs when the request arrived, according to {@link MonotonicClock}
      */
-    public KvClient forRequest(Channel channel, long receivedAtMs) {
+    public KvClient clientForRequest(Channel channel, long receivedAtMs) {
         GatewayConnection connection = channel.pipeline().get(GatewayConnection.class);
-        return shared().during(receivedAtMs + responseTimeoutMs() - RealClock.nowMs(), connection::isAbandoned);
+        return sharedClient()
+                .during(receivedAtMs + responseTimeoutMs() - MonotonicClock.nowMs(), connection::isAbandonedByClient);
     }
 
     /**
      * Returns the embedded client for one request of a connection, with a timeout that starts now. Use it only for
      * operations that are safe to repeat.
      */
-    public KvClient forRequest(Channel channel) {
-        return forRequest(channel, RealClock.nowMs());
+    public KvClient clientForRequest(Channel channel) {
+        return clientForRequest(channel, MonotonicClock.nowMs());
     }
 
     /**
@@ -105,7 +106,7 @@ public final class EmbeddedClients {
      * up or is about to.
      */
     public boolean isPastDeadline(long receivedAtMs) {
-        return RealClock.nowMs() - receivedAtMs >= responseTimeoutMs();
+        return MonotonicClock.nowMs() - receivedAtMs >= responseTimeoutMs();
     }
 
     private int responseTimeoutMs() {

@@ -14,9 +14,9 @@ public record Gateway(
         ClusterView cluster,
         EmbeddedClients clients,
         LeaderLocator leaders,
-        MemoryLimiter memory,
+        GatewayMemoryLimiter memory,
         ConnectionRegistry connections,
-        NodeMonitor monitor) {
+        NodeStatusProvider monitor) {
     /**
      * Creates the gateway of a node.
      *
@@ -38,9 +38,10 @@ public record Gateway(
                 cluster,
                 clients,
                 new LeaderLocator(cluster, clients),
-                new MemoryLimiter(eventLoop, server.queuedResponseBytes(), responseTimeoutMs, server.idleTimeoutMs()),
+                new GatewayMemoryLimiter(
+                        eventLoop, server.queuedResponseBytes(), responseTimeoutMs, server.idleTimeoutMs()),
                 new ConnectionRegistry(eventLoop, server.unauthenticatedConnections()),
-                new NodeMonitor(server, eventLoop));
+                new NodeStatusProvider(server, eventLoop));
     }
 
     /**

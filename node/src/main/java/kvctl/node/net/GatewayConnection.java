@@ -14,7 +14,7 @@ import io.netty.handler.timeout.IdleStateHandler;
 import io.netty.util.ReferenceCountUtil;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import kvctl.node.loop.RealClock;
+import kvctl.node.loop.MonotonicClock;
 
 /**
  * The Netty handler that does the accounting for one HTTP or RESP connection. It counts the connection towards the
@@ -33,7 +33,7 @@ final class GatewayConnection extends IdleStateHandler {
     private static final long MAX_HALF_CLOSE_DELAY_MS = 250;
 
     private final ConnectionRegistry registry;
-    private final MemoryLimiter memory;
+    private final GatewayMemoryLimiter memory;
 
     private final CompletableFuture<Void> drained = new CompletableFuture<>();
     private ChannelHandlerContext ctx;
@@ -58,7 +58,7 @@ final class GatewayConnection extends IdleStateHandler {
     /** When a write last made progress, or when the first of the pending writes began. */
     private long lastProgressMs;
 
-    /** The bytes that the socket had not accepted at the last call of {@link #stalledMs}. */
+    /** The bytes that the socket had not accepted at the last call of {@link #writeStallMs}. */
     private long unsentBytes;
 
     /**
@@ -67,7 +67,8 @@ final class GatewayConnection extends IdleStateHandler {
      * @param idleTimeoutMs how long the client may send nothing before the protocol handler is notified
      * @param writeStallTimeoutMs the longest time that writes may make no progress before the connection is closed
      */
-    GatewayConnection(ConnectionRegistry registry, MemoryLimiter memory, long idleTimeoutMs, long writeStallTimeoutMs) {
+    GatewayConnection(
+            ConnectionRegistry registry, GatewayMemoryLimiter memory, long idleTimeoutMs, long writeStallTimeoutMs) {
         super(true, idleTimeoutMs, writeStallTimeoutMs / 2, 0, TimeUnit.MILLISECONDS);
         this.registry = registry;
         this.memory = memory;
@@ -85,7 +86,7 @@ final class GatewayConnection extends IdleStateHandler {
         }
     }
 
-    boolean isAbandoned() {
+    boolean isAbandonedByClient() {
         return abandoned;
     }
 
@@ -129,7 +130,7 @@ final class GatewayConnection extends IdleStateHandler {
         if (!isFollowUpRead) {
             // Reading resumes after a pause, so restart the idle timer: the client's EOF may have been waiting behind
             // unread data.
-            idleSinceMs = RealClock.nowMs();
+            idleSinceMs = MonotonicClock.nowMs();
         }
         isFollowUpRead = false;
         super.read(ctx);
@@ -143,7 +144,7 @@ final class GatewayConnection extends IdleStateHandler {
 
     @Override
     public void channelRead(ChannelHandlerContext ctx, Object message) throws Exception {
-        idleSinceMs = RealClock.nowMs();
+        idleSinceMs = MonotonicClock.nowMs();
         if (draining) {
             ReferenceCountUtil.release(message);
         } else {
@@ -153,8 +154,8 @@ final class GatewayConnection extends IdleStateHandler {
 
     @Override
     public void userEventTriggered(ChannelHandlerContext ctx, Object event) throws Exception {
-        abandoned |=
-                event instanceof ChannelInputShutdownEvent && RealClock.nowMs() - idleSinceMs > MAX_HALF_CLOSE_DELAY_MS;
+        abandoned |= event instanceof ChannelInputShutdownEvent
+                && MonotonicClock.nowMs() - idleSinceMs > MAX_HALF_CLOSE_DELAY_MS;
         if (draining && drained.isDone() && event instanceof ChannelInputShutdownEvent) {
             ctx.close();
         } else {
@@ -175,13 +176,13 @@ final class GatewayConnection extends IdleStateHandler {
             int size = bytes.readableBytes();
             memory.adjustQueuedResponseBytes(size);
             if (pendingWrites++ == 0) {
-                lastProgressMs = RealClock.nowMs();
+                lastProgressMs = MonotonicClock.nowMs();
                 unsentBytes = Long.MAX_VALUE;
             }
             super.write(ctx, message, promise.unvoid().addListener(done -> {
                 memory.adjustQueuedResponseBytes(-size);
                 pendingWrites--;
-                lastProgressMs = RealClock.nowMs();
+                lastProgressMs = MonotonicClock.nowMs();
             }));
         } else {
             super.write(ctx, message, promise);
@@ -189,7 +190,7 @@ final class GatewayConnection extends IdleStateHandler {
     }
 
     /** Returns for how long writes have been pending without progress. Call it periodically to detect partial writes. */
-    long stalledMs(long nowMs) {
+    long writeStallMs(long nowMs) {
         ChannelOutboundBuffer buffer = ctx.channel().unsafe().outboundBuffer();
         if (pendingWrites == 0 || buffer == null) {
             return 0;

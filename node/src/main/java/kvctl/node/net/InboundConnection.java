@@ -9,11 +9,11 @@ import java.util.concurrent.atomic.AtomicInteger;
 import kvctl.node.auth.AccessPolicy;
 import kvctl.node.core.PendingRequest;
 import kvctl.node.fault.PartitionFilter;
-import kvctl.node.loop.RealClock;
+import kvctl.node.loop.MonotonicClock;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Frame;
+import kvctl.protocol.FrameCodec;
 import kvctl.protocol.FrameDecoder;
-import kvctl.protocol.Frames;
 import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
 import kvctl.protocol.ProtocolException;
@@ -79,7 +79,7 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
     @Override
     public void handlerAdded(ChannelHandlerContext ctx) {
         channel = ctx.channel();
-        lastReadMs = RealClock.nowMs();
+        lastReadMs = MonotonicClock.nowMs();
         server.onConnectionOpened(this);
     }
 
@@ -97,7 +97,7 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
         } else if (frame instanceof Frame.Ask requestFrame && hello.role() == Hello.Role.CLIENT) {
             handleRequest(requestFrame);
         } else if (frame instanceof Frame.Peer peer && hello.role() == Hello.Role.PEER) {
-            server.onPeerMessage(hello.nodeId());
+            server.notifyPeerActivity(hello.nodeId());
             server.inbox().offer(PeerCodec.readAll(peer.body(), hello.nodeId()));
         } else {
             FrameDecoder.sendFailureAndClose(
@@ -164,13 +164,13 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
                     .handle(faultRequest, response -> respondFromEventLoop(requestFrame.correlationId(), response));
             return;
         }
-        if (requestFrame.request() instanceof Request.OfMachine hostRequest && server.hostMetrics() != null) {
-            handleHostRequest(requestFrame.correlationId(), hostRequest);
+        if (requestFrame.request() instanceof Request.OfMachine hostRequest && server.hostMonitor() != null) {
+            handleHealthOrBackupRequest(requestFrame.correlationId(), hostRequest);
             return;
         }
         long timeoutMs = Math.max(0, Math.min(requestFrame.timeLeftMs(), MAX_REQUEST_TIMEOUT_MS));
         ClientFaultFilter.ReceivedRequest received = new ClientFaultFilter.ReceivedRequest(
-                requestFrame, RealClock.nowMs() + timeoutMs, estimateRequestBytes(requestFrame));
+                requestFrame, MonotonicClock.nowMs() + timeoutMs, estimateRequestBytes(requestFrame));
         if (faultFilter == null) {
             enqueueRequest(received);
         } else {
@@ -178,14 +178,14 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
         }
     }
 
-    private void handleHostRequest(long id, Request.OfMachine request) {
+    private void handleHealthOrBackupRequest(long id, Request.OfMachine request) {
         if (inFlight.incrementAndGet() > MAX_IN_FLIGHT) {
             inFlight.decrementAndGet();
             respondFromEventLoop(id, new Response.Refused(Response.Code.BUSY, TOO_MANY_REQUESTS_MESSAGE, 0));
             return;
         }
-        server.hostMetrics()
-                .handleRequest(request)
+        server.hostMonitor()
+                .handleHealthOrBackupRequest(request)
                 .thenAcceptAsync(
                         response -> {
                             inFlight.decrementAndGet();
@@ -213,17 +213,17 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
     }
 
     private void respondFromEventLoop(long correlationId, Response response) {
-        Frame original = new Frame.Answer(correlationId, response);
+        Frame frame = new Frame.Answer(correlationId, response);
         if (faultFilter == null) {
-            channel.writeAndFlush(original);
+            channel.writeAndFlush(frame);
         } else {
-            faultFilter.sendResponse(encodeFrame(original));
+            faultFilter.sendResponse(encodeFrame(frame));
         }
     }
 
     private static byte[] encodeFrame(Frame frame) {
         BytesWriter bytes = new BytesWriter();
-        Frames.write(bytes, frame);
+        FrameCodec.write(bytes, frame);
         return bytes.toBytes();
     }
 
@@ -236,7 +236,7 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
         long pendingBytes = out.pendingBytes()
                 + responseBuffer.size()
                 + (faultFilter == null ? 0 : faultFilter.pendingResponseBytes());
-        return pendingBytes > MAX_RESPONSE_BYTES || server.wouldExceedResponseBudget();
+        return pendingBytes > MAX_RESPONSE_BYTES || server.isResponseBudgetExceededWithUnflushed();
     }
 
     @Override
@@ -252,7 +252,7 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
                 server.scheduleFlush(this::flush);
             }
             int before = responseBuffer.size();
-            Frames.write(responseBuffer, new Frame.Answer(pending.correlationId(), response));
+            FrameCodec.write(responseBuffer, new Frame.Answer(pending.correlationId(), response));
             server.addBufferedResponseBytes(responseBuffer.size() - before);
         }
     }
@@ -287,7 +287,7 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
 
     @Override
     public void channelReadComplete(ChannelHandlerContext ctx) {
-        lastReadMs = RealClock.nowMs();
+        lastReadMs = MonotonicClock.nowMs();
         FrameDecoder decoder = ctx.pipeline().get(FrameDecoder.class);
         if (hello != null && hello.role() == Hello.Role.CLIENT && decoder != null) {
             int currentBytes = decoder.bufferedBytes();
@@ -306,7 +306,7 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
     void closeIfStalled(long nowMs, long frameTimeoutMs, long writeStallTimeoutMs) {
         channel.eventLoop().execute(() -> {
             FrameDecoder decoder = channel.pipeline().get(FrameDecoder.class);
-            if (out.stalledMs(nowMs) > writeStallTimeoutMs) {
+            if (out.writeStallMs(nowMs) > writeStallTimeoutMs) {
                 TlsEnforcer.closeImmediately(channel);
             } else if (channel.isWritable()
                     && decoder != null
@@ -318,8 +318,8 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
     }
 
     /** Returns for how long responses have been pending without the client reading any of them. */
-    long stalledMs(long nowMs) {
-        return out.stalledMs(nowMs);
+    long writeStallMs(long nowMs) {
+        return out.writeStallMs(nowMs);
     }
 
     Channel channel() {

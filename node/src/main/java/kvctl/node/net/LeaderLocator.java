@@ -37,10 +37,10 @@ public final class LeaderLocator {
         CompletableFuture<Integer> found = new CompletableFuture<>();
         List<CompletableFuture<?>> queries = new ArrayList<>();
         for (int member : group.nodeIds()) {
-            queries.add(clients.shared()
+            queries.add(clients.sharedClient()
                     .statusAsync(member, LEADER_LOOKUP_TIMEOUT_MS)
                     .handle((status, failure) -> {
-                        int leaderId = status == null ? 0 : nodeIdIfReachable(reportedLeaderId(status, groupId));
+                        int leaderId = status == null ? 0 : nodeIdIfReachable(leaderIdFromStatus(status, groupId));
                         return leaderId != 0 && found.complete(leaderId);
                     }));
         }
@@ -52,7 +52,7 @@ public final class LeaderLocator {
         return cluster.isReachable(nodeId) ? nodeId : 0;
     }
 
-    private static int reportedLeaderId(NodeStatus status, int groupId) {
+    private static int leaderIdFromStatus(NodeStatus status, int groupId) {
         return status.replicas().stream()
                 .filter(replica -> replica.groupId() == groupId)
                 .mapToInt(NodeStatus.Replica::leaderId)

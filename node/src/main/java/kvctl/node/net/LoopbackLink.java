@@ -6,7 +6,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 import kvctl.client.Transport;
 import kvctl.node.core.PendingRequest;
-import kvctl.node.loop.RealClock;
+import kvctl.node.loop.MonotonicClock;
 import kvctl.protocol.Frame;
 import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
@@ -18,7 +18,7 @@ import kvctl.protocol.Response;
  * serialized, and the responses of each main loop iteration are handed back to the event loop in one batch.
  */
 final class LoopbackLink implements Transport.Link, PendingRequest.ResponseSink {
-    private final EmbeddedTransport transport;
+    private final EmbeddedClientTransport transport;
     private final Server server;
     private final Transport.Listener listener;
     private final long maxResponseBytes;
@@ -33,7 +33,7 @@ final class LoopbackLink implements Transport.Link, PendingRequest.ResponseSink 
     private record BufferedResponse(long correlationId, Response response, int bytes) {}
 
     LoopbackLink(
-            EmbeddedTransport transport,
+            EmbeddedClientTransport transport,
             Server server,
             Supplier<Hello> hello,
             Transport.Listener listener,
@@ -52,7 +52,7 @@ final class LoopbackLink implements Transport.Link, PendingRequest.ResponseSink 
     @Override
     public boolean send(Frame.Ask frame) {
         Request request = frame.request();
-        long deadlineMs = RealClock.nowMs() + frame.timeLeftMs();
+        long deadlineMs = MonotonicClock.nowMs() + frame.timeLeftMs();
         int bytes = InboundConnection.REQUEST_OVERHEAD_BYTES + request.payloadBytes();
         PendingRequest pending =
                 new PendingRequest(this, frame.correlationId(), request, deadlineMs, bytes, System.nanoTime());
@@ -94,7 +94,7 @@ final class LoopbackLink implements Transport.Link, PendingRequest.ResponseSink 
 
     @Override
     public boolean isFull() {
-        return undeliveredBytes.get() > maxResponseBytes || server.wouldExceedResponseBudget();
+        return undeliveredBytes.get() > maxResponseBytes || server.isResponseBudgetExceededWithUnflushed();
     }
 
     private void flush() {

@@ -6,7 +6,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicLong;
-import kvctl.node.loop.RealClock;
+import kvctl.node.loop.MonotonicClock;
 import kvctl.protocol.BytesWriter;
 
 /**
@@ -41,7 +41,7 @@ final class OutboundQueue {
         int size = frames.size();
         totalBytes.addAndGet(size);
         if (pendingBytes.getAndAdd(size) == 0) {
-            lastProgressMs = RealClock.nowMs();
+            lastProgressMs = MonotonicClock.nowMs();
         }
         List<ByteBuf> chunks = new ArrayList<>();
         try {
@@ -65,7 +65,7 @@ final class OutboundQueue {
         channel.write(chunk).addListener(done -> {
             pendingBytes.addAndGet(-length);
             totalBytes.addAndGet(-length);
-            lastProgressMs = RealClock.nowMs();
+            lastProgressMs = MonotonicClock.nowMs();
         });
     }
 
@@ -85,7 +85,7 @@ final class OutboundQueue {
     }
 
     /** Returns for how long bytes have been pending without any progress, or 0 if none are pending. */
-    long stalledMs(long nowMs) {
+    long writeStallMs(long nowMs) {
         return pendingBytes.get() == 0 ? 0 : Math.max(0, nowMs - lastProgressMs);
     }
 

@@ -211,9 +211,9 @@ public final class PeerCodec {
                 term, leaderId, prevLogIndex, prevLogTerm, entries, leaderCommit, leaderLastIndex, round);
     }
 
-    private static Entry.Kind readEntryKind(BytesReader in) throws ProtocolException {
+    private static Entry.EntryKind readEntryKind(BytesReader in) throws ProtocolException {
         try {
-            return Entry.Kind.fromCode(in.u8());
+            return Entry.EntryKind.fromCode(in.u8());
         } catch (IllegalArgumentException e) {
             throw new ProtocolException(e.getMessage());
         }

@@ -30,13 +30,13 @@ import kvctl.node.fault.FaultRegistry;
 import kvctl.node.fault.LinkFaultRules;
 import kvctl.node.fault.PartitionFilter;
 import kvctl.node.loop.InboundMessage;
-import kvctl.node.loop.RealClock;
+import kvctl.node.loop.MonotonicClock;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Frame;
+import kvctl.protocol.FrameCodec;
 import kvctl.protocol.FrameDecoder;
 import kvctl.protocol.FrameEncoder;
-import kvctl.protocol.Frames;
 import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
 import kvctl.protocol.Limits;
@@ -81,17 +81,17 @@ public final class PeerConnections implements NodeCore.PeerTransport {
     private final Executor blockingExecutor;
     private final FaultRegistry faults;
     private final Runnable wakeMainLoop;
-    private final ArrayBlockingQueue<Probe> probes = new ArrayBlockingQueue<>(Limits.MAX_RETAINED_PROBES);
+    private final ArrayBlockingQueue<PendingLinkProbe> probes = new ArrayBlockingQueue<>(Limits.MAX_RETAINED_PROBES);
     private final AtomicLong totalQueuedBytes = new AtomicLong();
     private final EventLoopGroup eventLoops;
     /** The links indexed by node id. An element is null if there is no peer with that id. */
-    private volatile Link[] links = new Link[0];
+    private volatile PeerLink[] links = new PeerLink[0];
 
     private volatile boolean started;
     private volatile boolean notAdmitted;
     private volatile boolean closed;
 
-    private record Probe(int to, long number) {}
+    private record PendingLinkProbe(int to, long number) {}
 
     /**
      * Creates a link to every other node of the topology. Nothing is connected until {@link #start} is called.
@@ -111,7 +111,7 @@ public final class PeerConnections implements NodeCore.PeerTransport {
         this.faults = faults;
         this.wakeMainLoop = wakeMainLoop;
         this.eventLoops = eventLoops;
-        link(self.topology().present());
+        updateLinks(self.topology().present());
     }
 
     public void start() {
@@ -123,27 +123,27 @@ public final class PeerConnections implements NodeCore.PeerTransport {
     public void updatePeers(List<ShardMap.Node> nodes, SortedMap<Integer, Long> incarnations, boolean isNotAdmitted) {
         Map<Integer, String> names = new TreeMap<>();
         nodes.forEach(node -> names.put(node.nodeId(), node.name()));
-        boolean hasLostData = isNotAdmitted && isRejectedByPeer();
+        boolean hasLostData = isNotAdmitted && isRejectedForDiskLoss();
         self.knownPeers()
                 .updateMembership(names, incarnations, hasLostData || !names.containsKey(self.nodeId()), isNotAdmitted);
         notAdmitted = isNotAdmitted;
-        link(nodes.stream().map(self::toTopologyNode).toList());
+        updateLinks(nodes.stream().map(self::toTopologyNode).toList());
     }
 
     /** Ensures that there is a link to each of the given nodes, and closes the links to all others. */
-    private void link(List<Topology.Node> nodes) {
-        Link[] old = links;
+    private void updateLinks(List<Topology.Node> nodes) {
+        PeerLink[] old = links;
         int highest = nodes.stream().mapToInt(Topology.Node::id).max().orElse(0);
-        Link[] all = new Link[Math.max(old.length, highest + 1)];
+        PeerLink[] all = new PeerLink[Math.max(old.length, highest + 1)];
         for (Topology.Node node : nodes) {
-            Link existing = link(node.id());
+            PeerLink existing = findLink(node.id());
             all[node.id()] =
-                    existing != null || node.id() == self.nodeId() ? existing : new Link(node, eventLoops.next());
+                    existing != null || node.id() == self.nodeId() ? existing : new PeerLink(node, eventLoops.next());
         }
         faults.raiseMaxNodeId(highest);
         links = all;
         for (int id = 0; id < all.length; id++) {
-            Link previous = id < old.length ? old[id] : null;
+            PeerLink previous = id < old.length ? old[id] : null;
             if (all[id] == null && previous != null) {
                 previous.eventLoop.execute(previous::closePermanently);
             } else if (all[id] != null && previous == null && started) {
@@ -153,15 +153,15 @@ public final class PeerConnections implements NodeCore.PeerTransport {
     }
 
     /** Returns the link to a peer, or null if there is no other node with that id. */
-    private @Nullable Link link(int nodeId) {
-        Link[] all = links;
+    private @Nullable PeerLink findLink(int nodeId) {
+        PeerLink[] all = links;
         return nodeId < all.length ? all[nodeId] : null;
     }
 
     /** Buffers a Raft message for a peer. A message for a node that has been removed is dropped. */
     @Override
     public void send(int groupId, int to, Message message) {
-        Link link = link(to);
+        PeerLink link = findLink(to);
         if (link != null) {
             link.bufferMessage(groupId, message);
         }
@@ -169,7 +169,7 @@ public final class PeerConnections implements NodeCore.PeerTransport {
 
     @Override
     public void send(int to, ControlMessage controlMessage) {
-        Link link = link(to);
+        PeerLink link = findLink(to);
         if (link != null) {
             link.bufferMessage(controlMessage);
         }
@@ -178,16 +178,16 @@ public final class PeerConnections implements NodeCore.PeerTransport {
     /** Writes the messages that were buffered since the last flush, in one batch per peer. */
     public void flush() {
         if (faults.isEnabled()) {
-            for (Probe next = probes.poll(); next != null; next = probes.poll()) {
-                send(next.to(), new ControlMessage.Probe(next.number()));
+            for (PendingLinkProbe next = probes.poll(); next != null; next = probes.poll()) {
+                send(next.to(), new ControlMessage.LinkProbe(next.number()));
             }
         }
-        forEachLink(Link::flush);
+        forEachLink(PeerLink::flush);
     }
 
     /** Updates all links after the active faults have changed. It must be called on the event loop. */
     public void onFaultsChanged() {
-        forEachLink(Link::onFaultsChanged);
+        forEachLink(PeerLink::onFaultsChanged);
         wakeMainLoop.run();
     }
 
@@ -195,8 +195,8 @@ public final class PeerConnections implements NodeCore.PeerTransport {
      * Queues a probe message for a peer, or drops it if the probe queue is full. It is sent like any other control
      * (non-Raft) message. Any thread may call this.
      */
-    public void sendProbe(int to, long number) {
-        probes.offer(new Probe(to, number));
+    public void sendLinkProbe(int to, long number) {
+        probes.offer(new PendingLinkProbe(to, number));
         wakeMainLoop.run();
     }
 
@@ -205,7 +205,7 @@ public final class PeerConnections implements NodeCore.PeerTransport {
      * and is therefore likely to be up.
      */
     public void connectNow(int nodeId) {
-        Link link = link(nodeId);
+        PeerLink link = findLink(nodeId);
         if (link != null) {
             link.eventLoop.execute(link::startConnecting);
         }
@@ -222,34 +222,37 @@ public final class PeerConnections implements NodeCore.PeerTransport {
     }
 
     @Override
-    public boolean isRejectedByPeer() {
+    public boolean isRejectedForDiskLoss() {
         return Stream.of(links).anyMatch(link -> link != null && link.incarnationRejected);
     }
 
     /** Returns the current state of each link. Any thread may call this. */
     public List<Vitals.Link> linkStates() {
-        return Stream.of(links).filter(link -> link != null).map(Link::state).toList();
+        return Stream.of(links)
+                .filter(link -> link != null)
+                .map(PeerLink::state)
+                .toList();
     }
 
     @Override
     public boolean hasHandshakedWith(int nodeId) {
-        Link link = link(nodeId);
+        PeerLink link = findLink(nodeId);
         return link != null && link.identityConfirmed;
     }
 
     public boolean isConnected(int nodeId) {
-        Link link = link(nodeId);
+        PeerLink link = findLink(nodeId);
         return link != null && link.channel != null;
     }
 
     @Override
     public boolean isConnectedWithOtherIncarnation(int nodeId, long incarnation) {
-        return isConnected(nodeId) && self.knownPeers().hasOtherIncarnation(nodeId, incarnation);
+        return isConnected(nodeId) && self.knownPeers().isKnownWithOtherIncarnation(nodeId, incarnation);
     }
 
     @Override
     public @Nullable String findOutdatedNode(int protocolVersion, boolean connectedOnly) {
-        for (Link link : links) {
+        for (PeerLink link : links) {
             boolean isRelevant = link != null && (link.channel != null || !connectedOnly);
             if (isRelevant && link.protocolVersion != 0 && link.protocolVersion < protocolVersion) {
                 return link.peer.name();
@@ -259,7 +262,7 @@ public final class PeerConnections implements NodeCore.PeerTransport {
     }
 
     @Override
-    public boolean allNodesSupport(int protocolVersion) {
+    public boolean allNodesSupportProtocolVersion(int protocolVersion) {
         return Stream.of(links).allMatch(link -> link == null || link.protocolVersion >= protocolVersion);
     }
 
@@ -268,8 +271,8 @@ public final class PeerConnections implements NodeCore.PeerTransport {
         forEachLink(link -> link.eventLoop.execute(link::closeChannel));
     }
 
-    private void forEachLink(java.util.function.Consumer<Link> action) {
-        for (Link link : links) {
+    private void forEachLink(java.util.function.Consumer<PeerLink> action) {
+        for (PeerLink link : links) {
             if (link != null) {
                 action.accept(link);
             }
@@ -280,7 +283,7 @@ public final class PeerConnections implements NodeCore.PeerTransport {
      * The outbound link to one peer. The main loop encodes messages and the event loop manages the connection; the
      * volatile {@code channel} field is the handoff between them.
      */
-    private final class Link {
+    private final class PeerLink {
         private final Topology.Node peer;
         private final EventLoop eventLoop;
 
@@ -315,7 +318,7 @@ public final class PeerConnections implements NodeCore.PeerTransport {
         private int controlFrameStart = -1;
         private int logFrameStart = -1;
 
-        private final DelayedMessageQueue<DelayedMessage> delayedMessages = new DelayedMessageQueue<>(faults);
+        private final DelayedMessageQueue<DelayablePeerMessage> delayedMessages = new DelayedMessageQueue<>(faults);
         private long timerDueMs;
 
         private @Nullable Channel openChannel;
@@ -327,7 +330,7 @@ public final class PeerConnections implements NodeCore.PeerTransport {
         /** The protocol version used with the peer, or 0 if it is not known yet. */
         private volatile int protocolVersion;
 
-        Link(Topology.Node peer, EventLoop eventLoop) {
+        PeerLink(Topology.Node peer, EventLoop eventLoop) {
             this.peer = peer;
             this.eventLoop = eventLoop;
         }
@@ -338,7 +341,7 @@ public final class PeerConnections implements NodeCore.PeerTransport {
 
         void bufferMessage(int groupId, Message message) {
             if (awaitingReplySinceMs == NEVER_MS && InboundMessage.expectsReply(message)) {
-                awaitingReplySinceMs = RealClock.nowMs();
+                awaitingReplySinceMs = MonotonicClock.nowMs();
             }
             boolean bulk = InboundMessage.requiresOrderedDelivery(message);
             boolean large = bulk && !InboundMessage.isHeartbeat(message);
@@ -346,9 +349,9 @@ public final class PeerConnections implements NodeCore.PeerTransport {
             if (rules != null || !delayedMessages.isEmpty()) {
                 BytesWriter encoded = new BytesWriter();
                 PeerCodec.write(encoded, groupId, message);
-                applyFaults(rules, new DelayedMessage(bulk, large, encoded.toBytes()));
+                applyFaults(rules, new DelayablePeerMessage(bulk, large, encoded.toBytes()));
             } else if (hasQueueCapacity(large)) {
-                PeerCodec.write(bulk ? openLogFrame() : openControlFrame(), groupId, message);
+                PeerCodec.write(bulk ? ensureLogFrameStarted() : ensureControlFrameStarted(), groupId, message);
             }
         }
 
@@ -361,9 +364,9 @@ public final class PeerConnections implements NodeCore.PeerTransport {
             if (rules != null || !delayedMessages.isEmpty()) {
                 BytesWriter encoded = new BytesWriter();
                 PeerCodec.write(encoded, controlMessage);
-                applyFaults(rules, new DelayedMessage(true, true, encoded.toBytes()));
+                applyFaults(rules, new DelayablePeerMessage(true, true, encoded.toBytes()));
             } else if (hasQueueCapacity(true)) {
-                PeerCodec.write(openLogFrame(), controlMessage);
+                PeerCodec.write(ensureLogFrameStarted(), controlMessage);
             }
         }
 
@@ -371,27 +374,28 @@ public final class PeerConnections implements NodeCore.PeerTransport {
          * Applies the injected faults to a message that would otherwise have been sent. Unless they drop it, the
          * message is sent with the next flush or a later one.
          */
-        private void applyFaults(@Nullable LinkFaultRules rules, DelayedMessage message) {
+        private void applyFaults(@Nullable LinkFaultRules rules, DelayablePeerMessage message) {
             if (rules == null) {
-                delayedMessages.deliverDue(null, 0, this::appendToLane);
-                appendToLane(message);
+                delayedMessages.deliverDue(null, 0, this::appendToSendBuffer);
+                appendToSendBuffer(message);
             } else if (rules.isCut()) {
                 rules.recordBlockedByCut();
             } else if (channel != null) {
-                delayedMessages.enqueue(rules, message, message.bytes().length, RealClock.nowMs());
+                delayedMessages.enqueue(rules, message, message.bytes().length, MonotonicClock.nowMs());
             }
         }
 
-        private void appendToLane(DelayedMessage message) {
+        private void appendToSendBuffer(DelayablePeerMessage message) {
             if (hasQueueCapacity(message.large())) {
-                (message.bulk() ? openLogFrame() : openControlFrame()).raw(message.bytes(), 0, message.bytes().length);
+                (message.bulk() ? ensureLogFrameStarted() : ensureControlFrameStarted())
+                        .raw(message.bytes(), 0, message.bytes().length);
             }
         }
 
         private void deliverDueMessages() {
-            long nowMs = RealClock.nowMs();
+            long nowMs = MonotonicClock.nowMs();
             LinkFaultRules rules = faults.messageRulesTo(peer.id());
-            delayedMessages.deliverDue(rules, nowMs, this::appendToLane);
+            delayedMessages.deliverDue(rules, nowMs, this::appendToSendBuffer);
             long dueMs = delayedMessages.nextDueMs(rules);
             if (dueMs != Long.MAX_VALUE && dueMs != timerDueMs) {
                 timerDueMs = dueMs;
@@ -405,18 +409,19 @@ public final class PeerConnections implements NodeCore.PeerTransport {
             return channel != null && queuedBytes < MAX_QUEUE_BYTES && !(full && large);
         }
 
-        private BytesWriter openControlFrame() {
-            controlFrameStart =
-                    controlFrameStart < 0 ? Frames.startFrame(controlBuffer, Frames.KIND_PEER) : controlFrameStart;
+        private BytesWriter ensureControlFrameStarted() {
+            controlFrameStart = controlFrameStart < 0
+                    ? FrameCodec.startFrame(controlBuffer, FrameCodec.KIND_PEER)
+                    : controlFrameStart;
             return controlBuffer;
         }
 
-        private BytesWriter openLogFrame() {
+        private BytesWriter ensureLogFrameStarted() {
             if (logFrameStart >= 0 && logBuffer.size() - logFrameStart > FRAME_SOFT_LIMIT_BYTES) {
-                Frames.finishFrame(logBuffer, logFrameStart);
+                FrameCodec.finishFrame(logBuffer, logFrameStart);
                 logFrameStart = -1;
             }
-            logFrameStart = logFrameStart < 0 ? Frames.startFrame(logBuffer, Frames.KIND_PEER) : logFrameStart;
+            logFrameStart = logFrameStart < 0 ? FrameCodec.startFrame(logBuffer, FrameCodec.KIND_PEER) : logFrameStart;
             return logBuffer;
         }
 
@@ -430,13 +435,13 @@ public final class PeerConnections implements NodeCore.PeerTransport {
             Channel current = channel;
             if (current != null) {
                 if (controlFrameStart >= 0) {
-                    Frames.finishFrame(controlBuffer, controlFrameStart);
+                    FrameCodec.finishFrame(controlBuffer, controlFrameStart);
                 }
                 if (logFrameStart >= 0) {
-                    Frames.finishFrame(logBuffer, logFrameStart);
+                    FrameCodec.finishFrame(logBuffer, logFrameStart);
                 }
-                long nowMs = RealClock.nowMs();
-                if (out.stalledMs(nowMs) > STALL_TIMEOUT_MS || isUnresponsive(nowMs)) {
+                long nowMs = MonotonicClock.nowMs();
+                if (out.writeStallMs(nowMs) > STALL_TIMEOUT_MS || isUnresponsive(nowMs)) {
                     current.close();
                 }
                 write(current, controlBuffer);
@@ -450,7 +455,7 @@ public final class PeerConnections implements NodeCore.PeerTransport {
 
         private void write(Channel target, BytesWriter frames) {
             if (protocolVersion >= Hello.SEALS) {
-                Frames.addLengthChecks(frames);
+                FrameCodec.addLengthChecksums(frames);
             }
             if (frames.size() > 0) {
                 out.write(target, frames);
@@ -513,7 +518,7 @@ public final class PeerConnections implements NodeCore.PeerTransport {
                                     .pipeline()
                                     .addLast(new FrameDecoder(HELLO_TIMEOUT_MS))
                                     .addLast(new FrameEncoder())
-                                    .addLast(new HandshakeHandler(Link.this));
+                                    .addLast(new HandshakeHandler(PeerLink.this));
                         }
                     })
                     .connect(address)
@@ -586,12 +591,12 @@ public final class PeerConnections implements NodeCore.PeerTransport {
      * that, the connection carries only this node's messages.
      */
     private final class HandshakeHandler extends SimpleChannelInboundHandler<Frame> {
-        private final Link link;
+        private final PeerLink link;
         private String closeReason = "connection closed";
         private int reconnectDelayMs;
         private boolean isTlsFailure;
 
-        HandshakeHandler(Link link) {
+        HandshakeHandler(PeerLink link) {
             this.link = link;
             this.reconnectDelayMs = link.backoffMs;
         }
@@ -633,7 +638,7 @@ public final class PeerConnections implements NodeCore.PeerTransport {
                 link.incarnationRejected = reply instanceof HelloReply.Refused rejection
                         && rejection.code() == HelloReply.Code.WRONG_IDENTITY;
                 if (link.incarnationRejected && notAdmitted) {
-                    self.knownPeers().markNotAdmitted();
+                    self.knownPeers().markLocalNodeNotAdmitted();
                 }
                 closeReason = problem;
                 reconnectDelayMs = REJECTED_BACKOFF_MS;

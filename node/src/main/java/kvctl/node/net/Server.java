@@ -29,16 +29,16 @@ import java.util.function.IntConsumer;
 import java.util.function.Supplier;
 import javax.net.ssl.SSLException;
 import kvctl.node.auth.AccessPolicy;
+import kvctl.node.auth.ConnectionRejectionLogLimiter;
 import kvctl.node.auth.NodeIdentity;
-import kvctl.node.auth.RejectionLogLimiter;
 import kvctl.node.control.ControlMessage;
 import kvctl.node.fault.FaultRegistry;
 import kvctl.node.fault.FaultRequestHandler;
 import kvctl.node.fault.PartitionFilter;
 import kvctl.node.loop.InboundMessage;
 import kvctl.node.loop.Inbox;
+import kvctl.node.loop.MonotonicClock;
 import kvctl.node.loop.NodeMetrics;
-import kvctl.node.loop.RealClock;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.FrameDecoder;
 import kvctl.protocol.FrameEncoder;
@@ -92,7 +92,7 @@ public final class Server {
     private final Set<InboundConnection> connections = ConcurrentHashMap.newKeySet();
     private final Map<Integer, InboundConnection> peerConnections = new ConcurrentHashMap<>();
     private final ExecutorService handshakeExecutor;
-    private final RejectionLogLimiter rejectionLogLimiter = new RejectionLogLimiter();
+    private final ConnectionRejectionLogLimiter rejectionLogLimiter = new ConnectionRejectionLogLimiter();
     private final UnauthenticatedConnections unauthenticatedConnections = new UnauthenticatedConnections();
     private final AtomicLong partialFrameBytes = new AtomicLong();
     private final AtomicLong queuedResponseBytes = new AtomicLong();
@@ -102,7 +102,7 @@ public final class Server {
     private volatile boolean stopping;
     private FaultRegistry faults = FaultRegistry.createDisabled();
     private IntConsumer peerActivityListener = nodeId -> {};
-    private HostMetrics hostMetrics;
+    private HostMonitor hostMetrics;
     private @Nullable Gateway gateway;
     private Consumer<ChannelPipeline> httpInitializer;
     private Consumer<ChannelPipeline> respInitializer;
@@ -153,17 +153,17 @@ public final class Server {
     }
 
     /**
-     * Sets the {@link HostMetrics} that handles requests about the host. It must be called before {@link #bind};
+     * Sets the {@link HostMonitor} that handles requests about the host. It must be called before {@link #bind};
      * otherwise these requests go to the inbox.
      */
-    public Server withHostMetrics(HostMetrics newHostMetrics) {
+    public Server withHostMonitor(HostMonitor newHostMetrics) {
         hostMetrics = newHostMetrics;
         return this;
     }
 
     /** Returns the host metrics, or null if none were set. */
     @Nullable
-    HostMetrics hostMetrics() {
+    HostMonitor hostMonitor() {
         return hostMetrics;
     }
 
@@ -204,7 +204,10 @@ public final class Server {
                         if (self.tls() != null) {
                             accepted.pipeline()
                                     .addLast(new TlsEnforcer(
-                                            self.tls(), handshakeExecutor, nodeName(), Server.this::logRejection));
+                                            self.tls(),
+                                            handshakeExecutor,
+                                            nodeName(),
+                                            Server.this::logConnectionRejection));
                         }
                         accepted.pipeline().addLast(new ProtocolDetector(Server.this, frameTimeoutMs));
                     }
@@ -222,7 +225,7 @@ public final class Server {
         serverChannel = bound.channel();
         timeoutCheck = eventLoops.scheduleWithFixedDelay(
                 () -> connections.forEach(c -> c.closeIfStalled(
-                        RealClock.nowMs(), frameTimeoutMs, WRITE_STALL_TIMEOUT_FACTOR * frameTimeoutMs)),
+                        MonotonicClock.nowMs(), frameTimeoutMs, WRITE_STALL_TIMEOUT_FACTOR * frameTimeoutMs)),
                 frameTimeoutMs / 2,
                 frameTimeoutMs / 2,
                 TimeUnit.MILLISECONDS);
@@ -239,14 +242,14 @@ public final class Server {
         if (!isResponseBudgetExceeded()) {
             return;
         }
-        long nowMs = RealClock.nowMs();
+        long nowMs = MonotonicClock.nowMs();
         TreeMap<Long, Channel> byStallMs = new TreeMap<>();
-        connections.forEach(each -> byStallMs.put(each.stalledMs(nowMs), each.channel()));
+        connections.forEach(each -> byStallMs.put(each.writeStallMs(nowMs), each.channel()));
         if (gateway != null) {
             gateway.connections()
                     .channels()
                     .forEach(each -> byStallMs.put(
-                            each.pipeline().get(GatewayConnection.class).stalledMs(nowMs), each));
+                            each.pipeline().get(GatewayConnection.class).writeStallMs(nowMs), each));
         }
         if (byStallMs.higherKey(maxStallMs) != null) {
             Channel slowest = byStallMs.lastEntry().getValue();
@@ -302,7 +305,7 @@ public final class Server {
     }
 
     /** Returns the number of inbound connections that use kvctl's native protocol. */
-    int connectionCount() {
+    int nativeConnectionCount() {
         return connections.size();
     }
 
@@ -340,20 +343,21 @@ public final class Server {
             rejection = new HelloReply.Refused(HelloReply.Code.BUSY, nodeName() + " has too many connections.");
         }
         if (rejection != null) {
-            logRejection(
+            logConnectionRejection(
                     isClient
                             ? rejection.message()
                             : "node " + NodeIdentity.sanitizeName(hello.name()) + ": " + rejection.message());
             if (self.canPeerRejoinAfterDiskLoss(hello, rejection)) {
-                ControlMessage lost = new ControlMessage.Lost(hello.nodeId(), hello.incarnation(), self.nodeId());
+                ControlMessage lost =
+                        new ControlMessage.DiskLossReport(hello.nodeId(), hello.incarnation(), self.nodeId());
                 inbox.offer(List.of(new InboundMessage(self.nodeId(), 0, null, lost, CONTROL_MESSAGE_BYTES)));
             }
         }
         return rejection;
     }
 
-    private void logRejection(String rejection) {
-        String line = rejectionLogLimiter.recordRejection(rejection, RealClock.nowMs());
+    private void logConnectionRejection(String reason) {
+        String line = rejectionLogLimiter.recordRejection(reason, MonotonicClock.nowMs());
         if (line != null) {
             LOG.warn("connection refused: {}", line);
         }
@@ -385,7 +389,7 @@ public final class Server {
         peerConnectedListener.accept(nodeId);
     }
 
-    void onPeerMessage(int nodeId) {
+    void notifyPeerActivity(int nodeId) {
         peerActivityListener.accept(nodeId);
     }
 
@@ -428,7 +432,7 @@ public final class Server {
      * Returns whether unread responses, together with those buffered in the current iteration, exceed the memory
      * budget. Only the main loop may call this.
      */
-    boolean wouldExceedResponseBudget() {
+    boolean isResponseBudgetExceededWithUnflushed() {
         return queuedResponseBytes.get() + bufferedResponseBytes > MAX_TOTAL_RESPONSE_BYTES;
     }
 

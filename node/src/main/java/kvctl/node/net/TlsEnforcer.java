@@ -13,7 +13,7 @@ import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import kvctl.protocol.BytesWriter;
-import kvctl.protocol.Frames;
+import kvctl.protocol.FrameCodec;
 import kvctl.protocol.HelloReply;
 import kvctl.protocol.Tls;
 
@@ -83,14 +83,14 @@ final class TlsEnforcer extends ByteToMessageDecoder {
         in.skipBytes(in.readableBytes());
         String message = nodeName + " accepts only connections with TLS";
         rejectionListener.accept(message);
-        ctx.writeAndFlush(Unpooled.wrappedBuffer(encodeRejection(firstByte, message)))
+        ctx.writeAndFlush(Unpooled.wrappedBuffer(encodeRejectionMessage(firstByte, message)))
                 .addListener(ChannelFutureListener.CLOSE);
     }
 
-    private static byte[] encodeRejection(byte firstByte, String message) {
+    private static byte[] encodeRejectionMessage(byte firstByte, String message) {
         if (firstByte == 0 || firstByte == 1) {
             BytesWriter frame = new BytesWriter();
-            Frames.write(frame, new HelloReply.Refused(HelloReply.Code.FORBIDDEN, message));
+            FrameCodec.write(frame, new HelloReply.Refused(HelloReply.Code.FORBIDDEN, message));
             return frame.toBytes();
         }
         if (!Character.isLetter(firstByte)) {

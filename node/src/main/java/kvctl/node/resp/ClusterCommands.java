@@ -45,7 +45,7 @@ final class ClusterCommands {
             case "KEYSLOT/3" -> CompletableFuture.completedFuture(Reply.ofInteger(Shards.hashSlot(args[2])));
             case "MYID/2" ->
                 CompletableFuture.completedFuture(
-                        Reply.ofText(formatNodeId(cluster.localNode().id())));
+                        Reply.ofUtf8BulkString(formatNodeId(cluster.localNode().id())));
             case "SLOTS/2" -> replyWithSlotMap(session, this::slotsReply);
             case "SHARDS/2" -> replyWithSlotMap(session, this::shardsReply);
             case "NODES/2" -> replyWithSlotMap(session, this::nodesReply);
@@ -63,7 +63,7 @@ final class ClusterCommands {
      * Returns true in proxy mode, in which every node serves all keys instead of redirecting clients with
      * {@code MOVED}.
      */
-    static boolean isProxy(ClusterView cluster) {
+    static boolean isProxyMode(ClusterView cluster) {
         return cluster.topology().service().redis() == Topology.RedisRoute.PROXY;
     }
 
@@ -84,12 +84,12 @@ final class ClusterCommands {
      * Returns the id of the master that this node is reported to replicate, based on its local shard map, or 0 if this
      * node is a master.
      */
-    static int masterId(ClusterView cluster) {
+    static int masterIdOfThisNode(ClusterView cluster) {
         ShardMap map = cluster.shardMap();
         Map<Integer, Integer> leaders = new TreeMap<>();
         SlotMap.groupsWithShards(map)
                 .forEach(groupId -> leaders.put(groupId, map.group(groupId).leaderId()));
-        return isProxy(cluster)
+        return isProxyMode(cluster)
                 ? 0
                 : SlotMap.of(map, leaders, cluster::isReachable)
                         .masterOf(cluster.localNode().id());
@@ -103,7 +103,7 @@ final class ClusterCommands {
         session.knownChangeCount = cluster.routingChangeCount();
         return lookUpLeaders().thenApply(lookup -> {
             SlotMap slotMap = lookup.slotMap();
-            return formatter.apply(isProxy(cluster) ? slotMap.withSingleMaster(reachableNodeIds()) : slotMap);
+            return formatter.apply(isProxyMode(cluster) ? slotMap.withSingleMaster(reachableNodeIds()) : slotMap);
         });
     }
 
@@ -152,18 +152,18 @@ final class ClusterCommands {
                 out.writeArrayHeader(3 + replicas.size());
                 out.writeInteger(range.first());
                 out.writeInteger(range.last());
-                writeSlotsReplyNode(out, range.leader());
-                replicas.forEach(each -> writeSlotsReplyNode(out, each));
+                writeNodeForSlotsReply(out, range.leader());
+                replicas.forEach(each -> writeNodeForSlotsReply(out, each));
             }
         };
     }
 
-    private void writeSlotsReplyNode(RespWriter out, int nodeId) {
+    private void writeNodeForSlotsReply(RespWriter out, int nodeId) {
         Topology.Node each = cluster.nodeById(nodeId);
         out.writeArrayHeader(4);
-        out.writeText(each.host());
+        out.writeUtf8BulkString(each.host());
         out.writeInteger(each.port());
-        out.writeText(formatNodeId(nodeId));
+        out.writeUtf8BulkString(formatNodeId(nodeId));
         out.writeArrayHeader(0);
     }
 
@@ -177,22 +177,22 @@ final class ClusterCommands {
             for (int master : slotMap.leaders()) {
                 List<SlotMap.Range> led = slotMap.rangesLedBy(master);
                 out.writeMapHeader(2);
-                out.writeText("slots");
+                out.writeUtf8BulkString("slots");
                 out.writeArrayHeader(2 * led.size());
                 for (SlotMap.Range range : led) {
                     out.writeInteger(range.first());
                     out.writeInteger(range.last());
                 }
-                out.writeText("nodes");
+                out.writeUtf8BulkString("nodes");
                 List<Integer> replicas = slotMap.replicasOf(master);
                 out.writeArrayHeader(1 + replicas.size());
-                writeShardsReplyNode(out, master, "master");
-                replicas.forEach(each -> writeShardsReplyNode(out, each, "replica"));
+                writeNodeForShardsReply(out, master, "master");
+                replicas.forEach(each -> writeNodeForShardsReply(out, each, "replica"));
             }
         };
     }
 
-    private void writeShardsReplyNode(RespWriter out, int nodeId, String role) {
+    private void writeNodeForShardsReply(RespWriter out, int nodeId, String role) {
         Topology.Node each = cluster.nodeById(nodeId);
         Map<String, String> fields = new LinkedHashMap<>();
         fields.put("id", formatNodeId(nodeId));
@@ -202,12 +202,12 @@ final class ClusterCommands {
         fields.put("health", "online");
         out.writeMapHeader(fields.size() + 2);
         fields.forEach((name, value) -> {
-            out.writeText(name);
-            out.writeText(value);
+            out.writeUtf8BulkString(name);
+            out.writeUtf8BulkString(value);
         });
-        out.writeText("port");
+        out.writeUtf8BulkString("port");
         out.writeInteger(each.port());
-        out.writeText("replication-offset");
+        out.writeUtf8BulkString("replication-offset");
         out.writeInteger(0);
     }
 
@@ -237,7 +237,7 @@ final class ClusterCommands {
             slotMap.rangesLedBy(nodeId).forEach(range -> text.append(' ').append(range.format()));
             text.append('\n');
         }
-        return Reply.ofText(text.toString());
+        return Reply.ofUtf8BulkString(text.toString());
     }
 
     private Reply infoReply(LeaderLookupResult lookup) {
@@ -247,7 +247,7 @@ final class ClusterCommands {
                 .filter(range -> !lookup.leaderless().contains(range.groupId()))
                 .toList());
         long epoch = cluster.shardMap().revision() + 1;
-        return Reply.ofText("""
+        return Reply.ofUtf8BulkString("""
                 cluster_state:%s\r
                 cluster_slots_assigned:%d\r
                 cluster_slots_ok:%d\r
@@ -263,7 +263,7 @@ final class ClusterCommands {
                         served,
                         slots - served,
                         reachableNodeIds().size(),
-                        isProxy(cluster) ? 1 : lookup.slotMap().leaders().size(),
+                        isProxyMode(cluster) ? 1 : lookup.slotMap().leaders().size(),
                         epoch,
                         epoch));
     }

@@ -19,7 +19,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import kvctl.client.KvClient;
 import kvctl.node.auth.AccessPolicy;
-import kvctl.node.loop.RealClock;
+import kvctl.node.loop.MonotonicClock;
 import kvctl.node.net.ChunkedContent;
 import kvctl.node.net.ConnectionRegistry;
 import kvctl.node.net.Gateway;
@@ -55,7 +55,7 @@ final class CommandPipeline extends ChannelInboundHandlerAdapter {
 
     private ChannelHandlerContext ctx;
     private RespSession session;
-    private Transaction transaction;
+    private RedisTransaction transaction;
     private @Nullable ByteBuf in;
     private @Nullable ByteBuf out;
     private @Nullable Future<?> delayedFlush;
@@ -117,7 +117,7 @@ final class CommandPipeline extends ChannelInboundHandlerAdapter {
     private record QueuedCommand(
             @Nullable Command command,
             @Nullable Reply reply,
-            @Nullable Transaction transaction,
+            @Nullable RedisTransaction transaction,
             int reservedBytes,
             long arrivalMs) {
         RedisCommand.Kind kind() {
@@ -139,10 +139,10 @@ final class CommandPipeline extends ChannelInboundHandlerAdapter {
         ctx = added;
         session = new RespSession(
                 ctx.channel(),
-                gateway.cluster().access().roleOf(""),
+                gateway.cluster().accessPolicy().roleOf(""),
                 gateway.cluster().routingChangeCount());
-        transaction = new Transaction(gateway, ctx::close);
-        if (gateway.connections().isOverLimit()) {
+        transaction = new RedisTransaction(gateway, ctx::close);
+        if (gateway.connections().isOverConnectionLimit()) {
             replyAndClose(Reply.error("ERR max number of clients reached"));
         }
     }
@@ -154,7 +154,7 @@ final class CommandPipeline extends ChannelInboundHandlerAdapter {
             more.release();
             return;
         }
-        lastReadMs = RealClock.nowMs();
+        lastReadMs = MonotonicClock.nowMs();
         in = in == null ? more : ByteToMessageDecoder.MERGE_CUMULATOR.cumulate(ctx.alloc(), in, more);
         processCommands();
     }
@@ -170,7 +170,7 @@ final class CommandPipeline extends ChannelInboundHandlerAdapter {
         processing = true;
         boolean more = true;
         while (more) {
-            more = startNext();
+            more = startNextBatch();
         }
         processing = false;
         scheduleFlush();
@@ -186,13 +186,13 @@ final class CommandPipeline extends ChannelInboundHandlerAdapter {
         boolean finished = shuttingDown || halfClosed && waiting.isEmpty() && !awaitingMemory;
         if (finished && !closing && idle) {
             closing = true;
-            flush();
+            flushReplies();
             // The empty write closes the channel after all earlier replies have been sent.
             ctx.writeAndFlush(Unpooled.EMPTY_BUFFER).addListener(ChannelFutureListener.CLOSE);
         }
     }
 
-    private boolean startNext() {
+    private boolean startNextBatch() {
         if (closing || shuttingDown || !ctx.channel().isWritable()) {
             return false;
         }
@@ -221,7 +221,7 @@ final class CommandPipeline extends ChannelInboundHandlerAdapter {
     private void parseAhead() {
         while (!awaitingMemory
                 && (waiting.isEmpty() || waiting.peekLast().isBatchable() && waiting.size() < batchLimit)) {
-            QueuedCommand queued = parseNext();
+            QueuedCommand queued = parseNextCommand();
             if (queued == null) {
                 return;
             }
@@ -231,7 +231,7 @@ final class CommandPipeline extends ChannelInboundHandlerAdapter {
 
     /** Removes the next command from the queue, with those after it that can run in the same batch. */
     private List<QueuedCommand> takeBatch() {
-        int size = dispatcher.batchSize(
+        int size = dispatcher.nextBatchSize(
                 session,
                 waiting.stream()
                         .limit(batchLimit)
@@ -251,7 +251,7 @@ final class CommandPipeline extends ChannelInboundHandlerAdapter {
         CompletableFuture<List<Reply>> replies;
         try {
             replies = batch.size() == 1 || gateway.clients().isPastDeadline(startMs)
-                    ? runInOrder(batch.get(0), startMs).thenApply(List::of)
+                    ? runAfterResolvingWrites(batch.get(0), startMs).thenApply(List::of)
                     : dispatcher.runBatch(
                             session, batch.stream().map(QueuedCommand::command).toList(), startMs);
         } catch (RuntimeException bug) {
@@ -270,7 +270,7 @@ final class CommandPipeline extends ChannelInboundHandlerAdapter {
      * Runs a command after resolving the connection's timed-out writes, so that none of them can take effect after the
      * command.
      */
-    private CompletableFuture<Reply> runInOrder(QueuedCommand queued, long startMs) {
+    private CompletableFuture<Reply> runAfterResolvingWrites(QueuedCommand queued, long startMs) {
         if (gateway.clients().isPastDeadline(startMs)) {
             return CompletableFuture.completedFuture(DEADLINE_EXCEEDED_ERROR);
         }
@@ -281,7 +281,7 @@ final class CommandPipeline extends ChannelInboundHandlerAdapter {
             return run.get();
         }
         return session.unknownWrites
-                .resolvePendingWrites(gateway.clients().forRequest(session.channel, startMs))
+                .resolvePendingWrites(gateway.clients().clientForRequest(session.channel, startMs))
                 .thenCompose(
                         settled -> settled ? run.get() : CompletableFuture.completedFuture(UNRESOLVED_WRITE_ERROR));
     }
@@ -295,7 +295,7 @@ final class CommandPipeline extends ChannelInboundHandlerAdapter {
     private long timeLimitStartMs(QueuedCommand queued) {
         boolean countsFromArrival =
                 queued.kind() == RedisCommand.Kind.WRITE || queued.kind() == RedisCommand.Kind.READ && timedOut;
-        return countsFromArrival ? Math.max(queued.arrivalMs(), lastCompletedMs) : RealClock.nowMs();
+        return countsFromArrival ? Math.max(queued.arrivalMs(), lastCompletedMs) : MonotonicClock.nowMs();
     }
 
     /**
@@ -311,7 +311,7 @@ final class CommandPipeline extends ChannelInboundHandlerAdapter {
         }
         timedOut = gateway.clients().isPastDeadline(startMs)
                 && replies.stream().anyMatch(Reply.ErrorReply.class::isInstance);
-        lastCompletedMs = timedOut ? lastCompletedMs : RealClock.nowMs();
+        lastCompletedMs = timedOut ? lastCompletedMs : MonotonicClock.nowMs();
         batchLimit = replies.size() < batch.size()
                 ? Math.max(1, replies.size())
                 : Math.min(MAX_BATCH_LIMIT, Math.max(batchLimit, 2 * batch.size()));
@@ -340,45 +340,46 @@ final class CommandPipeline extends ChannelInboundHandlerAdapter {
     }
 
     /** Parses the next command from the input buffer. Returns null if no complete command is available yet. */
-    private @Nullable QueuedCommand parseNext() {
+    private @Nullable QueuedCommand parseNextCommand() {
         try {
             while (in != null) {
                 byte[][] args = reader.read(in);
                 if (args != null) {
-                    return admitCommand(RedisCommand.fromName(args[0]), args);
+                    return validateAndPrepareCommand(RedisCommand.fromName(args[0]), args);
                 }
-                if (reader.neededBytes() == 0 || !reserveMemory(reader.neededBytes())) {
+                if (reader.additionalBytesNeeded() == 0 || !reserveMemory(reader.additionalBytesNeeded())) {
                     return null;
                 }
             }
         } catch (RespException e) {
             Reply error = Reply.error("ERR Protocol error: " + e.getMessage());
-            return finishReading(new QueuedCommand(
+            return resetCommandReadState(new QueuedCommand(
                     new Command(RedisCommand.QUIT, new byte[0][]), error, null, reservedBytes, lastReadMs));
         }
         return null;
     }
 
-    private QueuedCommand admitCommand(RedisCommand type, byte[][] args) {
+    private QueuedCommand validateAndPrepareCommand(RedisCommand type, byte[][] args) {
         dispatcher.countCommand();
-        Transaction current = transaction;
+        RedisTransaction current = transaction;
         Reply reply = validateCommand(type, args);
         if (reply != null) {
             current.onCommandRejected(type);
         } else {
-            reply = current.acceptCommand(type, args);
+            reply = current.processCommand(type, args);
         }
         if (current.isFinished()) {
             reservedBytes += current.close();
-            transaction = new Transaction(gateway, ctx::close);
+            transaction = new RedisTransaction(gateway, ctx::close);
         }
         Command command = reply == null ? new Command(type, args) : null;
-        Transaction commandTxn =
+        RedisTransaction commandTxn =
                 reply == null && (type == RedisCommand.EXEC || type == RedisCommand.WATCH) ? current : null;
-        return finishReading(new QueuedCommand(command, reply, commandTxn, reservedBytes, lastReadMs - memoryWaitMs));
+        return resetCommandReadState(
+                new QueuedCommand(command, reply, commandTxn, reservedBytes, lastReadMs - memoryWaitMs));
     }
 
-    private QueuedCommand finishReading(QueuedCommand queued) {
+    private QueuedCommand resetCommandReadState(QueuedCommand queued) {
         reservedBytes = 0;
         memoryWaitMs = 0;
         if (readTimeout != null) {
@@ -399,13 +400,13 @@ final class CommandPipeline extends ChannelInboundHandlerAdapter {
         if (reservedBytes == 0) {
             reservedBytes = bytes;
             awaitingMemory = true;
-            memoryRequestedMs = RealClock.nowMs();
-            gateway.memory().reserve(bytes, this::onMemoryGranted, this::onMemoryRejected);
+            memoryRequestedMs = MonotonicClock.nowMs();
+            gateway.memory().reserve(bytes, this::onMemoryGranted, this::onMemoryReservationRejected);
             return !awaitingMemory;
         }
         if (gateway.memory().tryReserve(bytes)) {
             reservedBytes += bytes;
-            reader.grantBytes(bytes);
+            reader.grantBufferBytes(bytes);
         } else {
             // Fail instead of waiting for more memory, because waiting while holding a reservation could deadlock with
             // other clients.
@@ -416,8 +417,8 @@ final class CommandPipeline extends ChannelInboundHandlerAdapter {
 
     private void onMemoryGranted() {
         awaitingMemory = false;
-        memoryWaitMs = RealClock.nowMs() - memoryRequestedMs;
-        reader.grantBytes(reservedBytes);
+        memoryWaitMs = MonotonicClock.nowMs() - memoryRequestedMs;
+        reader.grantBufferBytes(reservedBytes);
         if (ctx.isRemoved()) {
             gateway.memory().release(reservedBytes);
         } else {
@@ -426,7 +427,7 @@ final class CommandPipeline extends ChannelInboundHandlerAdapter {
         }
     }
 
-    private void onMemoryRejected() {
+    private void onMemoryReservationRejected() {
         awaitingMemory = false;
         reservedBytes = 0;
         if (!ctx.isRemoved()) {
@@ -439,13 +440,13 @@ final class CommandPipeline extends ChannelInboundHandlerAdapter {
     private @Nullable Reply validateCommand(@Nullable RedisCommand type, byte[][] args) {
         if (type == null) {
             return Reply.error(RespDispatcher.unknownCommandError(args));
-        } else if (reader.skipReason() != null) {
-            return Reply.error(reader.skipReason());
+        } else if (reader.commandSkipReason() != null) {
+            return Reply.error(reader.commandSkipReason());
         }
         if (!type.acceptsArgCount(args.length)) {
             return Reply.wrongArgCountError(type);
         }
-        return session.checkAllowed(type);
+        return session.checkCommandAllowed(type);
     }
 
     private void bufferReply(Reply reply) {
@@ -468,9 +469,9 @@ final class CommandPipeline extends ChannelInboundHandlerAdapter {
      */
     private void scheduleFlush() {
         if (out != null && !running) {
-            flush();
+            flushReplies();
         } else if (out != null && delayedFlush == null) {
-            delayedFlush = ctx.executor().schedule(this::flush, MAX_FLUSH_DELAY_MS, TimeUnit.MILLISECONDS);
+            delayedFlush = ctx.executor().schedule(this::flushReplies, MAX_FLUSH_DELAY_MS, TimeUnit.MILLISECONDS);
         }
     }
 
@@ -479,7 +480,7 @@ final class CommandPipeline extends ChannelInboundHandlerAdapter {
         if (!closing) {
             bufferReply(message);
         }
-        return flush();
+        return flushReplies();
     }
 
     /**
@@ -491,7 +492,7 @@ final class CommandPipeline extends ChannelInboundHandlerAdapter {
         return closing ? written : ctx.writeAndFlush(payload);
     }
 
-    private ChannelFuture flush() {
+    private ChannelFuture flushReplies() {
         if (delayedFlush != null) {
             delayedFlush.cancel(false);
             delayedFlush = null;
@@ -504,7 +505,7 @@ final class CommandPipeline extends ChannelInboundHandlerAdapter {
     private void replyAndClose(Reply last) {
         closing = true;
         bufferReply(last);
-        flush().addListener(ChannelFutureListener.CLOSE);
+        flushReplies().addListener(ChannelFutureListener.CLOSE);
     }
 
     @Override

@@ -70,7 +70,7 @@ final class ConnectionCommands {
      * @param user the user name, or null if only a password was sent
      */
     private Reply authenticate(byte @Nullable [] user, byte[] token) {
-        AccessPolicy access = cluster.access();
+        AccessPolicy access = cluster.accessPolicy();
         AccessPolicy.Role role =
                 access == AccessPolicy.OPEN ? AccessPolicy.Role.NOBODY : access.roleOf(new String(token, UTF_8));
         if (role != AccessPolicy.Role.NOBODY) {
@@ -118,23 +118,23 @@ final class ConnectionCommands {
         }
         session.isResp3 = isResp3;
         session.name = name;
-        boolean isClusterMode = !ClusterCommands.isProxy(cluster);
-        boolean replica = ClusterCommands.masterId(cluster) != 0;
+        boolean isClusterMode = !ClusterCommands.isProxyMode(cluster);
+        boolean replica = ClusterCommands.masterIdOfThisNode(cluster) != 0;
         return out -> {
             out.writeMapHeader(7);
-            out.writeText("server");
-            out.writeText("redis");
-            out.writeText("version");
-            out.writeText(ServerCommands.REDIS_VERSION);
-            out.writeText("proto");
+            out.writeUtf8BulkString("server");
+            out.writeUtf8BulkString("redis");
+            out.writeUtf8BulkString("version");
+            out.writeUtf8BulkString(ServerCommands.REDIS_VERSION);
+            out.writeUtf8BulkString("proto");
             out.writeInteger(session.isResp3 ? 3 : 2);
-            out.writeText("id");
+            out.writeUtf8BulkString("id");
             out.writeInteger(session.id);
-            out.writeText("mode");
-            out.writeText(isClusterMode ? "cluster" : "standalone");
-            out.writeText("role");
-            out.writeText(replica ? "replica" : "master");
-            out.writeText("modules");
+            out.writeUtf8BulkString("mode");
+            out.writeUtf8BulkString(isClusterMode ? "cluster" : "standalone");
+            out.writeUtf8BulkString("role");
+            out.writeUtf8BulkString(replica ? "replica" : "master");
+            out.writeUtf8BulkString("modules");
             out.writeArrayHeader(0);
         };
     }
@@ -146,7 +146,7 @@ final class ConnectionCommands {
         }
         return switch (subcommand + "/" + args.length) {
             case "ID/2" -> Reply.ofInteger(session.id);
-            case "GETNAME/2" -> session.name.isEmpty() ? Reply.NIL : Reply.ofText(session.name);
+            case "GETNAME/2" -> session.name.isEmpty() ? Reply.NIL : Reply.ofUtf8BulkString(session.name);
             case "SETNAME/3" -> {
                 String name = new String(args[2], UTF_8);
                 if (name.chars().anyMatch(c -> c <= ' ')) {
@@ -157,7 +157,7 @@ final class ConnectionCommands {
             }
             case "SETINFO/4" -> setLibraryInfo(args[2], new String(args[3], UTF_8));
             case "INFO/2" ->
-                Reply.ofText(
+                Reply.ofUtf8BulkString(
                         ("id=%d addr=%s name=%s age=0 idle=0 flags=N db=0 sub=0 psub=0 ssub=0 multi=-1 qbuf=0 qbuf-free=0"
                                         + " argv-mem=0 obl=0 oll=0 omem=0 tot-mem=0 events=r cmd=client|info user=default resp=%d"
                                         + " lib-name=%s lib-ver=%s\n")
@@ -192,8 +192,8 @@ final class ConnectionCommands {
     }
 
     /** Returns the error for an unknown subcommand, worded as in Redis. */
-    static Reply unknownSubcommandError(String command, byte[] subcommand) {
+    static Reply unknownSubcommandError(String commandName, byte[] subcommand) {
         return Reply.error("ERR unknown subcommand or wrong number of arguments for '"
-                + RespDispatcher.truncateForError(subcommand) + "'. Try COMMAND DOCS " + command + ".");
+                + RespDispatcher.truncateForError(subcommand) + "'. Try COMMAND DOCS " + commandName + ".");
     }
 }

@@ -56,13 +56,14 @@ final class FlushCommand {
         if (!isValid) {
             return CompletableFuture.completedFuture(Reply.error("ERR syntax error"));
         }
-        Reply rejection =
-                ClusterCommands.isProxy(gateway.cluster()) ? null : validateShardScope(gateway.cluster(), visible);
+        Reply rejection = ClusterCommands.isProxyMode(gateway.cluster())
+                ? null
+                : validateShardsToFlush(gateway.cluster(), visible);
         if (rejection != null) {
             return CompletableFuture.completedFuture(rejection);
         }
         FlushCommand flush = new FlushCommand(gateway, session, visible);
-        return flush.deleteFrom(0, EMPTY_KEY).exceptionally(flush::failureReply);
+        return flush.deleteKeysFromPosition(0, EMPTY_KEY).exceptionally(flush::failureReply);
     }
 
     /**
@@ -70,8 +71,8 @@ final class FlushCommand {
      * leads, which {@code DBSIZE} counts. Otherwise the flush is ambiguous: flushing the listed shards would delete
      * keys of other masters, and flushing only the led shards would leave listed keys behind.
      */
-    private static @Nullable Reply validateShardScope(ClusterView cluster, BitSet visible) {
-        if (ClusterCommands.masterId(cluster) != 0) {
+    private static @Nullable Reply validateShardsToFlush(ClusterView cluster, BitSet visible) {
+        if (ClusterCommands.masterIdOfThisNode(cluster) != 0) {
             return Reply.error("READONLY You can't write against a read only replica.");
         }
         ShardMap map = cluster.shardMap();
@@ -92,13 +93,15 @@ final class FlushCommand {
         return led.equals(visible) ? null : STALE_SLOT_MAP_ERROR;
     }
 
-    private CompletableFuture<Reply> deleteFrom(int firstShardId, byte[] key) {
+    private CompletableFuture<Reply> deleteKeysFromPosition(int firstShardId, byte[] key) {
         int shardId = shards.nextSetBit(firstShardId);
         if (shardId < 0) {
             return CompletableFuture.completedFuture(Reply.OK);
         }
-        KvClient client =
-                gateway.clients().forRequest(session.channel).with(Ack.QUORUM).with(Reads.LINEARIZABLE);
+        KvClient client = gateway.clients()
+                .clientForRequest(session.channel)
+                .with(Ack.QUORUM)
+                .with(Reads.LINEARIZABLE);
         return client.pageAsync(shardId, EMPTY_KEY, key, DELETE_BATCH_SIZE).thenCompose(result -> {
             Response.Page page = (Response.Page) result.response();
             boolean isLast = !page.more();
@@ -108,9 +111,10 @@ final class FlushCommand {
                             page.rows().get(page.rows().size() - 1).key());
             hasSentDelete |= !page.rows().isEmpty();
             return CompletableFuture.allOf(page.rows().stream()
-                            .map(row -> session.unknownWrites.track(row.key(), client.deleteAsync(row.key())))
+                            .map(row -> session.unknownWrites.trackIfOutcomeUnknown(
+                                    row.key(), client.deleteAsync(row.key())))
                             .toArray(CompletableFuture<?>[]::new))
-                    .thenCompose(deleted -> deleteFrom(isLast ? shardId + 1 : shardId, next));
+                    .thenCompose(deleted -> deleteKeysFromPosition(isLast ? shardId + 1 : shardId, next));
         });
     }
 

@@ -26,7 +26,7 @@ final class InDoubtWriteTracker {
      *
      * @param key any key in the shard of the write
      */
-    <T> CompletableFuture<T> track(byte[] key, CompletableFuture<T> write) {
+    <T> CompletableFuture<T> trackIfOutcomeUnknown(byte[] key, CompletableFuture<T> write) {
         return write.whenComplete((result, thrown) -> {
             if (thrown != null) {
                 KvClient.failure(thrown).requestId().ifPresent(id -> writes.add(new UnresolvedWrite(key, id)));
@@ -49,7 +49,7 @@ final class InDoubtWriteTracker {
         return CompletableFuture.allOf(List.copyOf(writes).stream()
                         .map(write -> quorum.deleteAsync(write.key, IMPOSSIBLE_VERSION, write.id)
                                 .handle((result, thrown) ->
-                                        (thrown == null || provesWriteResolved(KvClient.failure(thrown)))
+                                        (thrown == null || failureProvesWriteResolved(KvClient.failure(thrown)))
                                                 && writes.remove(write)))
                         .toArray(CompletableFuture<?>[]::new))
                 .thenApply(done -> isEmpty());
@@ -59,7 +59,7 @@ final class InDoubtWriteTracker {
      * Returns true if the failure shows that a timed-out write can no longer take effect later: the shard rejected its
      * request id as already used, or no longer accepts the id's session.
      */
-    private static boolean provesWriteResolved(KvException failure) {
+    private static boolean failureProvesWriteResolved(KvException failure) {
         return failure.code() == KvException.Code.BAD_REQUEST
                 || failure.code() == KvException.Code.UNKNOWN
                         && failure.requestId().isEmpty();

@@ -48,7 +48,7 @@ final class KeyCommandExecutor {
         this.session = session;
         this.startMs = startMs;
         this.keyLocks = keyLocks;
-        this.client = gateway.clients().forRequest(session.channel, startMs);
+        this.client = gateway.clients().clientForRequest(session.channel, startMs);
     }
 
     /**
@@ -73,7 +73,8 @@ final class KeyCommandExecutor {
             case MSET -> setAll(args);
             default ->
                 command.kind == RedisCommand.Kind.READ && command.lastKey == 1
-                        ? get.apply(key).thenApply(found -> OptimisticTxnRunner.replyToRead(command, args, found))
+                        ? get.apply(key)
+                                .thenApply(found -> OptimisticTxnRunner.replyFromReadResult(command, args, found))
                         : runAsTxn(command, args);
         };
     }
@@ -81,7 +82,9 @@ final class KeyCommandExecutor {
     /** Runs single-key reads as a {@link ReadBatch}. */
     CompletableFuture<List<Reply>> runReadBatch(List<Command> reads) {
         return new ReadBatch(
-                        reads, session.readOnly ? this::getStale : this::get, gateway.memory()::adjustHeldResponseBytes)
+                        reads,
+                        session.readOnly ? this::getStale : this::get,
+                        gateway.memory()::adjustPartialResultBytes)
                 .run();
     }
 
@@ -103,7 +106,7 @@ final class KeyCommandExecutor {
     }
 
     /** Reads the versions of the keys that a transaction watches. */
-    CompletableFuture<Reply> readWatchedVersions(byte[][] args, Transaction transaction) {
+    CompletableFuture<Reply> readWatchedVersions(byte[][] args, RedisTransaction transaction) {
         IntFunction<CompletableFuture<?>> read = i -> client.with(Reads.LINEARIZABLE)
                 .getAsync(args[i + 1])
                 .thenAccept(found -> transaction.recordWatchedVersion(args[i + 1], found.version()));
@@ -122,11 +125,12 @@ final class KeyCommandExecutor {
     private CompletableFuture<Reply> runAsTxn(RedisCommand command, byte[][] args) {
         return trackIfOutcomeUnknown(
                 args[1],
-                newTxnRunner(RespReader.memorySize(args)).run(optimisticTxn -> optimisticTxn.execute(command, args)));
+                newTxnRunner(RespReader.commandMemoryBytes(args))
+                        .run(optimisticTxn -> optimisticTxn.execute(command, args)));
     }
 
     private <T> CompletableFuture<T> trackIfOutcomeUnknown(byte[] key, CompletableFuture<T> write) {
-        return session.unknownWrites.track(key, write);
+        return session.unknownWrites.trackIfOutcomeUnknown(key, write);
     }
 
     private CompletableFuture<Result> get(byte[] key) {
@@ -135,7 +139,7 @@ final class KeyCommandExecutor {
 
     private CompletableFuture<Result> getStale(byte[] key) {
         Reads replica = Reads.STALE.from(
-                gateway.cluster().hasLocalReplica(key)
+                gateway.cluster().hasStableLocalReplica(key)
                         ? gateway.cluster().localNode().id()
                         : Reads.BEST);
         return client.with(replica).getAsync(key);
@@ -156,7 +160,7 @@ final class KeyCommandExecutor {
      */
     private CompletableFuture<Void> sendPerKeyInBatches(
             int from, int count, IntFunction<CompletableFuture<?>> request, BooleanSupplier shouldStop) {
-        client = from == 0 ? client : gateway.clients().forRequest(session.channel);
+        client = from == 0 ? client : gateway.clients().clientForRequest(session.channel);
         int to = Math.min(count, from + OptimisticTxnRunner.KEY_BATCH_SIZE);
         return CompletableFuture.allOf(
                         IntStream.range(from, to).mapToObj(request).toArray(CompletableFuture<?>[]::new))
@@ -183,7 +187,7 @@ final class KeyCommandExecutor {
                         args.length - 1,
                         i -> get.apply(args[i + 1]).thenAccept(found -> values.put(i, found)),
                         () -> values.error != null)
-                .whenComplete((done, failure) -> values.release())
+                .whenComplete((done, failure) -> values.releaseMemory())
                 .thenApply(done ->
                         values.error == null ? new Reply.ArrayReply(Arrays.asList(values.replies)) : values.error);
     }
@@ -212,18 +216,18 @@ final class KeyCommandExecutor {
             replies[index] = Reply.ofBulkString(result.value());
             int addedBytes = RespReader.ARG_OVERHEAD_BYTES + result.valueBytes();
             bytes += addedBytes;
-            gateway.memory().adjustHeldResponseBytes(addedBytes);
-            if (bytes > OptimisticTxnRunner.MAX_READ_BYTES || !gateway.memory().canHoldResponse(bytes)) {
+            gateway.memory().adjustPartialResultBytes(addedBytes);
+            if (bytes > OptimisticTxnRunner.MAX_READ_BYTES || !gateway.memory().canBufferPartialResult(bytes)) {
                 error = bytes > OptimisticTxnRunner.MAX_READ_BYTES
                         ? Reply.REPLY_TOO_LARGE
                         : Reply.RESPONSE_BUDGET_EXCEEDED;
                 replies = null;
-                release();
+                releaseMemory();
             }
         }
 
-        void release() {
-            gateway.memory().adjustHeldResponseBytes(-bytes);
+        void releaseMemory() {
+            gateway.memory().adjustPartialResultBytes(-bytes);
             bytes = 0;
         }
     }
@@ -235,17 +239,17 @@ final class KeyCommandExecutor {
     private CompletableFuture<Reply> setAll(byte[][] args) {
         List<byte[]> keys = RedisCommand.MSET.extractKeys(args);
         if (keys.size() > Limits.MAX_TXN_STEPS
-                || RespReader.memorySize(args) > Limits.MAX_ENTRY_BYTES
+                || RespReader.commandMemoryBytes(args) > Limits.MAX_ENTRY_BYTES
                 || Txn.apart(keys, gateway.cluster().shardMap().shardGroups().length) != null) {
-            return setSeparately(args);
+            return setKeysIndividually(args);
         }
         return runAsTxn(RedisCommand.MSET, args)
                 .exceptionallyCompose(thrown -> KvClient.failure(thrown).code() == KvException.Code.CONFLICT
-                        ? setSeparately(args)
+                        ? setKeysIndividually(args)
                         : CompletableFuture.failedFuture(thrown));
     }
 
-    private CompletableFuture<Reply> setSeparately(byte[][] args) {
+    private CompletableFuture<Reply> setKeysIndividually(byte[][] args) {
         return writeInBatches(
                 args.length / 2,
                 i -> trackIfOutcomeUnknown(args[2 * i + 1], client.putAsync(args[2 * i + 1], args[2 * i + 2])),

@@ -16,8 +16,8 @@ import java.util.concurrent.TimeUnit;
 import kvctl.client.KvClient;
 import kvctl.client.Watch;
 import kvctl.node.net.ChunkedContent;
-import kvctl.node.net.EventMemoryBudget;
 import kvctl.node.net.Gateway;
+import kvctl.node.net.WatchEventMemoryBudget;
 import kvctl.node.resp.command.RedisCommand;
 import kvctl.node.resp.command.Reply;
 import kvctl.protocol.KeyEvent;
@@ -75,9 +75,9 @@ final class PubSub {
     private static final class Subscriber {
         final RespSession session;
         final Set<Topic> topics = new LinkedHashSet<>();
-        final EventMemoryBudget.ClientAccount account;
+        final WatchEventMemoryBudget.ClientMemoryAccount account;
 
-        Subscriber(RespSession session, EventMemoryBudget.ClientAccount account) {
+        Subscriber(RespSession session, WatchEventMemoryBudget.ClientMemoryAccount account) {
             this.session = session;
             this.account = account;
         }
@@ -93,7 +93,7 @@ final class PubSub {
      * commands.
      */
     @Nullable
-    Reply interceptWhileSubscribed(RespSession session, RedisCommand command, byte[][] args) {
+    Reply interceptCommandIfSubscribed(RespSession session, RedisCommand command, byte[][] args) {
         if (session.isResp3 || subscribedTopics(session).isEmpty()) {
             return null;
         }
@@ -103,8 +103,8 @@ final class PubSub {
                 args.length > 2
                         ? null
                         : new Reply.ArrayReply(List.of(
-                                Reply.ofText("pong"),
-                                args.length == 2 ? Reply.ofBulkString(args[1]) : Reply.ofText("")));
+                                Reply.ofUtf8BulkString("pong"),
+                                args.length == 2 ? Reply.ofBulkString(args[1]) : Reply.ofUtf8BulkString("")));
             default ->
                 Reply.error(
                         "ERR Can't execute '" + command.lowerCaseName() + "': a subscriber may send only (P)SUBSCRIBE,"
@@ -116,15 +116,15 @@ final class PubSub {
      * Executes a pub/sub command. No other command of the connection is in flight, so the subscribe confirmation is
      * written before the first message, and the unsubscribe confirmation after the last.
      */
-    CompletableFuture<Reply> run(RespSession session, RedisCommand command, byte[][] args, long startMs) {
+    CompletableFuture<Reply> runCommand(RespSession session, RedisCommand command, byte[][] args, long startMs) {
         if (command == RedisCommand.PUBLISH) {
             Reply receivers = Reply.ofInteger(countReceivers(args[1]));
             Txn publish = Txn.of(Txn.Write.publish(args[1], args[2]));
             return session.unknownWrites
-                    .track(
+                    .trackIfOutcomeUnknown(
                             args[1],
                             gateway.clients()
-                                    .forRequest(session.channel, startMs)
+                                    .clientForRequest(session.channel, startMs)
                                     .txnAsync(publish, null))
                     .thenApply(committed -> receivers);
         }
@@ -136,7 +136,7 @@ final class PubSub {
         if (command == RedisCommand.UNSUBSCRIBE || command == RedisCommand.PUNSUBSCRIBE) {
             return CompletableFuture.completedFuture(unsubscribe(session, command, topics, isPattern));
         }
-        Reply rejection = checkLimits(session, topics);
+        Reply rejection = checkSubscriptionLimits(session, topics);
         if (rejection != null) {
             return CompletableFuture.completedFuture(rejection);
         }
@@ -147,7 +147,7 @@ final class PubSub {
     /** Returns the number of subscriptions on this node that match the given channel. */
     int countReceivers(byte[] channel) {
         return matchingTopics(channel).stream()
-                .mapToInt(topic -> subscriptionsOfKind(topic).get(topic).size())
+                .mapToInt(topic -> subscriberMapFor(topic).get(topic).size())
                 .sum();
     }
 
@@ -165,7 +165,7 @@ final class PubSub {
         return found;
     }
 
-    private Map<Topic, Set<Subscriber>> subscriptionsOfKind(Topic topic) {
+    private Map<Topic, Set<Subscriber>> subscriberMapFor(Topic topic) {
         return topic.isPattern() ? patterns : channels;
     }
 
@@ -175,7 +175,7 @@ final class PubSub {
     }
 
     /** Returns an error if the new subscriptions would exceed a limit, or null if all of them fit. */
-    private @Nullable Reply checkLimits(RespSession session, List<Topic> topics) {
+    private @Nullable Reply checkSubscriptionLimits(RespSession session, List<Topic> topics) {
         long bytes = subscriptionBytes;
         int patternCount = patterns.size();
         for (Topic topic : new LinkedHashSet<>(topics)) {
@@ -199,21 +199,21 @@ final class PubSub {
     private Reply subscribe(RespSession session, RedisCommand command, List<Topic> topics) {
         // Check the subscription limits again, because other clients may have subscribed while the node's watch on
         // pub/sub messages was starting.
-        Reply rejection = checkLimits(session, topics);
+        Reply rejection = checkSubscriptionLimits(session, topics);
         if (rejection != null || !session.channel.isOpen()) {
             return rejection == null ? Reply.NIL : rejection;
         }
         if (!subscribers.containsKey(session)) {
             subscribers.put(
                     session,
-                    new Subscriber(session, gateway.memory().eventBudget().openAccount(session.channel)));
-            session.channel.closeFuture().addListener(closed -> disconnect(session));
+                    new Subscriber(session, gateway.memory().watchEventBudget().openAccount(session.channel)));
+            session.channel.closeFuture().addListener(closed -> disconnectSubscriber(session));
         }
         Subscriber subscriber = subscribers.get(session);
         List<Reply> confirmations = new ArrayList<>();
         for (Topic topic : topics) {
             if (subscriber.topics.add(topic)) {
-                subscriptionsOfKind(topic)
+                subscriberMapFor(topic)
                         .computeIfAbsent(topic, unused -> new LinkedHashSet<>())
                         .add(subscriber);
                 subscriptionBytes += topic.memoryBytes();
@@ -248,11 +248,11 @@ final class PubSub {
         return out -> confirmations.forEach(each -> each.writeTo(out));
     }
 
-    private static Reply confirmationReply(RedisCommand command, byte @Nullable [] topic, int subscriptions) {
+    private static Reply confirmationReply(RedisCommand command, byte @Nullable [] topicName, int subscriptions) {
         return out -> {
             out.writePushHeader(3);
-            out.writeText(command.lowerCaseName());
-            Reply.ofBulkString(topic).writeTo(out);
+            out.writeUtf8BulkString(command.lowerCaseName());
+            Reply.ofBulkString(topicName).writeTo(out);
             out.writeInteger(subscriptions);
         };
     }
@@ -260,10 +260,10 @@ final class PubSub {
     private void removeSubscription(Subscriber subscriber, Topic topic) {
         subscriber.topics.remove(topic);
         subscriptionBytes -= topic.memoryBytes();
-        Set<Subscriber> others = subscriptionsOfKind(topic).get(topic);
+        Set<Subscriber> others = subscriberMapFor(topic).get(topic);
         others.remove(subscriber);
         if (others.isEmpty()) {
-            subscriptionsOfKind(topic).remove(topic);
+            subscriberMapFor(topic).remove(topic);
         }
         if (subscriptionBytes == 0) {
             scheduleWatchClose();
@@ -275,7 +275,7 @@ final class PubSub {
         List.copyOf(subscribedTopics(session)).forEach(topic -> removeSubscription(subscribers.get(session), topic));
     }
 
-    private void disconnect(RespSession session) {
+    private void disconnectSubscriber(RespSession session) {
         unsubscribeAll(session);
         Subscriber subscriber = subscribers.remove(session);
         if (subscriber != null) {
@@ -289,9 +289,9 @@ final class PubSub {
         scheduleWatchClose();
         Watch current = watch;
         if (current == null) {
-            current = gateway.clients().forWatches().watch(KeyEvent.Scope.MESSAGES, new byte[0], null);
+            current = gateway.clients().watchClient().watch(KeyEvent.Scope.MESSAGES, new byte[0], null);
             watch = current;
-            pollEvents(current);
+            pollAndDeliverMessages(current);
         }
         return current;
     }
@@ -323,11 +323,11 @@ final class PubSub {
     /**
      * Delivers the watch's events one batch at a time, and yields the event loop to other connections between batches.
      */
-    private void pollEvents(Watch source) {
+    private void pollAndDeliverMessages(Watch source) {
         source.nextAsync()
                 .thenAccept(events -> {
-                    events.forEach(this::deliver);
-                    eventLoop.execute(() -> pollEvents(source));
+                    events.forEach(this::deliverToSubscribers);
+                    eventLoop.execute(() -> pollAndDeliverMessages(source));
                 })
                 .exceptionally(failure -> {
                     onWatchFailed(source, failure);
@@ -350,21 +350,21 @@ final class PubSub {
                     affected.size(),
                     KvClient.failure(failure).getMessage());
         }
-        affected.forEach(subscriber -> disconnect(subscriber.session));
+        affected.forEach(subscriber -> disconnectSubscriber(subscriber.session));
     }
 
-    private void deliver(KeyEvent event) {
+    private void deliverToSubscribers(KeyEvent event) {
         for (Topic topic : matchingTopics(event.key())) {
             Reply head = out -> {
                 out.writePushHeader(topic.isPattern() ? 4 : 3);
-                out.writeText(topic.isPattern() ? "pmessage" : "message");
+                out.writeUtf8BulkString(topic.isPattern() ? "pmessage" : "message");
                 if (topic.isPattern()) {
                     out.writeBulkString(topic.bytes().array());
                 }
                 out.writeBulkString(event.key());
             };
-            List.copyOf(subscriptionsOfKind(topic).getOrDefault(topic, Set.of()))
-                    .forEach(each -> send(each, head, event));
+            List.copyOf(subscriberMapFor(topic).getOrDefault(topic, Set.of()))
+                    .forEach(each -> sendToSubscriber(each, head, event));
         }
     }
 
@@ -372,12 +372,13 @@ final class PubSub {
      * Sends a pub/sub message to one subscriber. A small message is copied, while a large one is shared by all
      * subscribers and written in chunks.
      */
-    private void send(Subscriber subscriber, Reply head, KeyEvent event) {
+    private void sendToSubscriber(Subscriber subscriber, Reply head, KeyEvent event) {
         boolean isLarge = event.value().length > ChunkedContent.CHUNK_BYTES;
         int bytes = MESSAGE_OVERHEAD_BYTES + event.key().length + (isLarge ? 0 : event.value().length);
-        byte[] value = isLarge ? subscriber.account.reserveShared(event, bytes).value() : event.value();
+        byte[] value =
+                isLarge ? subscriber.account.reserveForSharedEvent(event, bytes).value() : event.value();
         if (!isLarge) {
-            subscriber.account.reserve(bytes);
+            subscriber.account.reserveForPrivateEvent(bytes);
         }
         if (!subscriber.session.channel.isOpen()) {
             return;

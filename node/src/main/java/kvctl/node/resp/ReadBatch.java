@@ -70,7 +70,7 @@ final class ReadBatch {
      */
     CompletableFuture<List<Reply>> run() {
         return readAll(commands.stream().map(Command::key).distinct().toList(), this::storeResult, this::storeFailure)
-                .thenCompose(done -> validateOrder())
+                .thenCompose(done -> validateReadOrder())
                 .whenComplete((replies, thrown) -> memoryListener.accept(-heldBytes));
     }
 
@@ -104,7 +104,7 @@ final class ReadBatch {
         }
     }
 
-    private CompletableFuture<List<Reply>> validateOrder() {
+    private CompletableFuture<List<Reply>> validateReadOrder() {
         int ordered = countReadsInLogOrder();
         List<Key> unordered = commands.stream()
                 .skip(ordered)
@@ -173,7 +173,7 @@ final class ReadBatch {
             if (failures.containsKey(key)) {
                 replies.add(Reply.fromException(failures.get(key)));
             } else if (replies.size() < ordered || isKeyUnchanged(key)) {
-                replies.add(OptimisticTxnRunner.replyToRead(command.type(), command.args(), results.get(key)));
+                replies.add(OptimisticTxnRunner.replyFromReadResult(command.type(), command.args(), results.get(key)));
             } else {
                 break;
             }

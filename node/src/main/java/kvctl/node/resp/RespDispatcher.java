@@ -59,7 +59,7 @@ public final class RespDispatcher {
     }
 
     /** Appends the RESP handler to the Netty pipeline of a new connection. */
-    public void initPipeline(ChannelPipeline pipeline) {
+    public void addHandlerToPipeline(ChannelPipeline pipeline) {
         pipeline.addLast(new CommandPipeline(gateway, this));
     }
 
@@ -76,24 +76,29 @@ public final class RespDispatcher {
      * @param startMs when the command's time limit started
      */
     CompletableFuture<Reply> run(
-            RespSession session, RedisCommand type, byte[][] args, @Nullable Transaction transaction, long startMs) {
+            RespSession session,
+            RedisCommand type,
+            byte[][] args,
+            @Nullable RedisTransaction transaction,
+            long startMs) {
         if (type == RedisCommand.RESET) {
             pubSub.unsubscribeAll(session);
         }
-        Reply intercepted = pubSub.interceptWhileSubscribed(session, type, args);
+        Reply intercepted = pubSub.interceptCommandIfSubscribed(session, type, args);
         if (intercepted != null) {
             return completedFutureOf(intercepted);
         }
         return switch (type) {
-            case PUBLISH, SUBSCRIBE, PSUBSCRIBE, UNSUBSCRIBE, PUNSUBSCRIBE -> pubSub.run(session, type, args, startMs);
+            case PUBLISH, SUBSCRIBE, PSUBSCRIBE, UNSUBSCRIBE, PUNSUBSCRIBE ->
+                pubSub.runCommand(session, type, args, startMs);
             case SCAN -> scans.handleScan(session, args);
             case KEYS -> scans.handleKeys(session, args[1]);
             case RANDOMKEY -> scans.handleRandomKey(session);
-            case FLUSHALL, FLUSHDB -> FlushCommand.run(gateway, session, scans.visibleShards(session), args);
+            case FLUSHALL, FLUSHDB -> FlushCommand.run(gateway, session, scans.shardsVisibleToSession(session), args);
             case DBSIZE -> server.handleDbSize();
             case INFO -> server.handleInfo(args);
             case CONFIG -> completedFutureOf(server.handleConfig(args));
-            case COMMAND -> completedFutureOf(server.handleCommand(args));
+            case COMMAND -> completedFutureOf(server.handleCommandIntrospection(args));
             case CLUSTER -> cluster.run(session, args);
             case PING, ECHO, TIME, HELLO, AUTH, SELECT, CLIENT, RESET, QUIT, READONLY, READWRITE, ASKING ->
                 completedFutureOf(new ConnectionCommands(gateway.cluster(), session).run(type, args));
@@ -120,12 +125,13 @@ public final class RespDispatcher {
      *
      * @param next the upcoming single-key reads and plain {@code SET}s
      */
-    int batchSize(RespSession session, Iterator<Command> next) {
+    int nextBatchSize(RespSession session, Iterator<Command> next) {
         if (!next.hasNext() || !session.unknownWrites.isEmpty()) {
             return 1;
         }
         Command first = next.next();
-        if (!isServedLocally(first) || pubSub.interceptWhileSubscribed(session, first.type(), first.args()) != null) {
+        if (!isServedLocally(first)
+                || pubSub.interceptCommandIfSubscribed(session, first.type(), first.args()) != null) {
             return 1;
         }
         Set<Key> written = new HashSet<>(Set.of(first.key()));
@@ -148,7 +154,7 @@ public final class RespDispatcher {
         if (Limits.validateKey(command.key().bytes()) != null) {
             return false;
         }
-        return ClusterCommands.isProxy(gateway.cluster())
+        return ClusterCommands.isProxyMode(gateway.cluster())
                 || ClusterCommands.isLeaderOf(
                         gateway.cluster(), gateway.cluster().shardMap().owner(shardOf(command)));
     }
@@ -158,7 +164,7 @@ public final class RespDispatcher {
     }
 
     /**
-     * Runs a batch of commands, sized by {@link #batchSize}, and returns the replies to a prefix of it. The remaining
+     * Runs a batch of commands, sized by {@link #nextBatchSize}, and returns the replies to a prefix of it. The remaining
      * commands had no effect. If the future fails, the failure applies to all commands.
      */
     CompletableFuture<List<Reply>> runBatch(RespSession session, List<Command> commands, long startMs) {
@@ -166,14 +172,14 @@ public final class RespDispatcher {
         return commands.get(0).isPlainSet() ? requests.runSetBatch(commands) : requests.runReadBatch(commands);
     }
 
-    private CompletableFuture<Reply> execTransaction(RespSession session, Transaction transaction, long startMs) {
+    private CompletableFuture<Reply> execTransaction(RespSession session, RedisTransaction transaction, long startMs) {
         CompletableFuture<Reply> reply = transaction.exec(
                 newKeyExecutor(session, startMs).newTxnRunner(transaction.sizeBytes()),
                 (type, args) -> type == RedisCommand.PUBLISH
                         ? Reply.ofInteger(pubSub.countReceivers(args[1]))
                         : new ConnectionCommands(gateway.cluster(), session).run(type, args));
         List<byte[]> keys = transaction.keys();
-        return keys.isEmpty() ? reply : session.unknownWrites.track(keys.get(0), reply);
+        return keys.isEmpty() ? reply : session.unknownWrites.trackIfOutcomeUnknown(keys.get(0), reply);
     }
 
     private KeyCommandExecutor newKeyExecutor(RespSession session, long startMs) {
@@ -192,7 +198,7 @@ public final class RespDispatcher {
      */
     private CompletableFuture<Reply> runOrRedirect(
             List<byte[]> keys, boolean allowStale, Supplier<CompletableFuture<Reply>> command) {
-        if (keys.isEmpty() || ClusterCommands.isProxy(gateway.cluster())) {
+        if (keys.isEmpty() || ClusterCommands.isProxyMode(gateway.cluster())) {
             return command.get();
         }
         int slot = Shards.hashSlot(keys.get(0));
@@ -204,14 +210,14 @@ public final class RespDispatcher {
         ShardMap map = gateway.cluster().shardMap();
         int shardId = Shards.forSlot(slot, map.shardGroups().length);
         if (map.movingTo()[shardId] != ShardMap.NO_GROUP
-                || allowStale && gateway.cluster().hasLocalReplica(keys.get(0))) {
+                || allowStale && gateway.cluster().hasStableLocalReplica(keys.get(0))) {
             // Run the command instead of redirecting, because it is unknown which group serves a shard that is
             // migrating.
             return command.get();
         }
         return gateway.leaders().findLeader(map.shardGroups()[shardId]).thenCompose(leader -> {
             // Clients see this node as a replica of all slots that its master leads.
-            boolean servesAsReplica = allowStale && leader == ClusterCommands.masterId(gateway.cluster());
+            boolean servesAsReplica = allowStale && leader == ClusterCommands.masterIdOfThisNode(gateway.cluster());
             if (leader == 0 || leader == gateway.cluster().localNode().id() || servesAsReplica) {
                 return command.get();
             }

@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * An incremental decoder for RESP commands, which are either arrays of bulk strings or inline commands as typed by a
- * person. It buffers one incomplete command, up to the memory {@link #grantBytes granted} to it. Oversized values are
+ * person. It buffers one incomplete command, up to the memory {@link #grantBufferBytes granted} to it. Oversized values are
  * skipped without being buffered (HAZARDS A1).
  */
 final class RespReader {
@@ -51,7 +51,7 @@ final class RespReader {
     private @Nullable String skipReason;
 
     /** Returns the memory charged for a command with these arguments, including the overhead per argument. */
-    static int memorySize(byte[][] command) {
+    static int commandMemoryBytes(byte[][] command) {
         int sum = 0;
         for (byte[] each : command) {
             sum += ARG_OVERHEAD_BYTES + each.length;
@@ -61,10 +61,10 @@ final class RespReader {
 
     /**
      * Returns the name and arguments of the next command as an array with at least one element. Returns null if more
-     * input is needed, or if more memory must be {@link #grantBytes granted}.
+     * input is needed, or if more memory must be {@link #grantBufferBytes granted}.
      */
     byte @Nullable [][] read(ByteBuf in) throws RespException {
-        while (neededBytes() == 0) {
+        while (additionalBytesNeeded() == 0) {
             if (argLength >= 0 && !readArgument(in) || bytesToSkip > 0 && !skipInput(in)) {
                 return null;
             }
@@ -151,12 +151,12 @@ final class RespReader {
     }
 
     /** Returns how many bytes the current command needs beyond those granted to it. */
-    int neededBytes() {
+    int additionalBytesNeeded() {
         return Math.max(0, commandBytes - grantedBytes);
     }
 
     /** Allows the current command to buffer {@code more} additional bytes. */
-    void grantBytes(int more) {
+    void grantBufferBytes(int more) {
         grantedBytes += more;
     }
 
@@ -173,7 +173,7 @@ final class RespReader {
 
     /** Returns the reason why arguments of the last command were skipped, or null if the command is complete. */
     @Nullable
-    String skipReason() {
+    String commandSkipReason() {
         return skipReason;
     }
 

@@ -76,7 +76,7 @@ final class RespSession {
      * Returns the error with which the command is rejected in this session's state, or null if the client may send it.
      */
     @Nullable
-    Reply checkAllowed(RedisCommand command) {
+    Reply checkCommandAllowed(RedisCommand command) {
         if (command.kind == RedisCommand.Kind.NO_AUTH) {
             return null;
         }

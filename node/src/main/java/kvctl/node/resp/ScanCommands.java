@@ -13,7 +13,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadLocalRandom;
 import kvctl.client.KvClient;
-import kvctl.node.loop.RealClock;
+import kvctl.node.loop.MonotonicClock;
 import kvctl.node.net.Gateway;
 import kvctl.node.resp.command.RedisCommand;
 import kvctl.node.resp.command.Reply;
@@ -92,7 +92,7 @@ final class ScanCommands {
     /** The options and partial result of one {@code SCAN} or {@code KEYS} call. */
     private static final class ScanState {
         final RespSession session;
-        final long startMs = RealClock.nowMs();
+        final long startMs = MonotonicClock.nowMs();
         Glob pattern = new Glob(new byte[] {'*'});
         int count = DEFAULT_COUNT;
         boolean typeMatches = true;
@@ -130,7 +130,7 @@ final class ScanCommands {
             return errorReply(PATTERN_TOO_LONG_ERROR);
         }
         ScanPosition position =
-                cursor == 0 ? new ScanPosition(0, EMPTY_KEY, visibleShards(session)) : cursors.get(cursor);
+                cursor == 0 ? new ScanPosition(0, EMPTY_KEY, shardsVisibleToSession(session)) : cursors.get(cursor);
         if (position == null) {
             return errorReply("ERR this cursor is no longer known, or belongs to another node: start again with 0");
         }
@@ -146,7 +146,7 @@ final class ScanCommands {
         state.isKeysCommand = true;
         return state.pattern.patternLength() > Glob.MAX_BYTES
                 ? errorReply(PATTERN_TOO_LONG_ERROR)
-                : runScan(state, new ScanPosition(0, EMPTY_KEY, visibleShards(session)));
+                : runScan(state, new ScanPosition(0, EMPTY_KEY, shardsVisibleToSession(session)));
     }
 
     /**
@@ -154,9 +154,9 @@ final class ScanCommands {
      */
     CompletableFuture<Reply> handleRandomKey(RespSession session) {
         List<Integer> shards =
-                new ArrayList<>(visibleShards(session).stream().boxed().toList());
+                new ArrayList<>(shardsVisibleToSession(session).stream().boxed().toList());
         Collections.shuffle(shards);
-        return pickRandomKey(gateway.clients().forRequest(session.channel), shards.iterator());
+        return pickRandomKey(gateway.clients().clientForRequest(session.channel), shards.iterator());
     }
 
     private static CompletableFuture<Reply> pickRandomKey(KvClient client, Iterator<Integer> shards) {
@@ -216,7 +216,7 @@ final class ScanCommands {
         } else if (state.matchedBytes > (gateway.memory().isResponseBudgetExceeded() ? 0 : MAX_SCAN_RESULT_BYTES)
                 || state.count <= 0
                 || state.pages > MAX_SCAN_PAGES
-                || RealClock.nowMs() - state.startMs
+                || MonotonicClock.nowMs() - state.startMs
                         > gateway.cluster().topology().service().answerMs() / 2) {
             cursors.put(++lastCursor, new ScanPosition(shardId, from, position.shards()));
             return CompletableFuture.completedFuture(scanReply(lastCursor, state.matchedKeys));
@@ -225,7 +225,7 @@ final class ScanCommands {
         int rows = Limits.MAX_PAGE_ROWS / (1 + state.pattern.patternLength() / PATTERN_COST_STEP_BYTES);
         int limit = Math.min(state.count, rows);
         return gateway.clients()
-                .forRequest(state.session.channel)
+                .clientForRequest(state.session.channel)
                 .pageAsync(shardId, state.pattern.literalPrefix(), from, limit)
                 .thenCompose(result ->
                         scanNextPage(state, collectMatches(state, scanned, (Response.Page) result.response())));
@@ -240,12 +240,12 @@ final class ScanCommands {
      * belong to a client with an older slot map, so until it requests the map it also gets the shards that this node
      * has led since it started.
      */
-    BitSet visibleShards(RespSession session) {
+    BitSet shardsVisibleToSession(RespSession session) {
         ShardMap map = gateway.cluster().shardMap();
-        boolean all = ClusterCommands.isProxy(gateway.cluster())
+        boolean all = ClusterCommands.isProxyMode(gateway.cluster())
                 || ClusterCommands.hasStaleSlotMap(gateway.cluster(), session);
         int nodeId = gateway.cluster().localNode().id();
-        boolean replica = ClusterCommands.masterId(gateway.cluster()) != 0;
+        boolean replica = ClusterCommands.masterIdOfThisNode(gateway.cluster()) != 0;
         BitSet visible = new BitSet();
         for (int shardId = 0; shardId < map.shardGroups().length; shardId++) {
             ShardMap.Group group = map.owner(shardId);
@@ -253,7 +253,7 @@ final class ScanCommands {
             boolean leads = isMember && (group.leaderId() == 0 || group.leaderId() == nodeId);
             boolean led = isMember
                     && !session.hasRequestedSlotMap
-                    && gateway.cluster().hasBeenLeader(group.groupId());
+                    && gateway.cluster().hasLocalNodeLed(group.groupId());
             visible.set(shardId, all || leads || led || isMember && replica);
         }
         return visible;
@@ -284,7 +284,7 @@ final class ScanCommands {
     }
 
     private static Reply scanReply(long cursor, List<Reply> keys) {
-        return new Reply.ArrayReply(List.of(Reply.ofText(Long.toString(cursor)), new Reply.ArrayReply(keys)));
+        return new Reply.ArrayReply(List.of(Reply.ofUtf8BulkString(Long.toString(cursor)), new Reply.ArrayReply(keys)));
     }
 
     private static CompletableFuture<Reply> errorReply(String message) {

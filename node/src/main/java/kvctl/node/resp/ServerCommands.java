@@ -44,14 +44,14 @@ final class ServerCommands {
     }
 
     private boolean isClusterMode() {
-        return !ClusterCommands.isProxy(gateway.cluster());
+        return !ClusterCommands.isProxyMode(gateway.cluster());
     }
 
     static Reply handleTime() {
         Instant now = Instant.now();
         return new Reply.ArrayReply(List.of(
-                Reply.ofText(Long.toString(now.getEpochSecond())),
-                Reply.ofText(Integer.toString(now.getNano() / 1000))));
+                Reply.ofUtf8BulkString(Long.toString(now.getEpochSecond())),
+                Reply.ofUtf8BulkString(Integer.toString(now.getNano() / 1000))));
     }
 
     CompletableFuture<Reply> handleDbSize() {
@@ -77,7 +77,7 @@ final class ServerCommands {
             if (!isClusterMode()
                     || each.nodeId() == gateway.cluster().localNode().id()) {
                 statusRequests.add(gateway.clients()
-                        .shared()
+                        .sharedClient()
                         .statusAsync(each.nodeId(), STATUS_TIMEOUT_MS)
                         .exceptionally(failure -> null));
             }
@@ -91,7 +91,7 @@ final class ServerCommands {
 
     private long countKeys(List<NodeStatus> nodes) {
         long keys = 0;
-        boolean all = !isClusterMode() || ClusterCommands.masterId(gateway.cluster()) != 0;
+        boolean all = !isClusterMode() || ClusterCommands.masterIdOfThisNode(gateway.cluster()) != 0;
         for (ShardMap.Group group : gateway.cluster().shardMap().dataGroups()) {
             NodeStatus.Replica best = null;
             for (NodeStatus each : nodes) {
@@ -115,11 +115,11 @@ final class ServerCommands {
         CompletableFuture<Long> keys =
                 all || wanted.contains("KEYSPACE") ? countKeys() : CompletableFuture.completedFuture(0L);
         return gateway.clients()
-                .shared()
+                .sharedClient()
                 .statusAsync(gateway.cluster().localNode().id())
                 .thenCombine(
                         keys,
-                        (status, count) -> Reply.ofText(buildInfoSections(status, count).entrySet().stream()
+                        (status, count) -> Reply.ofUtf8BulkString(buildInfoSections(status, count).entrySet().stream()
                                 .filter(section ->
                                         all || wanted.contains(section.getKey().toUpperCase(Locale.ROOT)))
                                 .map(section -> "# " + section.getKey() + "\r\n" + section.getValue())
@@ -168,7 +168,7 @@ final class ServerCommands {
     }
 
     private String buildReplicationSection(NodeStatus status) {
-        int master = ClusterCommands.masterId(gateway.cluster());
+        int master = ClusterCommands.masterIdOfThisNode(gateway.cluster());
         long replicas = gateway.cluster().shardMap().dataGroups().stream()
                 .filter(group -> group.leaderId() == status.nodeId())
                 .flatMap(group -> group.nodeIds().stream())
@@ -210,13 +210,13 @@ final class ServerCommands {
         return out -> {
             out.writeMapHeader(found.size());
             found.forEach((name, value) -> {
-                out.writeText(name);
-                out.writeText(value);
+                out.writeUtf8BulkString(name);
+                out.writeUtf8BulkString(value);
             });
         };
     }
 
-    Reply handleCommand(byte[][] args) {
+    Reply handleCommandIntrospection(byte[][] args) {
         String subcommand = args.length == 1 ? "" : RedisCommand.toUpperCase(args[1]);
         List<RedisCommand> requested = args.length > 2
                 ? Arrays.stream(args).skip(2).map(RedisCommand::fromName).toList()
@@ -231,7 +231,7 @@ final class ServerCommands {
             case "COUNT" -> Reply.ofInteger(RedisCommand.values().length);
             case "LIST" ->
                 new Reply.ArrayReply(known.stream()
-                        .map(command -> Reply.ofText(command.lowerCaseName()))
+                        .map(command -> Reply.ofUtf8BulkString(command.lowerCaseName()))
                         .toList());
             case "DOCS" ->
                 out -> {
@@ -252,7 +252,7 @@ final class ServerCommands {
             return;
         }
         out.writeArrayHeader(10);
-        out.writeText(command.lowerCaseName());
+        out.writeUtf8BulkString(command.lowerCaseName());
         out.writeInteger(command.arity);
         out.writeArrayHeader(1);
         out.writeSimpleString(
@@ -271,23 +271,23 @@ final class ServerCommands {
     }
 
     private static void writeCommandDocs(RespWriter out, RedisCommand command) {
-        out.writeText(command.lowerCaseName());
+        out.writeUtf8BulkString(command.lowerCaseName());
         out.writeMapHeader(4);
-        out.writeText("summary");
-        out.writeText(command.summary);
-        out.writeText("since");
-        out.writeText("1.0.0");
-        out.writeText("group");
-        out.writeText(command.group);
-        out.writeText("arguments");
+        out.writeUtf8BulkString("summary");
+        out.writeUtf8BulkString(command.summary);
+        out.writeUtf8BulkString("since");
+        out.writeUtf8BulkString("1.0.0");
+        out.writeUtf8BulkString("group");
+        out.writeUtf8BulkString(command.group);
+        out.writeUtf8BulkString("arguments");
         int count = Math.abs(command.arity) - 1;
         out.writeArrayHeader(count);
         for (int i = 0; i < count; i++) {
             out.writeMapHeader(2);
-            out.writeText("name");
-            out.writeText(i == 0 && command.firstKey == 1 ? "key" : "argument");
-            out.writeText("type");
-            out.writeText("string");
+            out.writeUtf8BulkString("name");
+            out.writeUtf8BulkString(i == 0 && command.firstKey == 1 ? "key" : "argument");
+            out.writeUtf8BulkString("type");
+            out.writeUtf8BulkString("string");
         }
     }
 }

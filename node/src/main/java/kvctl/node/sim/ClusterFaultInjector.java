@@ -9,8 +9,8 @@ import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
 import java.util.stream.Collectors;
 import kvctl.check.TxnHistory;
-import kvctl.node.control.DiskWatermarks;
-import kvctl.node.core.ReplicaClock;
+import kvctl.node.control.DiskSpaceTracker;
+import kvctl.node.core.RaftTimerClock;
 import kvctl.node.sim.FaultCoverage.Operation;
 import kvctl.protocol.Change;
 import kvctl.protocol.ShardMap;
@@ -51,12 +51,12 @@ final class ClusterFaultInjector implements ChaosInjector.Target {
     private final ChaosInjector chaos;
     private final RandomGenerator random;
     private final List<SimKvCluster.Client> adminClients = new ArrayList<>();
-    private final List<PendingChange> pendingChanges = new ArrayList<>();
+    private final List<PendingConfigChange> pendingChanges = new ArrayList<>();
     private final List<TxnHistory.Jump> clockJumps = new ArrayList<>();
     private int lastGroupNumber;
 
     /** A configuration change that the controller has committed, but whose shard migrations may still be running. */
-    private record PendingChange(Operation reconfigurationFault, long number) {}
+    private record PendingConfigChange(Operation reconfigurationFault, long number) {}
 
     /**
      * Creates the fault injector for a cluster.
@@ -64,14 +64,14 @@ final class ClusterFaultInjector implements ChaosInjector.Target {
      * @param replay the recorded fault schedule to replay, or null to generate random faults from the seed
      */
     ClusterFaultInjector(
-            SimKvCluster cluster, ClusterRunParameters swarm, ChaosInjector.@Nullable ReplaySelection replay) {
+            SimKvCluster cluster, ClusterRunParameters swarm, ChaosInjector.@Nullable FaultReplaySelection replay) {
         this.cluster = cluster;
         this.simulation = cluster.simulation();
         this.swarm = swarm;
         this.coverage = cluster.coverageTracker();
         this.chaos = new ChaosInjector(simulation, this, swarm.links(), swarm.faults(), replay);
         chaos.setListener(coverage);
-        cluster.invariantChecker().setChangeListener(this::finishCompletedChanges);
+        cluster.invariantChecker().setChangeListener(this::reportCompletedConfigChanges);
         this.random = simulation.newRandom("changes");
         this.lastGroupNumber = swarm.groups();
         adminClients.add(cluster.newClient());
@@ -85,7 +85,7 @@ final class ClusterFaultInjector implements ChaosInjector.Target {
 
     /** Returns the schedule of all faults and admin requests issued so far. */
     FaultSchedule faultSchedule() {
-        return chaos.schedule();
+        return chaos.faultSchedule();
     }
 
     /** Gives every node its own clock offset and drift. Must be called before the nodes start. */
@@ -119,12 +119,12 @@ final class ClusterFaultInjector implements ChaosInjector.Target {
         int nodeId = rng.nextInt(1, nodeIds().size() + 1);
         // A replica limits each forward step of its clock to MAX_STEP_MS, so a longer jump would have no further
         // effect.
-        long ms = rng.nextLong(1, ReplicaClock.MAX_STEP_MS + 1);
+        long ms = rng.nextLong(1, RaftTimerClock.MAX_STEP_MS + 1);
         return Fault.createWithoutRepair(
                 Fault.Kind.CLOCK, "clock of %s jumps %d ms ahead".formatted(nodeName(nodeId), ms), target -> {
                     long nowNs = clusterOf(target).simulation().nowUs() * 1000;
                     ((ClusterFaultInjector) target).clockJumps.add(new TxnHistory.Jump(nowNs, nowNs, ms));
-                    target.process(nodeId).advanceClock(ms);
+                    target.nodeProcess(nodeId).advanceClock(ms);
                     return Fault.NO_REPAIR;
                 });
     }
@@ -179,8 +179,9 @@ final class ClusterFaultInjector implements ChaosInjector.Target {
         coverage.operationStarted(operation);
         adminClients.get(adminIndex).kv().reconfigureAsync(change, 0, false).whenComplete((reply, thrown) -> {
             if (thrown == null) {
-                pendingChanges.add(new PendingChange(operation, reply.after().number()));
-                finishCompletedChanges();
+                pendingChanges.add(
+                        new PendingConfigChange(operation, reply.after().number()));
+                reportCompletedConfigChanges();
             } else {
                 coverage.operationFinished(operation);
             }
@@ -188,7 +189,7 @@ final class ClusterFaultInjector implements ChaosInjector.Target {
     }
 
     /** Reports a configuration change as finished to the coverage tracker once all of its shards have migrated. */
-    private void finishCompletedChanges() {
+    private void reportCompletedConfigChanges() {
         ShardMap newest = cluster.shardMap();
         pendingChanges.removeIf(each -> {
             boolean finished = newest.number() > each.number || newest.number() == each.number && newest.moves() == 0;
@@ -200,7 +201,7 @@ final class ClusterFaultInjector implements ChaosInjector.Target {
     }
 
     /** Counts the operation as in progress, for coverage, until its request completes. */
-    private void trackOperation(Operation operation, CompletableFuture<?> request) {
+    private void trackOperationForCoverage(Operation operation, CompletableFuture<?> request) {
         coverage.operationStarted(operation);
         request.whenComplete((reply, thrown) -> coverage.operationFinished(operation));
     }
@@ -231,7 +232,7 @@ final class ClusterFaultInjector implements ChaosInjector.Target {
         switch (random.nextInt(5)) {
             case 0, 1 -> {
                 if (groups.size() < Math.max(MAX_GROUPS, swarm.groups() + 1)) {
-                    return new Change.Join(List.of(newGroup()));
+                    return new Change.Join(List.of(newRandomGroup()));
                 }
                 return new Change.Leave(List.of(groupName));
             }
@@ -239,7 +240,7 @@ final class ClusterFaultInjector implements ChaosInjector.Target {
                 if (groups.size() > 1) {
                     return new Change.Leave(List.of(groupName));
                 }
-                return new Change.Join(List.of(newGroup(), newGroup()));
+                return new Change.Join(List.of(newRandomGroup(), newRandomGroup()));
             }
             default -> {
                 return new Change.Move(random.nextInt(swarm.shards()), groupName);
@@ -247,7 +248,7 @@ final class ClusterFaultInjector implements ChaosInjector.Target {
         }
     }
 
-    private Change.NewGroup newGroup() {
+    private Change.NewGroup newRandomGroup() {
         List<Integer> nodes = chaos.shuffledNodeIds();
         int size = random.nextInt(4) == 0 ? 1 : 3;
         return new Change.NewGroup("g" + ++lastGroupNumber, nodes.subList(0, size), 1 + random.nextInt(2));
@@ -261,7 +262,7 @@ final class ClusterFaultInjector implements ChaosInjector.Target {
         String text = (pause ? "migrate pause" : "migrate resume") + rate;
         return newAdminRequestFault(
                 text,
-                target -> target.trackOperation(
+                target -> target.trackOperationForCoverage(
                         Operation.STEER,
                         target.adminClients.get(adminIndex).kv().steerMovesAsync(pause, bytesPerS)));
     }
@@ -271,7 +272,7 @@ final class ClusterFaultInjector implements ChaosInjector.Target {
         List<Integer> order = chaos.shuffledNodeIds();
         Set<Integer> from = new TreeSet<>(order.subList(0, 1 + random.nextInt(order.size())));
         String text = "client " + number + " is cut off from " + chaos.formatNodeNames(List.copyOf(from));
-        return Fault.singleStep(
+        return Fault.createSingleStepFault(
                 Fault.Kind.CLIENT_CUT, text, Fault.randomDurationGenerator(CLIENT_PARTITION_MS), target -> {
                     SimTransport client =
                             clusterOf(target).clients().get(number).transport();
@@ -292,7 +293,7 @@ final class ClusterFaultInjector implements ChaosInjector.Target {
     }
 
     @Override
-    public SimProcess process(int nodeId) {
+    public SimProcess nodeProcess(int nodeId) {
         return cluster.server(nodeId);
     }
 
@@ -304,7 +305,7 @@ final class ClusterFaultInjector implements ChaosInjector.Target {
     /** Returns the leader of a randomly chosen group, or 0 if that group has none. */
     @Override
     public int findLeader(RandomGenerator rng) {
-        return cluster.leader(randomGroup(rng).groupId());
+        return cluster.leaderId(randomGroup(rng).groupId());
     }
 
     private ShardMap.Group randomGroup(RandomGenerator rng) {
@@ -313,12 +314,12 @@ final class ClusterFaultInjector implements ChaosInjector.Target {
     }
 
     @Override
-    public void crash(int nodeId) {
-        cluster.crash(nodeId);
+    public void crashNode(int nodeId) {
+        cluster.crashNode(nodeId);
     }
 
     @Override
-    public @Nullable Fault createRollbackFault(int nodeId, RandomGenerator rng) {
+    public @Nullable Fault createDiskRollbackFault(int nodeId, RandomGenerator rng) {
         if (!canRollBackDisk(nodeId)) {
             return null;
         }
@@ -356,9 +357,9 @@ final class ClusterFaultInjector implements ChaosInjector.Target {
     private boolean mayBeRecovering(SimServer server) {
         return !server.isUp()
                 || cluster.shardMap().groups().stream()
-                        .anyMatch(group -> server.storage().isRecovering(group.groupId()))
+                        .anyMatch(group -> server.storage().isReplicaRecovering(group.groupId()))
                 || server.core().localGroupIds().stream()
-                        .anyMatch(groupId -> server.core().status(groupId).recovering());
+                        .anyMatch(groupId -> server.core().raftStatus(groupId).recovering());
     }
 
     @Override
@@ -380,16 +381,17 @@ final class ClusterFaultInjector implements ChaosInjector.Target {
         int nodeId = rng.nextInt(1, nodeIds().size() + 1);
         boolean full = rng.nextBoolean();
         String text = "disk of %s %s full".formatted(nodeName(nodeId), full ? "is" : "is nearly");
-        return Fault.singleStep(Fault.Kind.FULL_DISK, text, each -> each.nextLong(MAX_DISK_FULL_US), target -> {
-            MemoryDisk disk = clusterOf(target).server(nodeId).disk();
-            disk.setFreeBytes(full ? 0 : DiskWatermarks.DISK_LOW_WATERMARK_BYTES - 1);
-            return () -> disk.setFreeBytes(Long.MAX_VALUE);
-        });
+        return Fault.createSingleStepFault(
+                Fault.Kind.FULL_DISK, text, each -> each.nextLong(MAX_DISK_FULL_US), target -> {
+                    MemoryDisk disk = clusterOf(target).server(nodeId).disk();
+                    disk.setFreeBytes(full ? 0 : DiskSpaceTracker.DISK_LOW_WATERMARK_BYTES - 1);
+                    return () -> disk.setFreeBytes(Long.MAX_VALUE);
+                });
     }
 
     @Override
-    public void onDiskFailure(Consumer<SimProcess> reaction) {
-        cluster.onDiskFailure(reaction);
+    public void setDiskFailureHandler(Consumer<SimProcess> reaction) {
+        cluster.setDiskFailureHandler(reaction);
     }
 
     @Override
@@ -403,7 +405,7 @@ final class ClusterFaultInjector implements ChaosInjector.Target {
         int to = group.nodeIds().get(rng.nextInt(group.nodeIds().size()));
         return newAdminRequestFault(
                 "transfer leadership of " + group.name() + " to " + nodeName(to),
-                target -> target.trackOperation(
+                target -> target.trackOperationForCoverage(
                         Operation.TRANSFER, target.adminClients.get(0).kv().transferAsync(group.groupId(), to)));
     }
 }

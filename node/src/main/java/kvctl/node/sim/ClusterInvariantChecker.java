@@ -87,12 +87,12 @@ final class ClusterInvariantChecker {
         changeListener = listener;
     }
 
-    ObservedGroupState group(int groupId) {
+    ObservedGroupState observedGroupState(int groupId) {
         return groups.computeIfAbsent(groupId, id -> new ObservedGroupState(shardCount));
     }
 
     /** Returns the latest shard map that any controller replica has applied. */
-    ShardMap latestMap() {
+    ShardMap latestShardMap() {
         return latestMap;
     }
 
@@ -109,8 +109,8 @@ final class ClusterInvariantChecker {
     void checkNode(SimServer server) {
         NodeCore core = server.core();
         ObservedNodeState view = nodes.computeIfAbsent(server.nodeId(), id -> new ObservedNodeState());
-        if (view.incarnation != server.incarnation()) {
-            view.incarnation = server.incarnation();
+        if (view.incarnation != server.startCount()) {
+            view.incarnation = server.startCount();
             view.applied.clear();
         }
         if (view.diskLosses != server.diskLossCount()) {
@@ -119,10 +119,10 @@ final class ClusterInvariantChecker {
             view.number = 0;
             view.revision = 0;
         }
-        boolean changed = checkMapIsMonotonic(server, view);
+        boolean changed = checkShardMapIsMonotonic(server, view);
         for (int groupId : core.localGroupIds()) {
             if (groupId == ShardMap.CONTROLLER) {
-                changed |= checkControllerMap(core.controller());
+                changed |= checkControllerShardMap(core.controllerStateMachine());
                 continue;
             }
             KvStateMachine machine = core.stateMachine(groupId);
@@ -132,7 +132,7 @@ final class ClusterInvariantChecker {
                 if (compareHashes && applied % HASH_INTERVAL == 0) {
                     checkStateHash(server, groupId, machine, applied);
                 }
-                changed |= updateGroupView(groupId, machine, applied);
+                changed |= updateObservedGroupState(groupId, machine, applied);
             }
         }
         if (changed) {
@@ -140,7 +140,7 @@ final class ClusterInvariantChecker {
         }
     }
 
-    private boolean checkMapIsMonotonic(SimServer server, ObservedNodeState view) {
+    private boolean checkShardMapIsMonotonic(SimServer server, ObservedNodeState view) {
         ShardMap map = server.core().shardMap();
         RuleViolationException.throwUnless(
                 map.number() >= view.number && map.revision() >= view.revision,
@@ -157,7 +157,7 @@ final class ClusterInvariantChecker {
         return changed;
     }
 
-    private boolean checkControllerMap(Controller controller) {
+    private boolean checkControllerShardMap(Controller controller) {
         ShardMap map = controller.shardMap();
         if (map.revision() <= latestMap.revision()) {
             return false;
@@ -206,16 +206,16 @@ final class ClusterInvariantChecker {
     private void checkMigrationsFinished(ShardMap map) {
         for (int shard = 0; shard < shardCount; shard++) {
             int owner = map.shardGroups()[shard];
-            if (owner == ShardMap.NO_GROUP || group(owner).appliedIndex < 0) {
+            if (owner == ShardMap.NO_GROUP || observedGroupState(owner).appliedIndex < 0) {
                 continue;
             }
             RuleViolationException.throwUnless(
-                    group(owner).servesShard(shard),
+                    observedGroupState(owner).servesShard(shard),
                     ClusterRule.ONE_CHANGE_AT_A_TIME,
                     "configuration %d started while shard %d is %s in its owner, group %d",
                     map.number(),
                     shard,
-                    group(owner).status(shard),
+                    observedGroupState(owner).status(shard),
                     owner);
         }
     }
@@ -252,8 +252,8 @@ final class ClusterInvariantChecker {
         return rows;
     }
 
-    private boolean updateGroupView(int groupId, KvStateMachine machine, long applied) {
-        ObservedGroupState view = group(groupId);
+    private boolean updateObservedGroupState(int groupId, KvStateMachine machine, long applied) {
+        ObservedGroupState view = observedGroupState(groupId);
         if (applied <= view.appliedIndex) {
             return false;
         }

@@ -72,7 +72,7 @@ public record ClusterRunParameters(
                 swarmRandom.pickOneOf(4, 20, 100, 10_000),
                 LinkFaults.generateRandom(swarmRandom),
                 FaultRates.generateRandom(swarmRandom),
-                swarmRandom.pickZeroOrUpTo(0.05),
+                swarmRandom.pickZeroOrRandomUpTo(0.05),
                 swarmRandom.pickOneOf(0, 1, 10),
                 swarmRandom.pickOneOf(150, 400, 1_000),
                 swarmRandom.pickZeroOrOneOf(700),
@@ -82,7 +82,7 @@ public record ClusterRunParameters(
                         swarmRandom.pickOneOf(2, 8, 30),
                         swarmRandom.pickOneOf(0, 10, 40),
                         0.35,
-                        swarmRandom.pickZeroOrUpTo(0.5)),
+                        swarmRandom.pickZeroOrRandomUpTo(0.5)),
                 swarmRandom.pickOneOf(0, 40, 120),
                 swarmRandom.pickOneOf(1, 30, 300),
                 new MigrationLimits(
@@ -103,10 +103,10 @@ public record ClusterRunParameters(
      * Returns the initial topology. Each group has three replicas, and the controller runs on the first three nodes.
      */
     public Topology topology() {
-        List<Topology.Group> entries = new ArrayList<>();
+        List<Topology.Group> groupEntries = new ArrayList<>();
         for (int group = 1; group <= groups; group++) {
             int first = group - 1;
-            entries.add(new Topology.Group(
+            groupEntries.add(new Topology.Group(
                     group,
                     "g" + group,
                     IntStream.range(0, 3)
@@ -115,7 +115,7 @@ public record ClusterRunParameters(
                             .boxed()
                             .toList()));
         }
-        return topology(shards, nodes, snapshotEntries, 16 << 20, entries, onOneMachine);
+        return topology(shards, nodes, snapshotEntries, 16 << 20, groupEntries, onOneMachine);
     }
 
     /**
@@ -147,10 +147,10 @@ public record ClusterRunParameters(
     /** Creates a simulated topology whose nodes use the given settings, including their timing. */
     public static Topology topology(
             int shards, int nodes, Topology.Settings settings, List<Topology.Group> groups, boolean onOneMachine) {
-        List<Topology.Node> entries = IntStream.rangeClosed(1, nodes)
+        List<Topology.Node> nodeEntries = IntStream.rangeClosed(1, nodes)
                 .mapToObj(id -> new Topology.Node(
                         id, "n" + id, onOneMachine ? "127.0.0.1" : "127.0.0." + id, FIRST_PORT + id - 1, settings))
                 .toList();
-        return new Topology("sim", shards, entries, List.of(1, 2, 3), groups, Topology.Service.DEFAULT);
+        return new Topology("sim", shards, nodeEntries, List.of(1, 2, 3), groups, Topology.Service.DEFAULT);
     }
 }

@@ -28,7 +28,7 @@ public final class ClusterSimulationRun {
 
     private static final int REPORT_TRACE_ROWS = 120;
 
-    private final Options options;
+    private final RunOptions options;
     private final Simulation simulation;
     private final ClusterRunParameters swarm;
     private final SimKvCluster cluster;
@@ -46,22 +46,22 @@ public final class ClusterSimulationRun {
      * @param faultNumbers the faults to inject, by their numbers in the seed's {@link FaultSchedule}, or null for all
      *     of them
      */
-    public record Options(
+    public record RunOptions(
             long seed,
             ClusterSize size,
             boolean txn,
             @Nullable Set<Integer> faultNumbers) {
         /** Returns options that run the seed with all of its faults and without transactions. */
-        public static Options of(long seed, ClusterSize size) {
-            return new Options(seed, size, false, null);
+        public static RunOptions of(long seed, ClusterSize size) {
+            return new RunOptions(seed, size, false, null);
         }
 
-        public Options withTxnWorkload(boolean newTxn) {
-            return new Options(seed, size, newTxn, faultNumbers);
+        public RunOptions withTxnWorkload(boolean newTxn) {
+            return new RunOptions(seed, size, newTxn, faultNumbers);
         }
 
-        public Options withOnlyFaults(Collection<Integer> numbers) {
-            return new Options(seed, size, txn, Set.copyOf(numbers));
+        public RunOptions withOnlyFaults(Collection<Integer> numbers) {
+            return new RunOptions(seed, size, txn, Set.copyOf(numbers));
         }
 
         /** Returns the command line that replays this run. The caller appends the seed number. */
@@ -85,7 +85,7 @@ public final class ClusterSimulationRun {
      *
      * @param replay the recorded fault schedule to replay, or null to generate random faults from the seed
      */
-    private ClusterSimulationRun(Options options, @Nullable FaultSchedule replay) {
+    private ClusterSimulationRun(RunOptions options, @Nullable FaultSchedule replay) {
         this.options = options;
         this.simulation = new Simulation(options.seed());
         this.swarm = ClusterRunParameters.generate(simulation.newRandom("swarm"), options.size());
@@ -97,10 +97,10 @@ public final class ClusterSimulationRun {
         this.chaos = new ClusterFaultInjector(
                 cluster,
                 swarm,
-                replay == null ? null : new ChaosInjector.ReplaySelection(replay, options.faultNumbers()));
+                replay == null ? null : new ChaosInjector.FaultReplaySelection(replay, options.faultNumbers()));
     }
 
-    private static ClusterSimulationRun of(Options options) {
+    private static ClusterSimulationRun of(RunOptions options) {
         return new ClusterSimulationRun(options, options.faultNumbers() == null ? null : recordFaultSchedule(options));
     }
 
@@ -108,9 +108,9 @@ public final class ClusterSimulationRun {
      * Runs the seed with all of its faults and returns their schedule. If the seed fails, the schedule ends at the
      * failure.
      */
-    public static FaultSchedule recordFaultSchedule(Options options) {
+    public static FaultSchedule recordFaultSchedule(RunOptions options) {
         ClusterSimulationRun fullRun = new ClusterSimulationRun(
-                Options.of(options.seed(), options.size()).withTxnWorkload(options.txn()), null);
+                RunOptions.of(options.seed(), options.size()).withTxnWorkload(options.txn()), null);
         fullRun.run(0);
         return fullRun.chaos.faultSchedule();
     }
@@ -120,14 +120,14 @@ public final class ClusterSimulationRun {
      * trace.
      */
     public static SeedResult run(long seed) {
-        return run(Options.of(seed, ClusterSize.RANDOM), new FaultCoverage());
+        return run(RunOptions.of(seed, ClusterSize.RANDOM), new FaultCoverage());
     }
 
     /**
      * Runs a seed and adds the pairs of operation and fault that overlapped to {@code coverage}. If the run fails, the
      * outcome includes the end of the trace.
      */
-    public static SeedResult run(Options options, FaultCoverage coverage) {
+    public static SeedResult run(RunOptions options, FaultCoverage coverage) {
         ClusterSimulationRun run = of(options);
         SeedResult outcome = run.run(0);
         coverage.addRun(run.cluster.coverageTracker());
@@ -135,7 +135,7 @@ public final class ClusterSimulationRun {
     }
 
     /** Runs a seed and returns an outcome that includes the last {@code rows} rows of its trace. */
-    public static SeedResult runWithTrace(Options options, int rows) {
+    public static SeedResult runWithTrace(RunOptions options, int rows) {
         return of(options).run(rows);
     }
 
@@ -143,7 +143,7 @@ public final class ClusterSimulationRun {
      * Replays the faults that {@code options} selects from a schedule that was recorded with the same seed and cluster
      * size.
      */
-    static SeedResult replay(Options options, FaultSchedule schedule) {
+    static SeedResult replay(RunOptions options, FaultSchedule schedule) {
         return new ClusterSimulationRun(options, schedule).run(0);
     }
 
@@ -166,12 +166,12 @@ public final class ClusterSimulationRun {
                 simulation.eventCount(),
                 simulation.nowUs() / 1000,
                 simulation.trace().hash(),
-                reportCounters(),
+                collectResultCounters(),
                 options.replayCommandLine(),
-                rows > 0 ? simulation.trace().truncateAndFormat(rows) : "");
+                rows > 0 ? simulation.trace().keepLastRowsAndFormat(rows) : "");
     }
 
-    private List<SeedResult.Counter> reportCounters() {
+    private List<SeedResult.Counter> collectResultCounters() {
         List<SeedResult.Counter> counts = new ArrayList<>();
         counts.add(new SeedResult.Counter(
                 "configurations", cluster.invariantChecker().configurationCount()));
@@ -184,15 +184,15 @@ public final class ClusterSimulationRun {
         counts.addAll(
                 txnWorkload == null
                         ? List.of(new SeedResult.Counter("direct reads", load.directReadCount()))
-                        : txnWorkload.reportCounters());
+                        : txnWorkload.statisticsForReport());
         return counts;
     }
 
     private void start() {
         chaos.randomizeClocks();
-        cluster.startAll();
+        cluster.startAllNodes();
         if (swarm.filler() > 0) {
-            load.preload(swarm.filler(), swarm.fillerBytes());
+            load.preloadKeys(swarm.filler(), swarm.fillerBytes());
         }
         chaos.start();
         if (txnWorkload == null) {
@@ -214,10 +214,10 @@ public final class ClusterSimulationRun {
         if (txnWorkload == null) {
             cluster.awaitQuiescenceAndVerify(CONVERGENCE_TIMEOUT_MS);
         } else {
-            txnWorkload.verify(chaos.clockJumps(), CONVERGENCE_TIMEOUT_MS);
+            txnWorkload.runFinalChecks(chaos.clockJumps(), CONVERGENCE_TIMEOUT_MS);
         }
         load.clients().forEach(client -> client.kv().setRequestTimeoutMs(CONVERGENCE_TIMEOUT_MS));
-        load.verify();
+        load.runFinalChecks();
         cluster.awaitQuiescenceAndVerify(CONVERGENCE_TIMEOUT_MS);
     }
 }

@@ -55,7 +55,7 @@ final class DirectReadChecker {
     }
 
     private int shardOf(String key) {
-        return Shards.forKey(SimWorkload.bytes(key), cluster.topology().shards());
+        return Shards.forKey(SimWorkload.toLatin1Bytes(key), cluster.topology().shards());
     }
 
     /**
@@ -70,7 +70,7 @@ final class DirectReadChecker {
      * Reads a key from a random node at a random consistency level. Runs {@code onDone} exactly once, when the node has
      * responded or the read has timed out.
      */
-    void get(int clientId, int process, String key, Runnable onDone) {
+    void sendRandomRead(int clientId, int process, String key, Runnable onDone) {
         int shardId = shardOf(key);
         Level level = Level.values()[random.nextInt(3)];
         Freshness freshness = switch (level) {
@@ -95,7 +95,7 @@ final class DirectReadChecker {
         if (!server.isUp()) {
             return;
         }
-        Request request = new Request.ReadAs(new Request.Get(SimWorkload.bytes(key)), freshness);
+        Request request = new Request.ReadAs(new Request.Get(SimWorkload.toLatin1Bytes(key)), freshness);
         long deadlineMs = server.nowMs() + READ_TIMEOUT_MS;
         server.submitRequest(new PendingRequest(
                 new UnboundedSink() {
@@ -145,7 +145,7 @@ final class DirectReadChecker {
     private static boolean considersItselfLeader(SimServer server, int groupId) {
         return server.isUp()
                 && server.core().localGroupIds().contains(groupId)
-                && server.core().status(groupId).role() == RaftStatus.Role.LEADER;
+                && server.core().raftStatus(groupId).role() == RaftStatus.Role.LEADER;
     }
 
     private void recordResponse(int clientId, Freshness freshness, Response response, kvctl.check.Call call) {

@@ -79,17 +79,17 @@ public final class FaultCoverage {
     }
 
     /** Returns the number of runs in which the operation was in progress while the fault was active. */
-    public long overlapCount(Operation operation, Fault.Kind fault) {
+    public long countRunsWithOverlap(Operation operation, Fault.Kind fault) {
         return runsByPair[operation.ordinal()][fault.ordinal()];
     }
 
     /** Returns the total number of pairs of operation and fault kind. */
-    public static int totalPairs() {
+    public static int totalPairCount() {
         return Operation.values().length * FAULT_KINDS.size();
     }
 
     /** Returns the number of pairs of operation and fault kind that overlapped in at least one run. */
-    public int coveredPairs() {
+    public int coveredPairCount() {
         int covered = 0;
         for (long[] row : runsByPair) {
             for (long each : row) {

@@ -83,9 +83,9 @@ final class FaultCoverageTracker implements ChaosInjector.FaultListener {
         }
         faultCounts[kind.ordinal()]++;
         activeFaults |= 1L << kind.ordinal();
-        for (int operation = 0; operation < operationCounts.length; operation++) {
-            if (operationCounts[operation] > 0) {
-                overlaps[operation] |= activeFaults;
+        for (int operationIndex = 0; operationIndex < operationCounts.length; operationIndex++) {
+            if (operationCounts[operationIndex] > 0) {
+                overlaps[operationIndex] |= activeFaults;
             }
         }
     }
@@ -113,7 +113,7 @@ final class FaultCoverageTracker implements ChaosInjector.FaultListener {
         overlaps[operation.ordinal()] |= activeFaults;
     }
 
-    void messageSent(Message message) {
+    void onMessageSent(Message message) {
         if (message instanceof Message.RequestVote) {
             voteRequestsSent++;
             recordOverlap(Operation.ELECTION);

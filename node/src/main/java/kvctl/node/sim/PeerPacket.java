@@ -8,7 +8,7 @@ import kvctl.node.net.PeerCodec;
 import kvctl.protocol.BytesReader;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Frame;
-import kvctl.protocol.Frames;
+import kvctl.protocol.FrameCodec;
 import kvctl.protocol.Limits;
 import kvctl.protocol.ProtocolException;
 import kvctl.raft.Message;
@@ -59,7 +59,7 @@ record PeerPacket(int groupId, byte[] bytes, Object payload) implements SimNetwo
     @Override
     public void checkBitFlipIsDetected(RandomGenerator random) {
         BytesWriter out = new BytesWriter();
-        Frames.write(out, new Frame.Peer(new BytesReader(bytes)));
+        FrameCodec.write(out, new Frame.Peer(new BytesReader(bytes)));
         byte[] frame = out.toBytes();
         int bit = random.nextInt(frame.length * Byte.SIZE);
         frame[bit / Byte.SIZE] ^= (byte) (1 << bit % Byte.SIZE);
@@ -77,9 +77,9 @@ record PeerPacket(int groupId, byte[] bytes, Object payload) implements SimNetwo
      */
     private static boolean isValidFrame(byte[] frame) {
         try {
-            int length = Frames.readBodyLength(frame, 0, Limits.MAX_FRAME_BYTES);
-            return length <= frame.length - Frames.HEADER_BYTES
-                    && Frames.read(frame, Frames.HEADER_BYTES, length) != null;
+            int length = FrameCodec.readBodyLength(frame, 0, Limits.MAX_FRAME_BYTES);
+            return length <= frame.length - FrameCodec.HEADER_BYTES
+                    && FrameCodec.read(frame, FrameCodec.HEADER_BYTES, length) != null;
         } catch (ProtocolException e) {
             return false;
         }

@@ -38,7 +38,7 @@ public record ScheduleShrinker(
      *     bug in the simulator
      */
     public static @Nullable ScheduleShrinker shrink(
-            ClusterSimulationRun.Options options, int maxRuns, BooleanSupplier stop) {
+            ClusterSimulationRun.RunOptions options, int maxRuns, BooleanSupplier stop) {
         SeedResult first = ClusterSimulationRun.run(options, new FaultCoverage());
         if (!(first.violation() instanceof RuleViolationException violation)) {
             return null;
@@ -72,7 +72,7 @@ public record ScheduleShrinker(
     }
 
     private static boolean violatesRule(
-            ClusterSimulationRun.Options options, FaultSchedule schedule, ClusterRule rule) {
+            ClusterSimulationRun.RunOptions options, FaultSchedule schedule, ClusterRule rule) {
         return ClusterSimulationRun.replay(options, schedule).violation() instanceof RuleViolationException violation
                 && violation.rule() == rule;
     }

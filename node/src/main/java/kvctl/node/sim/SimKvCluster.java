@@ -75,7 +75,7 @@ public final class SimKvCluster {
     private final TreeMap<Integer, SimServer> servers = new TreeMap<>();
     private final Map<String, SimServer> byAddress = new HashMap<>();
     private final List<Client> clients = new ArrayList<>();
-    private final Map<Long, CachedHash> hashCache = new HashMap<>();
+    private final Map<Long, CachedStateHash> hashCache = new HashMap<>();
     private final Client admin;
     private Consumer<? super SimServer> diskFailureHandler;
     private long clientTimeoutMs = CLIENT_TIMEOUT_MS;
@@ -103,7 +103,7 @@ public final class SimKvCluster {
         this.diskFailureHandler = SimServer::start;
         ServerListener listener = new ServerListener();
         for (Topology.Node node : topology.nodes()) {
-            SimServer server = new SimServer(topology, node.id(), limits, simulation, this::send, listener);
+            SimServer server = new SimServer(topology, node.id(), limits, simulation, this::sendPacket, listener);
             servers.put(node.id(), server);
             byAddress.put(node.address(), server);
         }
@@ -117,7 +117,7 @@ public final class SimKvCluster {
      * Sends a packet over the simulated network. Nodes that were added to the cluster later are not simulated, so
      * packets to them are dropped.
      */
-    private void send(int from, int to, PeerPacket envelope) {
+    private void sendPacket(int from, int to, PeerPacket envelope) {
         if (servers.containsKey(to)) {
             network.send(from, to, envelope);
         }
@@ -141,7 +141,7 @@ public final class SimKvCluster {
                 coverageTracker.onFaultEnded(Fault.Kind.LOST_WRITES);
             }
             if (recovering.contains(server.nodeId())
-                    && server.storage().groupIds().stream().noneMatch(server.storage()::isRecovering)) {
+                    && server.storage().groupIds().stream().noneMatch(server.storage()::isReplicaRecovering)) {
                 recovering.remove(server.nodeId());
                 coverageTracker.onRollbackRecovered();
             }
@@ -163,7 +163,7 @@ public final class SimKvCluster {
 
         @Override
         public void onMessageSent(Message message) {
-            coverageTracker.messageSent(message);
+            coverageTracker.onMessageSent(message);
         }
 
         @Override
@@ -254,7 +254,7 @@ public final class SimKvCluster {
      * Sets the handler that is called when an injected disk fault has crashed a node. By default the node is restarted
      * immediately.
      */
-    void onDiskFailure(Consumer<? super SimServer> handler) {
+    void setDiskFailureHandler(Consumer<? super SimServer> handler) {
         diskFailureHandler = handler;
     }
 
@@ -281,7 +281,7 @@ public final class SimKvCluster {
         }
         StringBuilder text = new StringBuilder(server.isPaused() ? "zzz " : "");
         for (int groupId : server.core().localGroupIds()) {
-            RaftStatus status = server.core().status(groupId);
+            RaftStatus status = server.core().raftStatus(groupId);
             text.append(groupId).append("fpcL".charAt(status.role().ordinal())).append(status.lastApplied());
             text.append(' ');
         }
@@ -290,18 +290,18 @@ public final class SimKvCluster {
 
     // --- process control ---
 
-    public SimKvCluster startAll() {
+    public SimKvCluster startAllNodes() {
         servers.values().stream().filter(server -> !server.isUp()).forEach(SimServer::start);
         return this;
     }
 
-    public void crash(int nodeId) {
+    public void crashNode(int nodeId) {
         if (servers.get(nodeId).isUp()) {
             servers.get(nodeId).crash();
         }
     }
 
-    public void start(int nodeId) {
+    public void startNode(int nodeId) {
         if (!servers.get(nodeId).isUp()) {
             servers.get(nodeId).start();
         }
@@ -348,12 +348,12 @@ public final class SimKvCluster {
     // --- state inspection ---
 
     /** Returns the id of the running node that leads the group in the highest term, or 0 if there is no leader. */
-    public int leader(int groupId) {
+    public int leaderId(int groupId) {
         int leader = 0;
         long term = -1;
         for (SimServer server : servers.values()) {
-            if (server.isRunning() && server.core().localGroupIds().contains(groupId)) {
-                RaftStatus status = server.core().status(groupId);
+            if (server.isUpAndNotPaused() && server.core().localGroupIds().contains(groupId)) {
+                RaftStatus status = server.core().raftStatus(groupId);
                 if (status.role() == RaftStatus.Role.LEADER && status.currentTerm() > term) {
                     leader = server.nodeId();
                     term = status.currentTerm();
@@ -375,7 +375,7 @@ public final class SimKvCluster {
                 KvStateMachine machine =
                         groupId == ShardMap.CONTROLLER ? null : server.core().stateMachine(groupId);
                 if (machine != null
-                        && machine.serves(shard)
+                        && machine.servesShard(shard)
                         && (newest == null || machine.shardVersion(shard) > newest.shardVersion(shard))) {
                     newest = machine;
                 }
@@ -386,7 +386,7 @@ public final class SimKvCluster {
 
     /** Returns the latest shard map that any controller replica has applied. */
     public ShardMap shardMap() {
-        return invariantChecker.latestMap();
+        return invariantChecker.latestShardMap();
     }
 
     /** Returns the id of the named group in the latest shard map, or 0 if there is no such group. */
@@ -398,15 +398,15 @@ public final class SimKvCluster {
     // --- configuration changes ---
 
     /** Submits a configuration change once, without retrying it. */
-    public CompletableFuture<Response.Reconfigured> submitChange(Change change) {
+    public CompletableFuture<Response.Reconfigured> submitConfigChange(Change change) {
         return admin.kv().reconfigureAsync(change, 0, false);
     }
 
-    public static Change newJoinChange(String name, Integer... nodeIds) {
+    public static Change newJoinGroupChange(String name, Integer... nodeIds) {
         return new Change.Join(List.of(new Change.NewGroup(name, List.of(nodeIds), 1)));
     }
 
-    public static Change newLeaveChange(String... names) {
+    public static Change newLeaveGroupChange(String... names) {
         return new Change.Leave(List.of(names));
     }
 
@@ -417,7 +417,7 @@ public final class SimKvCluster {
     public Response.Reconfigured reconfigure(Change change, long limitMs) {
         long endUs = simulation.nowUs() + limitMs * 1000;
         while (true) {
-            CompletableFuture<Response.Reconfigured> request = submitChange(change);
+            CompletableFuture<Response.Reconfigured> request = submitConfigChange(change);
             await("response from the controller", request::isDone, 2 * CLIENT_TIMEOUT_MS);
             if (!request.isCompletedExceptionally()) {
                 return request.join();
@@ -441,11 +441,17 @@ public final class SimKvCluster {
         await(
                 "completed membership change",
                 () -> servers.values().stream()
-                        .filter(server -> server.isRunning() && server.core().controller() != null)
-                        .anyMatch(server ->
-                                server.core().controller().desiredMembership().isComplete()
-                                        && server.core().controller().shardMap().revision()
-                                                == shardMap().revision()),
+                        .filter(server ->
+                                server.isUpAndNotPaused() && server.core().controllerStateMachine() != null)
+                        .anyMatch(server -> server.core()
+                                        .controllerStateMachine()
+                                        .desiredMembership()
+                                        .areAllChangesComplete()
+                                && server.core()
+                                                .controllerStateMachine()
+                                                .shardMap()
+                                                .revision()
+                                        == shardMap().revision()),
                 limitMs);
     }
 
@@ -482,7 +488,7 @@ public final class SimKvCluster {
             }
         }
         for (SimServer server : servers.values()) {
-            if (!server.isRunning()
+            if (!server.isUpAndNotPaused()
                     || server.core().shardMap().revision() != map.revision()
                     || !hostsExactlyAssignedGroups(server)) {
                 return false;
@@ -511,7 +517,7 @@ public final class SimKvCluster {
         long hash = 0;
         for (int nodeId : group.nodeIds()) {
             NodeCore core = servers.get(nodeId).core();
-            RaftStatus status = core.status(group.groupId());
+            RaftStatus status = core.raftStatus(group.groupId());
             if (status.recovering()
                     || status.lastApplied() != status.lastLogIndex()
                     || applied >= 0 && applied != status.lastApplied()) {
@@ -551,7 +557,7 @@ public final class SimKvCluster {
             for (int shard = 0; shard < map.shardGroups().length; shard++) {
                 boolean owned = map.shardGroups()[shard] == group.groupId();
                 RuleViolationException.throwUnless(
-                        machine.serves(shard) == owned,
+                        machine.servesShard(shard) == owned,
                         ClusterRule.NO_LEFTOVERS,
                         "shard %d of group %d is %s",
                         shard,
@@ -575,7 +581,7 @@ public final class SimKvCluster {
      * A cached hash of a replica's state, with the counters (such as the applied index) that show whether it is still
      * current.
      */
-    private record CachedHash(int incarnation, long applied, long steps, long hash) {}
+    private record CachedStateHash(int incarnation, long applied, long steps, long hash) {}
 
     /**
      * Returns the hash of a replica's state, cached because hashing reads the whole state. The state changes only when
@@ -585,23 +591,23 @@ public final class SimKvCluster {
     private long stateHash(SimServer server, int groupId, long applied) {
         KvStateMachine machine = server.core().stateMachine(groupId);
         long key = (long) server.nodeId() << 32 | groupId;
-        CachedHash cached = hashCache.get(key);
+        CachedStateHash cached = hashCache.get(key);
         if (cached == null
-                || cached.incarnation != server.incarnation()
+                || cached.incarnation != server.startCount()
                 || cached.applied != applied
                 || cached.steps != machine.shardStatusChangeCount()) {
-            cached = new CachedHash(
-                    server.incarnation(), applied, machine.shardStatusChangeCount(), machine.stateHash());
+            cached = new CachedStateHash(
+                    server.startCount(), applied, machine.shardStatusChangeCount(), machine.stateHash());
             hashCache.put(key, cached);
         }
         return cached.hash;
     }
 
     /** Returns the total number of bytes stored by all nodes that are up. */
-    public long diskBytes() {
+    public long totalDiskUsageBytes() {
         return servers.values().stream()
                 .filter(SimServer::isUp)
-                .mapToLong(server -> server.storage().usage().bytes())
+                .mapToLong(server -> server.storage().diskUsage().bytes())
                 .sum();
     }
 
@@ -624,9 +630,9 @@ public final class SimKvCluster {
                     .append('(')
                     .append(group.groupId())
                     .append(") on ");
-            text.append(group.nodeIds()).append(", leader n").append(leader(group.groupId()));
+            text.append(group.nodeIds()).append(", leader n").append(leaderId(group.groupId()));
             for (int shard = 0; shard < map.shardGroups().length; shard++) {
-                ClusterInvariantChecker.ObservedGroupState view = invariantChecker.group(group.groupId());
+                ClusterInvariantChecker.ObservedGroupState view = invariantChecker.observedGroupState(group.groupId());
                 if (view.status(shard) != ShardState.Status.GONE) {
                     text.append(", ").append(shard).append(' ').append(view.status(shard));
                     text.append('/').append(view.shards[shard].configNumber());

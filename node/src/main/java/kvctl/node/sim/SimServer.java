@@ -90,7 +90,7 @@ public final class SimServer extends SimProcess {
     private MemoryDisk disk = new MemoryDisk();
     private KnownPeers peers = new KnownPeers();
     private long diskIncarnation;
-    private final List<SimTransport.Connection> connections = new ArrayList<>();
+    private final List<SimTransport.SimClientConnection> connections = new ArrayList<>();
     private final List<Runnable> outbox = new ArrayList<>();
 
     private @Nullable Storage storage;
@@ -163,9 +163,9 @@ public final class SimServer extends SimProcess {
     @Override
     public void start() {
         beginStartup();
-        faults = new SimFaultInjector(self.id(), self.name(), topology.nodes().size(), new FaultHostAdapter());
+        faults = new SimFaultInjector(self.id(), self.name(), topology.nodes().size(), new SimulatedProcessAdapter());
         if (faultCommandsEnabled) {
-            faults.enableReplicaClock();
+            faults.enableReplicaClockFaults();
         }
         applyFullDiskFault();
         runStepHandlingFailures(() -> {
@@ -192,7 +192,7 @@ public final class SimServer extends SimProcess {
      */
     void crash() {
         if (saving) {
-            disk.tearNextWrite(rng);
+            disk.tearNextWalWrite(rng);
             try {
                 core.persistState();
             } catch (StorageException e) {
@@ -212,7 +212,7 @@ public final class SimServer extends SimProcess {
         crash(0);
         diskLossCount++;
         listener.onDiskRolledBack(this);
-        return disk.crashAndLoseWrites(syncedCommits);
+        return disk.crashAndLoseWalWrites(syncedCommits);
     }
 
     /** Kills the process and replaces its data directory with a backup (HAZARDS D20). */
@@ -259,8 +259,10 @@ public final class SimServer extends SimProcess {
         other.rejected = true;
         if (other.outsideCluster && nowMs() - other.rejectedAtMs >= RECONNECT_INTERVAL_MS) {
             other.rejectedAtMs = nowMs();
-            execute(nowMs -> core.receive(
-                    nodeId(), new ControlMessage.Lost(other.nodeId(), other.diskIncarnation, nodeId()), nowMs));
+            enqueueTask(nowMs -> core.receive(
+                    nodeId(),
+                    new ControlMessage.DiskLossReport(other.nodeId(), other.diskIncarnation, nodeId()),
+                    nowMs));
         }
         return false;
     }
@@ -286,10 +288,10 @@ public final class SimServer extends SimProcess {
     void receive(int from, PeerPacket envelope) {
         if (isUp() && !faults.faultRegistry().isLinkCutFrom(from)) {
             InboundMessage inbound = envelope.decode(from);
-            execute(nowMs -> {
+            enqueueTask(nowMs -> {
                 if (inbound.controlMessage() == null) {
                     core.receive(inbound.groupId(), from, inbound.message(), nowMs);
-                } else if (inbound.controlMessage() instanceof ControlMessage.Probe probe) {
+                } else if (inbound.controlMessage() instanceof ControlMessage.LinkProbe probe) {
                     faults.faultRegistry().recordProbeArrival(from, probe.number());
                 } else {
                     core.receive(from, inbound.controlMessage(), nowMs);
@@ -308,7 +310,7 @@ public final class SimServer extends SimProcess {
         } else if (pending.request() instanceof Request.NoteBackup) {
             scheduleBackgroundTask(0, () -> pending.respond(new Response.Ok()));
         } else {
-            execute(nowMs -> core.handleRequest(pending, nowMs(), nowMs));
+            enqueueTask(nowMs -> core.handleRequest(pending, nowMs(), nowMs));
         }
     }
 
@@ -323,7 +325,7 @@ public final class SimServer extends SimProcess {
      * Returns the injector that holds the faults injected by CLI commands into the running process, or into the last
      * one if the node is down.
      */
-    SimFaultInjector faults() {
+    SimFaultInjector faultInjector() {
         return faults;
     }
 
@@ -331,25 +333,25 @@ public final class SimServer extends SimProcess {
      * Queues a task for the next event-loop iteration. If the input queue is full the task is dropped, as it would be
      * by a full socket buffer.
      */
-    void execute(LongConsumer request) {
+    void enqueueTask(LongConsumer request) {
         if (!isInboxFull()) {
             enqueueInput(request);
         }
     }
 
-    void addConnection(SimTransport.Connection connection) {
+    void addConnection(SimTransport.SimClientConnection connection) {
         connections.add(connection);
     }
 
-    void removeConnection(SimTransport.Connection connection) {
+    void removeConnection(SimTransport.SimClientConnection connection) {
         connections.remove(connection);
     }
 
     /** Closes all client connections. */
     void closeConnections() {
-        List<SimTransport.Connection> open = List.copyOf(connections);
+        List<SimTransport.SimClientConnection> open = List.copyOf(connections);
         connections.clear();
-        open.forEach(SimTransport.Connection::onServerClosed);
+        open.forEach(SimTransport.SimClientConnection::onServerClosed);
     }
 
     HelloReply createHelloReply() {
@@ -363,16 +365,16 @@ public final class SimServer extends SimProcess {
     protected void runIteration() {
         runStepHandlingFailures(() -> {
             long nowMs = faults.replicaTimeMs();
-            long skippedMs = faults.takeUncountedTimeMs();
+            long skippedMs = faults.takeSkippedClockTimeMs();
             if (skippedMs > 0) {
-                core.reportSkippedTime(skippedMs);
+                core.reportProcessPauseTime(skippedMs);
             }
             processInputs(nowMs);
             core.beginIteration(nowMs);
             flushOutbox();
             saving = core.hasUnsavedState();
             if (saving) {
-                awaitSync(50 + Simulation.sampleExponential(rng, diskMeanUs), nowMs());
+                awaitDiskSync(50 + Simulation.sampleExponential(rng, diskMeanUs), nowMs());
             } else {
                 finishIteration();
             }
@@ -383,10 +385,10 @@ public final class SimServer extends SimProcess {
      * Waits for the disk sync. A slow-disk fault delays the sync for its configured duration, or until the fault is
      * removed.
      */
-    private void awaitSync(long us, long sinceMs) {
+    private void awaitDiskSync(long us, long sinceMs) {
         awaitDisk(us, () -> {}, () -> {
             if (nowMs() - sinceMs < faults.syncDelayMs()) {
-                awaitSync(SLOW_SYNC_POLL_US, sinceMs);
+                awaitDiskSync(SLOW_SYNC_POLL_US, sinceMs);
             } else {
                 runStepHandlingFailures(this::persistWrites);
             }
@@ -426,7 +428,7 @@ public final class SimServer extends SimProcess {
         // Notify the listener, which checks the cluster's invariants, before a later step can crash this node, because
         // peers are about to act on the messages just sent.
         listener.onIterationFinished(this);
-        refreshMapOnLeaderChange(nowMs);
+        refreshShardMapOnLeaderChange(nowMs);
         if (nowMs - lastMaintenanceMs >= MAINTENANCE_INTERVAL_MS) {
             lastMaintenanceMs = nowMs;
             core.runMaintenance(nowMs);
@@ -440,7 +442,7 @@ public final class SimServer extends SimProcess {
         return dueMs + Math.floorMod(self.id() * 7L - dueMs, TIMER_GRANULARITY_MS);
     }
 
-    private void refreshMapOnLeaderChange(long nowMs) {
+    private void refreshShardMapOnLeaderChange(long nowMs) {
         if (nowMs - lastLeaderPollMs < LEADER_POLL_INTERVAL_MS) {
             return;
         }
@@ -448,7 +450,7 @@ public final class SimServer extends SimProcess {
         long leadersHash = 0;
         for (int groupId : core.localGroupIds()) {
             leadersHash =
-                    leadersHash * 31 + groupId * 17L + core.status(groupId).leaderId();
+                    leadersHash * 31 + groupId * 17L + core.raftStatus(groupId).leaderId();
         }
         if (leadersHash != lastLeadersHash) {
             lastLeadersHash = leadersHash;
@@ -491,7 +493,7 @@ public final class SimServer extends SimProcess {
      * test set directly on the disk is left unchanged.
      */
     private void applyFullDiskFault() {
-        long freeBytes = faults.faultRegistry().diskFaults().reportedFreeBytes(Long.MAX_VALUE);
+        long freeBytes = faults.faultRegistry().diskFaultHook().reportedFreeBytes(Long.MAX_VALUE);
         if (isDiskFilled || freeBytes == 0) {
             disk.setFreeBytes(freeBytes);
         }
@@ -499,7 +501,7 @@ public final class SimServer extends SimProcess {
     }
 
     /** Gives {@link SimFaultInjector} access to this process's clock, disk and connections. */
-    private final class FaultHostAdapter implements SimFaultInjector.SimulatedProcess {
+    private final class SimulatedProcessAdapter implements SimFaultInjector.SimulatedProcess {
         @Override
         public long nowMs() {
             return SimServer.this.nowMs();
@@ -513,12 +515,12 @@ public final class SimServer extends SimProcess {
         @Override
         public void onFaultsChanged() {
             applyFullDiskFault();
-            List.copyOf(connections).forEach(SimTransport.Connection::onFaultsChanged);
+            List.copyOf(connections).forEach(SimTransport.SimClientConnection::onFaultsChanged);
         }
 
         @Override
         public void sendProbe(int to, long number) {
-            sendPacket(to, PeerPacket.of(new ControlMessage.Probe(number)));
+            sendPacket(to, PeerPacket.of(new ControlMessage.LinkProbe(number)));
         }
     }
 
@@ -537,13 +539,13 @@ public final class SimServer extends SimProcess {
         }
 
         @Override
-        public boolean isRejectedByPeer() {
+        public boolean isRejectedForDiskLoss() {
             return rejected;
         }
 
         @Override
         public boolean isConnectedWithOtherIncarnation(int nodeId, long incarnation) {
-            return connectedPeers.contains(nodeId) && peers.hasOtherIncarnation(nodeId, incarnation);
+            return connectedPeers.contains(nodeId) && peers.isKnownWithOtherIncarnation(nodeId, incarnation);
         }
 
         @Override

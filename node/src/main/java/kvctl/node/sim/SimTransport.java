@@ -125,7 +125,7 @@ final class SimTransport implements Transport {
 
     @Override
     public Link connect(String address, Supplier<Hello> hello, Listener listener) {
-        return new Connection(servers.apply(address), hello.get().at(), listener);
+        return new SimClientConnection(servers.apply(address), hello.get().at(), listener);
     }
 
     @Override
@@ -136,7 +136,7 @@ final class SimTransport implements Transport {
     /**
      * A simulated connection between the client and a node. One object models both the client side and the server side.
      */
-    final class Connection implements Link, PendingRequest.ResponseSink {
+    final class SimClientConnection implements Link, PendingRequest.ResponseSink {
         private final SimServer server;
         private final int colocatedNodeId;
         private final Listener listener;
@@ -162,21 +162,23 @@ final class SimTransport implements Transport {
          *
          * @param colocatedNodeId the node that the client is co-located with, or 0 for none
          */
-        Connection(SimServer server, int colocatedNodeId, Listener listener) {
+        SimClientConnection(SimServer server, int colocatedNodeId, Listener listener) {
             this.server = server;
             this.colocatedNodeId = colocatedNodeId;
             this.listener = listener;
             sendToServer(() -> {
                 if (server.isUp()) {
                     server.addConnection(this);
-                    requestPath = colocatedNodeId == 0 ? null : server.faults().newClientRequestLink(colocatedNodeId);
-                    responsePath = colocatedNodeId == 0 ? null : server.faults().newClientResponseLink(colocatedNodeId);
-                    server.execute(nowMs -> {
+                    requestPath =
+                            colocatedNodeId == 0 ? null : server.faultInjector().newClientRequestLink(colocatedNodeId);
+                    responsePath =
+                            colocatedNodeId == 0 ? null : server.faultInjector().newClientResponseLink(colocatedNodeId);
+                    server.enqueueTask(nowMs -> {
                         HelloReply reply = server.createHelloReply();
                         sendToClient(() -> listener.opened((HelloReply.Accepted) reply));
                     });
                 } else {
-                    sendToClient(() -> closeAndNotify(Closed.REFUSED, "refused the connection"));
+                    sendToClient(() -> closeAndNotifyClient(Closed.REFUSED, "refused the connection"));
                 }
             });
         }
@@ -187,7 +189,7 @@ final class SimTransport implements Transport {
             sendToServer(() -> {
                 if (server.isUp()) {
                     long deadlineMs = server.nowMs() + frame.timeLeftMs();
-                    deliverThroughLink(
+                    deliverViaFaultInjector(
                             requestPath,
                             () -> server.submitRequest(new PendingRequest(
                                     this, frame.correlationId(), frame.request(), deadlineMs, FRAME_BYTES)));
@@ -196,7 +198,7 @@ final class SimTransport implements Transport {
             return true;
         }
 
-        private static void deliverThroughLink(SimFaultInjector.@Nullable SimulatedLink path, Runnable delivery) {
+        private static void deliverViaFaultInjector(SimFaultInjector.@Nullable SimulatedLink path, Runnable delivery) {
             if (path == null) {
                 delivery.run();
             } else {
@@ -217,7 +219,7 @@ final class SimTransport implements Transport {
                             () -> "n" + server.nodeId() + " > c" + clientId + " "
                                     + TraceFormatter.format(pending.request()) + ": "
                                     + TraceFormatter.format(response));
-            deliverThroughLink(
+            deliverViaFaultInjector(
                     responsePath, () -> sendToClient(() -> listener.answered(pending.correlationId(), response)));
         }
 
@@ -240,35 +242,35 @@ final class SimTransport implements Transport {
 
         /** Notifies the client that the server has closed its side of the connection. */
         void onServerClosed() {
-            sendToClient(() -> closeAndNotify(Closed.LOST, "closed the connection"));
+            sendToClient(() -> closeAndNotifyClient(Closed.LOST, "closed the connection"));
             broken = true;
         }
 
-        private void closeAndNotify(Closed kind, String reason) {
+        private void closeAndNotifyClient(Closed kind, String reason) {
             addTraceComment(() -> reason);
             closed = true;
             listener.closed(kind, reason);
         }
 
         private void sendToServer(Runnable arrival) {
-            if (!canSend(true)) {
+            if (!trySendFrame(true)) {
                 return;
             }
             toServerUs = Math.max(toServerUs, simulation.nowUs() + sampleDelayUs());
             simulation.schedule(toServerUs - simulation.nowUs(), () -> {
-                if (!broken && canDeliver(true)) {
+                if (!broken && tryDeliverFrame(true)) {
                     arrival.run();
                 }
             });
         }
 
         private void sendToClient(Runnable arrival) {
-            if (!canSend(false)) {
+            if (!trySendFrame(false)) {
                 return;
             }
             toClientUs = Math.max(toClientUs, simulation.nowUs() + sampleDelayUs());
             simulation.schedule(toClientUs - simulation.nowUs(), () -> {
-                if (!closed && !stopped && canDeliver(false)) {
+                if (!closed && !stopped && tryDeliverFrame(false)) {
                     runCallback(arrival);
                 }
             });
@@ -282,11 +284,11 @@ final class SimTransport implements Transport {
             if (colocatedNodeId == 0 || !server.isUp()) {
                 return false;
             }
-            FaultRegistry activeFaults = server.faults().faultRegistry();
+            FaultRegistry activeFaults = server.faultInjector().faultRegistry();
             return isToServer ? activeFaults.isLinkCutFrom(colocatedNodeId) : activeFaults.isLinkCutTo(colocatedNodeId);
         }
 
-        private boolean dropIfPartitioned(boolean isToServer) {
+        private boolean dropFrameIfPartitioned(boolean isToServer) {
             boolean isPartitioned = isPartitioned(isToServer);
             if (isPartitioned && !droppedByPartition) {
                 droppedByPartition = true;
@@ -309,8 +311,8 @@ final class SimTransport implements Transport {
             }
         }
 
-        private boolean canDeliver(boolean isToServer) {
-            if (dropIfPartitioned(isToServer)) {
+        private boolean tryDeliverFrame(boolean isToServer) {
+            if (dropFrameIfPartitioned(isToServer)) {
                 return false;
             }
             if (!unreachable.contains(server.nodeId())) {
@@ -324,8 +326,8 @@ final class SimTransport implements Transport {
          * Returns whether a frame that is sent now gets through. If it does not, nothing more is delivered on this
          * connection.
          */
-        private boolean canSend(boolean isToServer) {
-            if (broken || closed || dropIfPartitioned(isToServer)) {
+        private boolean trySendFrame(boolean isToServer) {
+            if (broken || closed || dropFrameIfPartitioned(isToServer)) {
                 return false;
             }
             if (unreachable.contains(server.nodeId()) || linkRandom.nextDouble() < faults.loss()) {
@@ -348,7 +350,7 @@ final class SimTransport implements Transport {
             lossDetectionScheduled = true;
             simulation.schedule(Simulation.sampleExponential(linkRandom, MEAN_LOSS_DETECTION_US), () -> {
                 if (!closed && !stopped) {
-                    runCallback(() -> closeAndNotify(Closed.LOST, "lost the connection"));
+                    runCallback(() -> closeAndNotifyClient(Closed.LOST, "lost the connection"));
                 }
             });
         }

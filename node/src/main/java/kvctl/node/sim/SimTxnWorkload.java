@@ -44,7 +44,7 @@ final class SimTxnWorkload {
     private static final long FAULT_FREE_LOAD_MS = 100;
 
     /**
-     * A sentinel value for {@link #disruptionCount}. It means that faults may be active, so a key is allowed to outlive
+     * A sentinel value for {@link #restartElectionAndMigrationCount}. It means that faults may be active, so a key is allowed to outlive
      * its TTL.
      */
     private static final long FAULTS_ACTIVE = -1;
@@ -127,7 +127,7 @@ final class SimTxnWorkload {
         boolean isGet = random.nextInt(4) == 0;
         FaultCoverage.Operation kind = isGet ? FaultCoverage.Operation.GET : FaultCoverage.Operation.CAS;
         cluster.coverageTracker().operationStarted(kind);
-        long disruptions = faultFree ? disruptionCount() : FAULTS_ACTIVE;
+        long disruptions = faultFree ? restartElectionAndMigrationCount() : FAULTS_ACTIVE;
         (isGet ? getAndCheckExpiry(client, process, workload.anyKey(random)) : workload.write(client, process, random))
                 .whenComplete((operation, thrown) -> {
                     cluster.coverageTracker().operationFinished(kind);
@@ -144,7 +144,7 @@ final class SimTxnWorkload {
     /**
      * Schedules a read of the written key for about the time at which it expires, if the write sets a TTL.
      *
-     * @param disruptions the value of {@link #disruptionCount} when the transaction was sent
+     * @param disruptions the value of {@link #restartElectionAndMigrationCount} when the transaction was sent
      */
     private void scheduleReadAtExpiry(KvClient client, TxnOperation commit, Txn.Write write, long disruptions) {
         if (!TxnResultChecker.setsTtl(write)) {
@@ -159,10 +159,10 @@ final class SimTxnWorkload {
             expiryReads++;
             getAndCheckExpiry(client, ++lastProcessId, TxnOperation.text(write.key()))
                     .thenAccept(read -> {
-                        boolean isLate = disruptions == disruptionCount()
+                        boolean isLate = disruptions == restartElectionAndMigrationCount()
                                 && read.answer().value() != null
                                 && read.answer().version() == commit.answer().version();
-                        scheduleViolationUnless(
+                        reportExpiryViolationUnless(
                                 !isLate,
                                 "a key expired late although there was no fault: %s is followed by %s",
                                 commit,
@@ -175,8 +175,8 @@ final class SimTxnWorkload {
      * Returns a counter that grows with every node start, election and migration. These can still happen after all
      * faults are removed, because a scheduled disk failure may yet trigger or an admin request may yet arrive.
      */
-    private long disruptionCount() {
-        return cluster.servers().stream().mapToLong(SimServer::incarnation).sum()
+    private long restartElectionAndMigrationCount() {
+        return cluster.servers().stream().mapToLong(SimServer::startCount).sum()
                 + cluster.coverageTracker().voteRequestCount()
                 + cluster.invariantChecker().configurationCount()
                 + cluster.invariantChecker().completedMigrationCount();
@@ -192,7 +192,7 @@ final class SimTxnWorkload {
      * started.
      */
     private CompletableFuture<TxnOperation> getAndCheckExpiry(KvClient client, int process, String key) {
-        byte[] bytes = SimWorkload.bytes(key);
+        byte[] bytes = SimWorkload.toLatin1Bytes(key);
         int shard = Shards.forKey(bytes, swarm.shards());
         KvStateMachine newest = cluster.mostAdvancedReplica(shard);
         long shardVersion = newest == null ? 0 : newest.shardVersion(shard);
@@ -204,7 +204,7 @@ final class SimTxnWorkload {
         return workload.get(client, process, key).whenComplete((read, thrown) -> {
             long version = read == null ? 0 : read.answer().version();
             boolean hasTtl = read != null && read.answer().number() > 0;
-            scheduleViolationUnless(
+            reportExpiryViolationUnless(
                     !hasTtl || version > shardVersion || version == liveVersion,
                     "%s returned a key that had already expired on a replica",
                     read);
@@ -215,7 +215,7 @@ final class SimTxnWorkload {
      * Reports an expiry violation if {@code holds} is false. The exception is thrown from a separate simulation event,
      * because a future's callback would swallow it.
      */
-    private void scheduleViolationUnless(boolean holds, String format, Object... args) {
+    private void reportExpiryViolationUnless(boolean holds, String format, Object... args) {
         if (!holds) {
             simulation.schedule(
                     0, () -> RuleViolationException.throwUnless(false, ClusterRule.GONE_AT_ITS_END, format, args));
@@ -226,7 +226,7 @@ final class SimTxnWorkload {
      * Runs the final checks after all faults are removed. Resumes the workload briefly, waits for all keys to expire,
      * reads them once more, and checks the whole history.
      */
-    void verify(List<TxnHistory.Jump> jumps, long limitMs) {
+    void runFinalChecks(List<TxnHistory.Jump> jumps, long limitMs) {
         cluster.awaitQuiescence(limitMs);
         clients.forEach(client -> client.setRequestTimeoutMs(limitMs));
         start(true);
@@ -235,18 +235,19 @@ final class SimTxnWorkload {
         cluster.awaitQuiescence(limitMs);
         long disruptions;
         do {
-            disruptions = disruptionCount();
+            disruptions = restartElectionAndMigrationCount();
             cluster.runFor(durationOnSlowestClockMs(MAX_TTL_MS) + MAX_FOLLOWER_EXPIRY_LAG_MS + 1);
             cluster.awaitQuiescence(limitMs);
-        } while (disruptions != disruptionCount());
+        } while (disruptions != restartElectionAndMigrationCount());
         TreeSet<String> keys = new TreeSet<>();
         workload.operations().forEach(operation -> keys.addAll(operation.keys()));
         for (String key : keys) {
             // Check that no key with a TTL is left before sending the final reads, because a read would make the leader
             // expire any key that it had missed.
-            int shard = Shards.forKey(SimWorkload.bytes(key), swarm.shards());
-            long leftMs =
-                    cluster.mostAdvancedReplica(shard).shardClocks().remainingTtlMs(shard, SimWorkload.bytes(key));
+            int shard = Shards.forKey(SimWorkload.toLatin1Bytes(key), swarm.shards());
+            long leftMs = cluster.mostAdvancedReplica(shard)
+                    .shardClocks()
+                    .remainingTtlMs(shard, SimWorkload.toLatin1Bytes(key));
             RuleViolationException.throwUnless(
                     leftMs > Limits.MAX_TTL_MS,
                     ClusterRule.GONE_AT_ITS_END,
@@ -269,7 +270,7 @@ final class SimTxnWorkload {
     }
 
     /** Returns the workload statistics for the run's report. */
-    List<SeedResult.Counter> reportCounters() {
+    List<SeedResult.Counter> statisticsForReport() {
         List<SeedResult.Counter> counts = new ArrayList<>();
         List<TxnOperation> all = workload.operations();
         counts.add(new SeedResult.Counter("commits", countWithOutcome(all, TxnOperation.Outcome.COMMITTED)));
@@ -277,7 +278,7 @@ final class SimTxnWorkload {
         counts.add(new SeedResult.Counter("unknown", countWithOutcome(all, TxnOperation.Outcome.UNKNOWN)));
         counts.add(new SeedResult.Counter("gets", countWithOutcome(all, TxnOperation.Outcome.READ)));
         counts.add(new SeedResult.Counter("gets at expiry", expiryReads));
-        counts.addAll(WatchRecorder.reportCounters(watchers));
+        counts.addAll(WatchRecorder.statisticsForReport(watchers));
         return counts;
     }
 

@@ -100,7 +100,7 @@ public final class SimWorkload {
         return clients;
     }
 
-    static byte[] bytes(String text) {
+    static byte[] toLatin1Bytes(String text) {
         return text.getBytes(StandardCharsets.ISO_8859_1);
     }
 
@@ -108,7 +108,7 @@ public final class SimWorkload {
      * Writes {@code count} keys {@code f0..} with values of {@code valueBytes} bytes, and waits until all writes have
      * completed.
      */
-    public SimWorkload preload(int count, int valueBytes) {
+    public SimWorkload preloadKeys(int count, int valueBytes) {
         int[] remaining = {count};
         for (int i = 0; i < count; i++) {
             put("f" + i, ("f" + i + ".").repeat(1 + valueBytes / 3).substring(0, valueBytes))
@@ -149,20 +149,19 @@ public final class SimWorkload {
         int number = random.nextInt(options.keys());
         boolean isGet = roll < options.getShare();
         boolean isOverwrite = !isGet && roll < options.getShare() + options.anyShare();
-        String key = currentKeyAlias((isOverwrite || isGet && random.nextBoolean() ? "k" : "a") + number);
-        FaultCoverage.Operation operation = isGet
-                ? FaultCoverage.Operation.GET
-                : isOverwrite ? randomWriteOperation() : FaultCoverage.Operation.APPEND;
+        String key = replaceKeyIfRetired((isOverwrite || isGet && random.nextBoolean() ? "k" : "a") + number);
+        FaultCoverage.Operation operation =
+                isGet ? FaultCoverage.Operation.GET : isOverwrite ? randomWriteType() : FaultCoverage.Operation.APPEND;
         cluster.coverageTracker().operationStarted(operation);
         int startRound = round;
         if (isGet && directReads != null && random.nextBoolean()) {
-            directReads.get(client.clientId(), process, key, () -> {
+            directReads.sendRandomRead(client.clientId(), process, key, () -> {
                 cluster.coverageTracker().operationFinished(operation);
                 scheduleNextRequest(client, process, startRound);
             });
             return;
         }
-        CompletableFuture<Result> request = send(operation, client, process, key);
+        CompletableFuture<Result> request = sendAndRecord(operation, client, process, key);
         request.whenComplete((result, thrown) -> {
             cluster.coverageTracker().operationFinished(operation);
             boolean isUnknown = countOutcome(thrown);
@@ -183,7 +182,7 @@ public final class SimWorkload {
      * Returns the key to use in place of {@code key}. A key is retired after a few writes with an unknown outcome,
      * because each of them can double the linearizability checker's search space.
      */
-    private String currentKeyAlias(String key) {
+    private String replaceKeyIfRetired(String key) {
         int generation = unknownWrites.getOrDefault(key, 0) / MAX_UNKNOWN_WRITES_PER_KEY;
         return generation == 0 ? key : key + "." + generation;
     }
@@ -193,7 +192,7 @@ public final class SimWorkload {
         return clientId + "." + ++lastSequence + ";";
     }
 
-    private FaultCoverage.Operation randomWriteOperation() {
+    private FaultCoverage.Operation randomWriteType() {
         return switch (random.nextInt(4)) {
             case 0 -> FaultCoverage.Operation.DELETE;
             case 1 -> FaultCoverage.Operation.CAS;
@@ -201,21 +200,21 @@ public final class SimWorkload {
         };
     }
 
-    private CompletableFuture<Result> send(
+    private CompletableFuture<Result> sendAndRecord(
             FaultCoverage.Operation operation, SimKvCluster.Client client, int process, String key) {
         KvClient kv = client.kv();
         if (operation == FaultCoverage.Operation.GET) {
-            return recorder.get(kv, process, bytes(key));
+            return recorder.get(kv, process, toLatin1Bytes(key));
         }
-        byte[] value = bytes(
+        byte[] value = toLatin1Bytes(
                 operation == FaultCoverage.Operation.APPEND
                         ? nextAppendElement(client.clientId())
                         : "p" + ++lastSequence);
         return switch (operation) {
-            case APPEND -> recorder.append(kv, process, bytes(key), value);
-            case DELETE -> recorder.delete(kv, process, bytes(key));
-            case CAS -> recorder.cas(kv, process, bytes(key), versions.getOrDefault(key, 0L), value);
-            default -> recorder.put(kv, process, bytes(key), value);
+            case APPEND -> recorder.append(kv, process, toLatin1Bytes(key), value);
+            case DELETE -> recorder.delete(kv, process, toLatin1Bytes(key));
+            case CAS -> recorder.cas(kv, process, toLatin1Bytes(key), versions.getOrDefault(key, 0L), value);
+            default -> recorder.put(kv, process, toLatin1Bytes(key), value);
         };
     }
 
@@ -232,7 +231,8 @@ public final class SimWorkload {
 
     /** Sends a put through the first client and records it in the history under a new process id. */
     public CompletableFuture<Result> put(String key, String value) {
-        return withOutcomeCounting(recorder.put(clients.get(0).kv(), ++lastProcessId, bytes(key), bytes(value)));
+        return countOutcomeWhenComplete(
+                recorder.put(clients.get(0).kv(), ++lastProcessId, toLatin1Bytes(key), toLatin1Bytes(value)));
     }
 
     /**
@@ -245,15 +245,16 @@ public final class SimWorkload {
 
     /** Sends an append through the first client and records it in the history under a new process id. */
     public CompletableFuture<Result> append(String key, String value) {
-        return withOutcomeCounting(recorder.append(clients.get(0).kv(), ++lastProcessId, bytes(key), bytes(value)));
+        return countOutcomeWhenComplete(
+                recorder.append(clients.get(0).kv(), ++lastProcessId, toLatin1Bytes(key), toLatin1Bytes(value)));
     }
 
     /** Sends a get through the first client and records it in the history under a new process id. */
     public CompletableFuture<Result> get(String key) {
-        return withOutcomeCounting(recorder.get(clients.get(0).kv(), ++lastProcessId, bytes(key)));
+        return countOutcomeWhenComplete(recorder.get(clients.get(0).kv(), ++lastProcessId, toLatin1Bytes(key)));
     }
 
-    private CompletableFuture<Result> withOutcomeCounting(CompletableFuture<Result> request) {
+    private CompletableFuture<Result> countOutcomeWhenComplete(CompletableFuture<Result> request) {
         return request.whenComplete((result, thrown) -> countOutcome(thrown));
     }
 
@@ -263,7 +264,7 @@ public final class SimWorkload {
      * Reads every key once more, then checks that the history is linearizable and that each acknowledged append took
      * effect exactly once.
      */
-    public void verify() {
+    public void runFinalChecks() {
         TreeSet<String> keys = new TreeSet<>();
         recorder.history().operations().forEach(operation -> keys.add(operation.key()));
         TreeMap<String, CompletableFuture<Result>> reads = new TreeMap<>();
@@ -301,11 +302,12 @@ public final class SimWorkload {
         }
         appends.forEach((key, all) -> {
             byte[] value = reads.get(key).join().value();
-            checkAppends(key, all, value == null ? "" : new String(value, StandardCharsets.ISO_8859_1));
+            checkAppendsAppliedOnceInOrder(
+                    key, all, value == null ? "" : new String(value, StandardCharsets.ISO_8859_1));
         });
     }
 
-    private static void checkAppends(String key, List<Operation> appends, String value) {
+    private static void checkAppendsAppliedOnceInOrder(String key, List<Operation> appends, String value) {
         Map<String, Integer> occurrences = new HashMap<>();
         Map<String, Long> lastOfClient = new HashMap<>();
         for (String element : value.split(";")) {

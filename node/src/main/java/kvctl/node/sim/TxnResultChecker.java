@@ -61,10 +61,10 @@ final class TxnResultChecker {
         RuleViolationException.throwUnless(
                 found.verdict().kind() == Verdict.Kind.OK, ClusterRule.ALL_OR_NOTHING, "%s", found);
         for (WatchRecorder watcher : watchers) {
-            history.operations().forEach(op -> checker.checkEventsDelivered(watcher, op));
-            watcher.gapFreeRanges().forEach(range -> checker.checkEventSequence(watcher, range));
+            history.operations().forEach(op -> checker.checkWatchEventsDelivered(watcher, op));
+            watcher.fullyWatchedVersionRanges().forEach(range -> checker.checkWatchEventsInRange(watcher, range));
         }
-        watchers.get(0).gapFreeRanges().forEach(checker::checkNoEarlyExpiry);
+        watchers.get(0).fullyWatchedVersionRanges().forEach(checker::checkNoEarlyExpiry);
     }
 
     static boolean setsTtl(Txn.Write write) {
@@ -72,7 +72,7 @@ final class TxnResultChecker {
     }
 
     private int shardOf(TxnOperation op) {
-        return allKeysWatcher.shardOf(SimWorkload.bytes(op.tag()));
+        return allKeysWatcher.shardOf(SimWorkload.toLatin1Bytes(op.tag()));
     }
 
     // --- locks ---
@@ -122,7 +122,7 @@ final class TxnResultChecker {
      * Checks that a watch delivered the events implied by an operation's response: the value that a get returned, or
      * all changes of a committed transaction.
      */
-    private void checkEventsDelivered(WatchRecorder watcher, TxnOperation op) {
+    private void checkWatchEventsDelivered(WatchRecorder watcher, TxnOperation op) {
         boolean isValue = op.outcome() == Outcome.READ && op.answer().value() != null;
         if (!isValue && !(op.outcome() == Outcome.COMMITTED && definitelyChangesData(op))) {
             return;
@@ -132,7 +132,7 @@ final class TxnResultChecker {
             return;
         }
         boolean delivered = isValue
-                ? !watcher.watchesEvent(KeyEvent.Kind.PUT, SimWorkload.bytes(op.key()))
+                ? !watcher.isSubscribedToEvent(KeyEvent.Kind.PUT, SimWorkload.toLatin1Bytes(op.key()))
                         || events.stream()
                                 .anyMatch(
                                         event -> TxnOperation.text(event.key()).equals(op.key())
@@ -161,13 +161,13 @@ final class TxnResultChecker {
      * Checks that every watch event is explained by a transaction or an expiry, that no shard version was skipped, and
      * that all watches received the same changes.
      */
-    private void checkEventSequence(WatchRecorder watcher, WatchRecorder.VersionRange range) {
+    private void checkWatchEventsInRange(WatchRecorder watcher, WatchRecorder.VersionRange range) {
         int shard = range.shard();
         for (long version = range.after() + 1; version <= range.upTo(); version++) {
             List<KeyEvent> events = watcher.eventsAtVersion(shard, version);
             List<KeyEvent> allKeysEvents = allKeysWatcher.eventsAtVersion(shard, version);
             String problem = null;
-            if (events.isEmpty() ? watcher == allKeysWatcher : !isExplainedByTxnOrExpiry(watcher, shard, events)) {
+            if (events.isEmpty() ? watcher == allKeysWatcher : !areEventsCausedByTxnOrExpiry(watcher, shard, events)) {
                 problem = "which no transaction or expiry explains";
             } else if (allKeysEvents != null
                     && !formatWatchedChanges(watcher, allKeysEvents).equals(formatWatchedChanges(watcher, events))) {
@@ -185,21 +185,21 @@ final class TxnResultChecker {
     private static List<String> formatWatchedChanges(WatchRecorder watcher, List<KeyEvent> events) {
         return TraceFormatter.format(events.stream()
                 .filter(event ->
-                        event.kind() != KeyEvent.Kind.MESSAGE && watcher.watchesEvent(event.kind(), event.key()))
+                        event.kind() != KeyEvent.Kind.MESSAGE && watcher.isSubscribedToEvent(event.kind(), event.key()))
                 .toList());
     }
 
-    private boolean isExplainedByTxnOrExpiry(WatchRecorder watcher, int shard, List<KeyEvent> events) {
+    private boolean areEventsCausedByTxnOrExpiry(WatchRecorder watcher, int shard, List<KeyEvent> events) {
         KeyEvent first = events.get(0);
         if (first.kind() == KeyEvent.Kind.EXPIRE) {
-            return events.size() == 1 && watcher.watchesEvent(first.kind(), first.key());
+            return events.size() == 1 && watcher.isSubscribedToEvent(first.kind(), first.key());
         }
         Predicate<TxnOperation> matches = op -> eventsMatchTxn(watcher, op, events);
-        return txnsCommittedAtVersion(shard, first.version()).stream().anyMatch(matches)
+        return txnsCommittedAtShardVersion(shard, first.version()).stream().anyMatch(matches)
                 || unknownTxns.stream().anyMatch(matches);
     }
 
-    private List<TxnOperation> txnsCommittedAtVersion(int shard, long version) {
+    private List<TxnOperation> txnsCommittedAtShardVersion(int shard, long version) {
         return commits.getOrDefault(List.of((long) shard, version), List.of());
     }
 
@@ -210,7 +210,7 @@ final class TxnResultChecker {
     private static boolean eventsMatchTxn(WatchRecorder watcher, TxnOperation op, List<KeyEvent> events) {
         Map<String, Txn.Write> writes = new LinkedHashMap<>();
         for (Txn.Write write : op.txn().writes()) {
-            if (watcher.watchesEvent(eventKindOf(write), write.key())) {
+            if (watcher.isSubscribedToEvent(eventKindOf(write), write.key())) {
                 writes.putIfAbsent(TxnOperation.text(write.key()), write);
             }
         }
@@ -218,7 +218,7 @@ final class TxnResultChecker {
             Txn.Write write = writes.remove(TxnOperation.text(event.key()));
             if (write == null
                     || eventKindOf(write) != event.kind()
-                    || !canProduceValue(op, write, TxnOperation.text(event.value()))) {
+                    || !canWriteProduceValue(op, write, TxnOperation.text(event.value()))) {
                 return false;
             }
         }
@@ -233,7 +233,7 @@ final class TxnResultChecker {
         };
     }
 
-    private static boolean canProduceValue(TxnOperation op, Txn.Write write, String value) {
+    private static boolean canWriteProduceValue(TxnOperation op, Txn.Write write, String value) {
         return switch (write.action()) {
             case APPEND -> value.endsWith(TxnOperation.text(write.value()));
             case INCR ->
@@ -268,7 +268,7 @@ final class TxnResultChecker {
                                 version,
                                 notBeforeNs);
                     }
-                    txnsCommittedAtVersion(range.shard(), version).stream()
+                    txnsCommittedAtShardVersion(range.shard(), version).stream()
                             .filter(TxnResultChecker::definitelyChangesData)
                             .forEach(op -> op.txn().writes().stream()
                                     .filter(TxnResultChecker::setsTtl)

@@ -65,7 +65,7 @@ final class WatchRecorder {
         this.client = cluster.newWatchClient().kv();
         this.random = simulation.newRandom("watch " + scope + watched);
         this.scope = scope;
-        this.watched = SimWorkload.bytes(watched);
+        this.watched = SimWorkload.toLatin1Bytes(watched);
         int all = cluster.shardMap().shardGroups().length;
         this.shards =
                 watched.isEmpty() ? IntStream.range(0, all).toArray() : new int[] {Shards.forKey(this.watched, all)};
@@ -148,7 +148,7 @@ final class WatchRecorder {
         if (finished) {
             return;
         }
-        boolean restarted = cluster.servers().stream().anyMatch(server -> server.incarnation() > 1);
+        boolean restarted = cluster.servers().stream().anyMatch(server -> server.startCount() > 1);
         boolean legitimate = failure.code() == KvException.Code.CONFLICT
                 && (restarted || cluster.coverageTracker().snapshotChunkCount() > 0);
         RuleViolationException.throwUnless(
@@ -160,12 +160,12 @@ final class WatchRecorder {
                 failure.getMessage());
         lostByRestart += restarted ? 1 : 0;
         lostBySnapshot += restarted ? 0 : 1;
-        recordGapFreeRanges();
+        recordFullyWatchedVersionRanges();
         paused = false;
         start();
     }
 
-    private void recordGapFreeRanges() {
+    private void recordFullyWatchedVersionRanges() {
         long[] rangeEnd = currentWatchPosition();
         for (int i = 0; i < shards.length; i++) {
             completeRanges.add(new VersionRange(shards[i], rangeStart[i], rangeEnd[i]));
@@ -182,7 +182,7 @@ final class WatchRecorder {
         cluster.runFor(1);
         cluster.await("resumption of " + this, this::isCaughtUp, limitMs);
         finished = true;
-        recordGapFreeRanges();
+        recordFullyWatchedVersionRanges();
         watch.close();
     }
 
@@ -202,11 +202,11 @@ final class WatchRecorder {
         return Shards.forKey(key, received.size());
     }
 
-    boolean watchesEvent(KeyEvent.Kind kind, byte[] key) {
+    boolean isSubscribedToEvent(KeyEvent.Kind kind, byte[] key) {
         return scope.covers(watched, kind, key, 0);
     }
 
-    List<VersionRange> gapFreeRanges() {
+    List<VersionRange> fullyWatchedVersionRanges() {
         return completeRanges;
     }
 
@@ -230,19 +230,19 @@ final class WatchRecorder {
         return isWithin ? List.of() : null;
     }
 
-    static List<SeedResult.Counter> reportCounters(List<WatchRecorder> all) {
+    static List<SeedResult.Counter> statisticsForReport(List<WatchRecorder> all) {
         return List.of(
-                sumCounts(
+                sumOverRecorders(
                         "versions watched",
                         all,
                         each -> each.received.stream()
                                 .mapToLong(NavigableMap::size)
                                 .sum()),
-                sumCounts("watches lost after a restart", all, each -> each.lostByRestart),
-                sumCounts("watches lost after a snapshot alone", all, each -> each.lostBySnapshot));
+                sumOverRecorders("watches lost after a restart", all, each -> each.lostByRestart),
+                sumOverRecorders("watches lost after a snapshot alone", all, each -> each.lostBySnapshot));
     }
 
-    private static SeedResult.Counter sumCounts(
+    private static SeedResult.Counter sumOverRecorders(
             String label, List<WatchRecorder> all, ToLongFunction<WatchRecorder> counter) {
         return new SeedResult.Counter(label, all.stream().mapToLong(counter).sum());
     }

@@ -103,7 +103,7 @@ public record Program(String command, String folder, Protocol speaks, int startM
      * Returns a copy whose working directory is resolved against {@code baseDir}, so that it does not depend on the
      * current directory.
      */
-    Program resolveAgainst(Path baseDir) {
+    Program withResolvedWorkingDirectory(Path baseDir) {
         return new Program(command, baseDir.resolve(folder).normalize().toString(), speaks, startMs, paths);
     }
 }

@@ -92,18 +92,19 @@ public record Topology(
          * name is reused.
          */
         public String firstName() {
-            return removed && name.endsWith(removedNameSuffix())
-                    ? name.substring(0, name.length() - removedNameSuffix().length())
+            return removed && name.endsWith(nameSuffixForRemovedNode())
+                    ? name.substring(
+                            0, name.length() - nameSuffixForRemovedNode().length())
                     : name;
         }
 
-        private Node renameIfNameReused(String reusedName) {
+        private Node renameIfRemovedAndNameReused(String reusedName) {
             return removed && name.equals(reusedName)
-                    ? new Node(id, name + removedNameSuffix(), host, port, settings, added, removed)
+                    ? new Node(id, name + nameSuffixForRemovedNode(), host, port, settings, added, removed)
                     : this;
         }
 
-        private String removedNameSuffix() {
+        private String nameSuffixForRemovedNode() {
             return ".removed-" + id;
         }
 
@@ -159,7 +160,7 @@ public record Topology(
             return new Service(read, ack, storage, redis, answerMs, newTls, newTokens, names, program);
         }
 
-        Service withProgram(@Nullable Program newProgram) {
+        Service withExternalProgram(@Nullable Program newProgram) {
             return new Service(read, ack, storage, redis, answerMs, tls, tokens, names, newProgram);
         }
 
@@ -167,12 +168,12 @@ public record Topology(
          * Returns a copy whose directories are resolved against {@code baseDir}, so that they do not depend on the
          * current directory.
          */
-        Service resolveAgainst(Path baseDir) {
-            return guardedBy(resolvePath(baseDir, tls), resolvePath(baseDir, tokens))
-                    .withProgram(program == null ? null : program.resolveAgainst(baseDir));
+        Service withResolvedDirectories(Path baseDir) {
+            return guardedBy(resolvePathUnlessEmpty(baseDir, tls), resolvePathUnlessEmpty(baseDir, tokens))
+                    .withExternalProgram(program == null ? null : program.withResolvedWorkingDirectory(baseDir));
         }
 
-        private static String resolvePath(Path baseDir, String name) {
+        private static String resolvePathUnlessEmpty(Path baseDir, String name) {
             return name.isEmpty() ? name : baseDir.resolve(name).normalize().toString();
         }
     }
@@ -281,8 +282,8 @@ public record Topology(
                 throw TopologyException.withSingleProblem(file + " is larger than 1 MiB, so it can't be a topology.");
             }
             Topology read = parse(file.getFileName().toString(), TextDecoder.readFile(file));
-            return read.withService(
-                    read.service.resolveAgainst(file.toAbsolutePath().getParent()));
+            return read.withServiceSettings(
+                    read.service.withResolvedDirectories(file.toAbsolutePath().getParent()));
         } catch (TextDecoder.UnreadableTextException e) {
             throw new TopologyException(List.of(new TopologyException.Problem(
                     file.getFileName().toString(), e.line(), e.column(), e.getMessage() + ".", "")));
@@ -311,14 +312,14 @@ public record Topology(
      * @throws TopologyException if the name is invalid or a number is out of range
      */
     public static Topology defaults(String name, int nodes, int groups, int basePort) {
-        check(isName(name), "'" + name + "' is not a valid cluster name: " + TopologyValueCodec.NAME_RULE);
-        check(
+        throwUnless(isName(name), "'" + name + "' is not a valid cluster name: " + TopologyValueCodec.NAME_RULE);
+        throwUnless(
                 nodes >= 1 && nodes <= MAX_NODES,
                 "The number of nodes must be 1 to " + MAX_NODES + ", not " + nodes + ".");
-        check(
+        throwUnless(
                 groups >= 1 && groups <= MAX_GROUPS,
                 "The number of groups must be 1 to " + MAX_GROUPS + ", not " + groups + ".");
-        check(
+        throwUnless(
                 basePort >= 1 && basePort + nodes - 1 <= 65535,
                 "Ports " + basePort + " to " + (basePort + nodes - 1) + " are not all between 1 and 65535.");
         List<Node> nodeList = IntStream.rangeClosed(1, nodes)
@@ -346,11 +347,11 @@ public record Topology(
      * @throws TopologyException if there are more nodes than a group may have
      */
     public Topology running(Program program) {
-        check(
+        throwUnless(
                 nodes.size() <= MAX_REPLICAS,
                 "A program runs on 1 to " + MAX_REPLICAS + " nodes, not " + nodes.size() + ".");
         Group all = new Group(1, Program.GROUP, nodes.stream().map(Node::id).toList());
-        return new Topology(cluster, 1, nodes, List.of(), List.of(all), service.withProgram(program));
+        return new Topology(cluster, 1, nodes, List.of(), List.of(all), service.withExternalProgram(program));
     }
 
     /** Returns the external program that the nodes run, or null if they run kvctl's built-in store. */
@@ -374,11 +375,11 @@ public record Topology(
      * @throws TopologyException if the name is invalid
      */
     public Topology withCluster(String name) {
-        check(isName(name), "'" + name + "' is not a valid cluster name: " + TopologyValueCodec.NAME_RULE);
+        throwUnless(isName(name), "'" + name + "' is not a valid cluster name: " + TopologyValueCodec.NAME_RULE);
         return new Topology(name, shards, nodes, controller, groups, service);
     }
 
-    private Topology withService(Service newService) {
+    private Topology withServiceSettings(Service newService) {
         return new Topology(cluster, shards, nodes, controller, groups, newService);
     }
 
@@ -394,8 +395,8 @@ public record Topology(
             }
         }
         List<String> names = nodes.stream().map(Node::name).toList();
-        throw TopologyException.withSingleProblem(
-                "Cluster '" + cluster + "' has no node '" + name + "'." + TopologyReader.didYouMean(name, names));
+        throw TopologyException.withSingleProblem("Cluster '" + cluster + "' has no node '" + name + "'."
+                + TopologyReader.formatSpellingSuggestion(name, names));
     }
 
     /** Returns the node with the given id. Ids start at 1. */
@@ -422,10 +423,10 @@ public record Topology(
      */
     public Topology adding(int id, String name, String host, int port) {
         List<Node> all = new ArrayList<>(nodes);
-        check(
+        throwUnless(
                 id == all.size() + 1,
                 "Node '" + name + "' has the id " + id + ", but " + all.size() + " nodes are known here.");
-        all.replaceAll(node -> node.renameIfNameReused(name));
+        all.replaceAll(node -> node.renameIfRemovedAndNameReused(name));
         all.add(new Node(id, name, host, port, nodes.get(0).settings(), true, false));
         return new Topology(cluster, shards, all, controller, groups, service);
     }
@@ -516,7 +517,7 @@ public record Topology(
         return TopologyWriter.write(this);
     }
 
-    private static void check(boolean condition, String message) {
+    private static void throwUnless(boolean condition, String message) {
         if (!condition) {
             throw TopologyException.withSingleProblem(message);
         }

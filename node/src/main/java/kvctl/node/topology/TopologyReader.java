@@ -83,19 +83,22 @@ final class TopologyReader {
     Topology read() {
         Map<String, Field> top = parseFields(parseYaml(), "a topology", TOP_LEVEL_FIELDS);
         String cluster = top.containsKey("cluster")
-                ? parseValue(top, "cluster", "", TopologyValueCodec::parseName)
+                ? parseScalarField(top, "cluster", "", TopologyValueCodec::parseName)
                 : reportMissingField("cluster", "");
         if (top.containsKey("program")) {
             return parseExternalProgramTopology(cluster, top);
         }
-        int shards = parseValue(
+        int shards = parseScalarField(
                 top,
                 "shards",
                 Topology.DEFAULT_SHARDS,
                 text -> TopologyValueCodec.parseInt(text, Topology.MIN_SHARDS, Topology.MAX_SHARDS));
         Map<String, Field> commonFields = parseOptionalSection(top, "node", "'node'", SETTINGS_FIELDS);
         List<Node> nodes = parseNodes(
-                top, parseSettings(commonFields, Settings.DEFAULT), !commonFields.containsKey("faults"), NODE_FIELDS);
+                top,
+                parseNodeSettings(commonFields, Settings.DEFAULT),
+                !commonFields.containsKey("faults"),
+                NODE_FIELDS);
         nodes.forEach(node -> recordReusedNodeName(node, nodes));
         List<Integer> controller = top.containsKey("controller")
                 ? parseReplicaList(top.get("controller"), "'controller'")
@@ -103,7 +106,7 @@ final class TopologyReader {
         List<Group> groups = parseGroups(top);
         Service service = parseServiceSettings(top);
         if (!problems.isEmpty()) {
-            throw buildException();
+            throw buildExceptionFromProblems();
         }
         return new Topology(cluster, shards, nodes, controller, groups, service);
     }
@@ -120,7 +123,7 @@ final class TopologyReader {
         List<Node> nodes = parseNodes(top, Settings.DEFAULT, true, "port");
         Program program = parseExternalProgram(top);
         if (!problems.isEmpty()) {
-            throw buildException();
+            throw buildExceptionFromProblems();
         }
         return new Topology(cluster, 1, nodes, List.of(), List.of(), Service.DEFAULT).running(program);
     }
@@ -131,13 +134,13 @@ final class TopologyReader {
                 ? Map.of("run", field)
                 : parseFields(
                         field.value(), "'program'", "run", "folder", "speaks", "start_within", "get", "put", "delete");
-        String command = parseValue(entries, "run", "", Function.identity());
+        String command = parseScalarField(entries, "run", "", Function.identity());
         int problemsBefore = problems.size();
         Program program = new Program(
                 command,
-                parseValue(entries, "folder", "", Function.identity()),
-                parseValue(entries, "speaks", Protocol.MAELSTROM, Protocol::of),
-                parseValue(
+                parseScalarField(entries, "folder", "", Function.identity()),
+                parseScalarField(entries, "speaks", Protocol.MAELSTROM, Protocol::of),
+                parseScalarField(
                         entries,
                         "start_within",
                         Program.START_MS,
@@ -161,35 +164,35 @@ final class TopologyReader {
     }
 
     private String parseHttpPathTemplate(Map<String, Field> fields, String name, String fallback) {
-        return parseValue(fields, name, fallback, text -> HttpPaths.parseTemplate(text, fallback));
+        return parseScalarField(fields, name, fallback, text -> HttpPaths.parseTemplate(text, fallback));
     }
 
     private Service parseServiceSettings(Map<String, Field> top) {
         Service defaults = Service.DEFAULT;
         return new Service(
-                parseValue(
+                parseScalarField(
                         top,
                         "read",
                         defaults.read(),
                         text -> TopologyValueCodec.parseEnum(text, Freshness.Level.values())),
-                parseValue(top, "ack", defaults.ack(), text -> TopologyValueCodec.parseEnum(text, Ack.values())),
-                parseValue(
+                parseScalarField(top, "ack", defaults.ack(), text -> TopologyValueCodec.parseEnum(text, Ack.values())),
+                parseScalarField(
                         top,
                         "storage",
                         defaults.storage(),
                         text -> TopologyValueCodec.parseEnum(text, StorageKind.values())),
-                parseValue(
+                parseScalarField(
                         top,
                         "redis",
                         defaults.redis(),
                         text -> TopologyValueCodec.parseEnum(text, RedisRoute.values())),
-                parseValue(
+                parseScalarField(
                         top,
                         "answer_within",
                         defaults.answerMs(),
                         t -> TopologyValueCodec.parseDurationMs(t, 100, 600_000)),
-                parseValue(top, "tls", defaults.tls(), Function.identity()),
-                parseValue(top, "tokens", defaults.tokens(), Function.identity()),
+                parseScalarField(top, "tls", defaults.tls(), Function.identity()),
+                parseScalarField(top, "tokens", defaults.tokens(), Function.identity()),
                 top.containsKey("names") ? parseHostNames(top.get("names")) : defaults.names(),
                 null);
     }
@@ -226,14 +229,14 @@ final class TopologyReader {
                 reportProblem(e.position(), "this is not valid YAML: " + firstLine(e.getMessage()) + ".");
             }
         }
-        throw buildException();
+        throw buildExceptionFromProblems();
     }
 
     /**
      * Builds the exception for the collected problems. If the text was pasted with line numbers or email quote markers,
      * only that is reported, because it makes every line an error.
      */
-    private TopologyException buildException() {
+    private TopologyException buildExceptionFromProblems() {
         List<Integer> contentLines = new ArrayList<>();
         for (int i = 0; i < lines.length; i++) {
             if (!lines[i].isBlank() && !lines[i].startsWith(CODE_FENCE)) {
@@ -243,7 +246,7 @@ final class TopologyReader {
         int first = contentLines.isEmpty() ? 0 : contentLines.get(0);
         String pasteError = lines[first].stripLeading().startsWith(">")
                 ? "each line begins with '>', as in a quoted mail: remove the '>'."
-                : hasLineNumbers(contentLines) ? "each line begins with its number: remove the numbers." : null;
+                : hasPastedLineNumbers(contentLines) ? "each line begins with its number: remove the numbers." : null;
         if (pasteError != null) {
             int column = lines[first].length() - lines[first].stripLeading().length() + 1;
             return new TopologyException(List.of(new Problem(fileName, first + 1, column, pasteError, lines[first])));
@@ -253,7 +256,7 @@ final class TopologyReader {
         return new TopologyException(problems.stream().distinct().toList());
     }
 
-    private boolean hasLineNumbers(List<Integer> contentLines) {
+    private boolean hasPastedLineNumbers(List<Integer> contentLines) {
         long previous = -1;
         for (int i : contentLines) {
             Matcher number = LINE_NUMBER_PREFIX.matcher(lines[i]);
@@ -292,10 +295,10 @@ final class TopologyReader {
             String bare = QUOTED_STRING
                     .matcher(stripComment(normalizeLine(lines[i])))
                     .replaceAll(text -> "x".repeat(text.group().length()));
-            int confusable = Confusables.indexOfConfusable(bare);
-            if (confusable >= 0) {
-                String advice = Confusables.formatCorrectionHint(bare.charAt(confusable)) + ".";
-                problems.add(new Problem(fileName, i + 1, confusable + 1, advice, lines[i]));
+            int confusableIndex = Confusables.indexOfConfusable(bare);
+            if (confusableIndex >= 0) {
+                String advice = Confusables.formatCorrectionHint(bare.charAt(confusableIndex)) + ".";
+                problems.add(new Problem(fileName, i + 1, confusableIndex + 1, advice, lines[i]));
                 return true;
             }
         }
@@ -311,11 +314,11 @@ final class TopologyReader {
      */
     private List<Node> parseNodes(
             Map<String, Field> top, Settings settings, boolean faultsOnLoopback, String... allowed) {
-        int basePort = parseValue(top, "base_port", Topology.DEFAULT_BASE_PORT, TopologyReader::parsePort);
+        int basePort = parseScalarField(top, "base_port", Topology.DEFAULT_BASE_PORT, TopologyReader::parsePort);
         List<Node> nodes = new ArrayList<>();
         Map<String, String> ports = new LinkedHashMap<>();
         Map<String, String> lowerCase = new LinkedHashMap<>();
-        for (Field field : parseNamedEntries(top, "nodes", Topology.MAX_NODES)) {
+        for (Field field : parseUserNamedEntries(top, "nodes", Topology.MAX_NODES)) {
             int id = nodeIds.size() + 1;
             String name = field.name();
             nodeIds.put(name, id);
@@ -329,11 +332,11 @@ final class TopologyReader {
             Map<String, Field> entries = field.value() instanceof Scalar s && s.text() == null
                     ? Map.of()
                     : parseFields(field.value(), "node '" + name + "'", allowed);
-            String host = parseValue(entries, "host", Topology.DEFAULT_HOST, TopologyValueCodec::parseHost);
-            int port = parseValue(entries, "port", Math.min(basePort + id - 1, 65535), TopologyReader::parsePort);
+            String host = parseScalarField(entries, "host", Topology.DEFAULT_HOST, TopologyValueCodec::parseHost);
+            int port = parseScalarField(entries, "port", Math.min(basePort + id - 1, 65535), TopologyReader::parsePort);
             String address =
                     (host.equals("localhost") ? Topology.DEFAULT_HOST : host.toLowerCase(Locale.ROOT)) + ":" + port;
-            boolean removed = parseValue(entries, "removed", false, TopologyValueCodec::parseBoolean);
+            boolean removed = parseScalarField(entries, "removed", false, TopologyValueCodec::parseBoolean);
             String portOwner = removed ? null : ports.putIfAbsent(address, name);
             if (portOwner != null) {
                 Position at = entries.containsKey("port")
@@ -345,8 +348,8 @@ final class TopologyReader {
                                 + host + ".");
             }
             Settings fallback = faultsOnLoopback && isLoopback(host) ? settings.withFaultInjection() : settings;
-            boolean added = parseValue(entries, "added", false, TopologyValueCodec::parseBoolean);
-            nodes.add(new Node(id, name, host, port, parseSettings(entries, fallback), added, removed));
+            boolean added = parseScalarField(entries, "added", false, TopologyValueCodec::parseBoolean);
+            nodes.add(new Node(id, name, host, port, parseNodeSettings(entries, fallback), added, removed));
         }
         return nodes;
     }
@@ -379,32 +382,32 @@ final class TopologyReader {
     }
 
     /** Parses the node settings in {@code entries}, and takes the missing ones from {@code defaults}. */
-    private Settings parseSettings(Map<String, Field> entries, Settings defaults) {
+    private Settings parseNodeSettings(Map<String, Field> entries, Settings defaults) {
         Map<String, Field> snapshot = parseOptionalSection(entries, "snapshot", "'snapshot'", "entries", "bytes");
         Settings settings = new Settings(
-                parseValue(
+                parseScalarField(
                         entries,
                         "heap",
                         defaults.heapBytes(),
                         t -> TopologyValueCodec.parseSize(t, MIN_HEAP_BYTES, MAX_HEAP_BYTES)),
-                parseValue(snapshot, "entries", defaults.snapshotEntries(), t ->
+                parseScalarField(snapshot, "entries", defaults.snapshotEntries(), t ->
                         (long) TopologyValueCodec.parseInt(t, 1, 1_000_000_000)),
-                parseValue(
+                parseScalarField(
                         snapshot,
                         "bytes",
                         defaults.snapshotBytes(),
                         t -> TopologyValueCodec.parseSize(t, 1 << 10, 1L << 32)),
-                parseValue(
+                parseScalarField(
                         entries,
                         "heartbeat",
                         defaults.heartbeatMs(),
                         t -> TopologyValueCodec.parseDurationMs(t, 1, 10_000)),
-                parseValue(
+                parseScalarField(
                         entries,
                         "election",
                         defaults.electionMs(),
                         t -> TopologyValueCodec.parseDurationMs(t, 10, 60_000)),
-                parseValue(entries, "faults", defaults.faults(), TopologyValueCodec::parseBoolean));
+                parseScalarField(entries, "faults", defaults.faults(), TopologyValueCodec::parseBoolean));
         Field timing = entries.getOrDefault("election", entries.get("heartbeat"));
         if (timing != null && settings.electionMs() < 2 * settings.heartbeatMs()) {
             reportProblem(
@@ -417,7 +420,7 @@ final class TopologyReader {
 
     private List<Group> parseGroups(Map<String, Field> top) {
         List<Group> groups = new ArrayList<>();
-        for (Field field : parseNamedEntries(top, "groups", Topology.MAX_GROUPS)) {
+        for (Field field : parseUserNamedEntries(top, "groups", Topology.MAX_GROUPS)) {
             if (field.name().equals(Topology.CONTROLLER)) {
                 reportProblem(
                         field.position(),
@@ -455,7 +458,8 @@ final class TopologyReader {
             } else if (id == null) {
                 reportProblem(
                         item.position(),
-                        "unknown node '" + name + "' in " + context + "." + didYouMean(name, nodeIds.keySet()));
+                        "unknown node '" + name + "' in " + context + "."
+                                + formatSpellingSuggestion(name, nodeIds.keySet()));
             } else if (ids.contains(id)) {
                 reportProblem(item.position(), "node '" + name + "' is listed twice in " + context + ".");
             } else if (reusedNames.containsKey(name)) {
@@ -474,7 +478,7 @@ final class TopologyReader {
      * Returns the entries of a required mapping whose keys are chosen by the user, that is, {@code nodes} or
      * {@code groups}.
      */
-    private Collection<Field> parseNamedEntries(Map<String, Field> top, String name, int maxEntries) {
+    private Collection<Field> parseUserNamedEntries(Map<String, Field> top, String name, int maxEntries) {
         Field field = top.get(name);
         if (field == null) {
             return reportMissingField(name, List.of());
@@ -524,7 +528,7 @@ final class TopologyReader {
                 if (names.contains(letters)) {
                     fields.putIfAbsent(letters, field); // Avoid also reporting the misspelled field as missing.
                 }
-                String hint = didYouMean(field.name(), names);
+                String hint = formatSpellingSuggestion(field.name(), names);
                 if (allowed == TOP_LEVEL_FIELDS && field.isAnchored() && hint.isEmpty()) {
                     continue; // The field only defines an anchor for aliases to refer to.
                 }
@@ -554,7 +558,7 @@ final class TopologyReader {
         return fields;
     }
 
-    private <T> T parseValue(Map<String, Field> fields, String name, T fallback, Function<String, T> parse) {
+    private <T> T parseScalarField(Map<String, Field> fields, String name, T fallback, Function<String, T> parse) {
         Field field = fields.get(name);
         if (field == null) {
             return fallback;
@@ -601,7 +605,7 @@ final class TopologyReader {
     }
 
     /** Returns {@code " Did you mean 'x'?"} for the closest candidate, or an empty string if none is close. */
-    static String didYouMean(String name, Collection<String> candidates) {
+    static String formatSpellingSuggestion(String name, Collection<String> candidates) {
         String nearest = null;
         int best = Math.max(1, name.length() / 3) + 1;
         for (String candidate : candidates) {

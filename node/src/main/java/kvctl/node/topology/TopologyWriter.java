@@ -70,7 +70,7 @@ final class TopologyWriter {
             nodeFields.put("host", node.host());
             nodeFields.put("port", node.port());
             if (!node.settings().equals(common)) {
-                nodeFields.putAll(settingsToMap(node.settings()));
+                nodeFields.putAll(nodeSettingsToMap(node.settings()));
             }
             if (node.added()) {
                 nodeFields.put("added", true);
@@ -87,7 +87,7 @@ final class TopologyWriter {
             groups.put(group.name(), nodeNames(topology, group.nodeIds()));
         }
         top.put("groups", groups);
-        top.put("node", settingsToMap(common));
+        top.put("node", nodeSettingsToMap(common));
         putServiceSettings(top, topology.service());
         return top;
     }
@@ -136,7 +136,7 @@ final class TopologyWriter {
         return ids.stream().map(id -> topology.node(id).name()).toList();
     }
 
-    private static Map<String, Object> settingsToMap(Settings settings) {
+    private static Map<String, Object> nodeSettingsToMap(Settings settings) {
         Map<String, Object> snapshot = new LinkedHashMap<>();
         snapshot.put("entries", settings.snapshotEntries());
         snapshot.put("bytes", TopologyValueCodec.formatSize(settings.snapshotBytes()));

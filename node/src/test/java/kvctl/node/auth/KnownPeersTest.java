@@ -35,9 +35,9 @@ class KnownPeersTest {
         known.verifyOrRecordIncarnation(2, -5);
         known.updateMembership(Map.of(2, "n2"), Map.of(2, 6L), false, false);
         assertThat(known.verifyOrRecordIncarnation(2, 6)).isTrue();
-        assertThat(known.wasReadmitted(2, 6)).isTrue();
-        assertThat(known.wasReadmitted(2, -5)).isFalse();
-        assertThat(known.wasReadmitted(3, 6)).isFalse();
+        assertThat(known.wasReadmittedAfterDiskLoss(2, 6)).isTrue();
+        assertThat(known.wasReadmittedAfterDiskLoss(2, -5)).isFalse();
+        assertThat(known.wasReadmittedAfterDiskLoss(3, 6)).isFalse();
     }
 
     /**

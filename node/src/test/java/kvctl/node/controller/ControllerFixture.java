@@ -14,8 +14,8 @@ import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.ShardMapCodec;
 import kvctl.raft.Entry;
+import kvctl.raft.RaftStore;
 import kvctl.raft.StateMachine;
-import kvctl.raft.Store;
 import kvctl.storage.GroupTables;
 import kvctl.storage.MemoryDisk;
 import kvctl.storage.Storage;
@@ -64,8 +64,8 @@ public final class ControllerFixture {
 
     private void open() {
         storage = Storage.openSimulated(disk, new StorageIdentity("cluster", "n1", 1), 1, StorageConfig.DEFAULT);
-        storage.restore(ShardMap.CONTROLLER);
-        controller = new Controller(storage.tables(ShardMap.CONTROLLER), initialMap, initialGroups);
+        storage.loadRaftState(ShardMap.CONTROLLER);
+        controller = new Controller(storage.groupTables(ShardMap.CONTROLLER), initialMap, initialGroups);
     }
 
     Controller controller() {
@@ -77,7 +77,7 @@ public final class ControllerFixture {
     }
 
     Response apply(byte[] command) {
-        return (Response) apply(List.of(Entry.command(controller.lastApplied() + 1, 1, command)))
+        return (Response) apply(List.of(Entry.ofCommand(controller.lastApplied() + 1, 1, command)))
                 .get(0);
     }
 
@@ -85,7 +85,7 @@ public final class ControllerFixture {
     List<Object> applyAll(byte[]... commands) {
         List<Entry> entries = new ArrayList<>();
         for (byte[] command : commands) {
-            entries.add(Entry.command(controller.lastApplied() + entries.size() + 1, 1, command));
+            entries.add(Entry.ofCommand(controller.lastApplied() + entries.size() + 1, 1, command));
         }
         return apply(entries);
     }
@@ -93,7 +93,7 @@ public final class ControllerFixture {
     List<Object> apply(List<Entry> entries) {
         long last = entries.get(entries.size() - 1).index();
         if (last > lastSaved) {
-            storage.save(List.of(new Store.StateUpdate(ShardMap.CONTROLLER, null, null, entries, null)));
+            storage.save(List.of(new RaftStore.RaftStateUpdate(ShardMap.CONTROLLER, null, null, entries, null)));
             lastSaved = last;
         }
         log.addAll(entries);
@@ -144,12 +144,12 @@ public final class ControllerFixture {
     void installSnapshotFrom(ControllerFixture other, int chunkBytes) {
         try (StateMachine.SnapshotSource source = other.controller.openSnapshot()) {
             StateMachine.SnapshotSink sink =
-                    controller.receiveSnapshot(source.lastIncludedIndex(), source.lastIncludedTerm());
+                    controller.startReceivingSnapshot(source.lastIncludedIndex(), source.lastIncludedTerm());
             for (byte[] chunk = source.read(chunkBytes); chunk.length > 0; chunk = source.read(chunkBytes)) {
                 sink.write(chunk);
             }
-            Store.LogStart start = new Store.LogStart(source.lastIncludedIndex(), source.lastIncludedTerm());
-            storage.save(List.of(new Store.StateUpdate(ShardMap.CONTROLLER, null, start, List.of(), sink)));
+            RaftStore.LogStart start = new RaftStore.LogStart(source.lastIncludedIndex(), source.lastIncludedTerm());
+            storage.save(List.of(new RaftStore.RaftStateUpdate(ShardMap.CONTROLLER, null, start, List.of(), sink)));
             lastSaved = start.index();
             lastRandom = other.lastRandom;
         }
@@ -164,20 +164,20 @@ public final class ControllerFixture {
     }
 
     /** Applies entries without first saving them to the Raft log. */
-    void applyWithoutLogging(List<Entry> entries) {
+    void applyWithoutSavingToRaftLog(List<Entry> entries) {
         storage.applyAtomically(() -> controller.apply(entries));
     }
 
     /** Copies a row to a different key, for which its checksum is invalid. */
     void copyRow(String table, byte[] from, byte[] to) {
-        GroupTables.Table rows = storage.tables(ShardMap.CONTROLLER).table(table);
+        GroupTables.Table rows = storage.groupTables(ShardMap.CONTROLLER).table(table);
         byte[] row = rows.get(from);
         storage.applyAtomically(() -> rows.put(to, row));
     }
 
     /** Corrupts a row by flipping one bit. */
     void corruptRow(String table, byte[] key) {
-        GroupTables.Table rows = storage.tables(ShardMap.CONTROLLER).table(table);
+        GroupTables.Table rows = storage.groupTables(ShardMap.CONTROLLER).table(table);
         byte[] row = rows.get(key).clone();
         row[row.length - 1] ^= 1;
         storage.applyAtomically(() -> rows.put(key, row));

@@ -94,7 +94,7 @@ class ControllerScenarioTest {
                 List<Object> replies = active.isEmpty()
                         ? List.of()
                         : each.applyAll(active.stream()
-                                .map(client -> client.nextCommand(each))
+                                .map(client -> client.encodeNextCommand(each))
                                 .toArray(byte[][]::new));
                 for (int i = 0; i < active.size(); i++) {
                     active.get(i).onResponse((Response) replies.get(i));
@@ -123,7 +123,7 @@ class ControllerScenarioTest {
             return step == steps.size();
         }
 
-        byte[] nextCommand(ControllerFixture to) {
+        byte[] encodeNextCommand(ControllerFixture to) {
             return Controller.encodeReconfigure(to.newRequest(steps.get(step)));
         }
 

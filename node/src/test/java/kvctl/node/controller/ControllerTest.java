@@ -185,7 +185,7 @@ class ControllerTest {
     }
 
     @Test
-    void planReturnsSameResponseWithoutChangingState() {
+    void dryRunReturnsSameResponseWithoutChangingState() {
         Request.Reconfigure request = fixture.newRequest(1, newJoinChange("g3"));
         byte[] before = fixture.stateBytes();
         Response plan = fixture.controller().dryRun(request);
@@ -209,17 +209,18 @@ class ControllerTest {
 
     @Test
     void migrationSettingsPersistAndBumpRevisionOnlyWhenChanged() {
-        assertMigrationControl(null, -1, ShardMap.Steering.FREE, 0);
-        assertMigrationControl(true, -1, new ShardMap.Steering(true, 0), 2);
-        assertMigrationControl(null, 5000, new ShardMap.Steering(true, 5000), 3);
-        assertMigrationControl(true, 5000, new ShardMap.Steering(true, 5000), 3);
+        assertMigrationSettingsUpdate(null, -1, ShardMap.Steering.FREE, 0);
+        assertMigrationSettingsUpdate(true, -1, new ShardMap.Steering(true, 0), 2);
+        assertMigrationSettingsUpdate(null, 5000, new ShardMap.Steering(true, 5000), 3);
+        assertMigrationSettingsUpdate(true, 5000, new ShardMap.Steering(true, 5000), 3);
         fixture.restart();
-        assertMigrationControl(false, -7, new ShardMap.Steering(false, 5000), 5);
+        assertMigrationSettingsUpdate(false, -7, new ShardMap.Steering(false, 5000), 5);
         fixture.applyChange(newJoinChange("g3"));
-        assertMigrationControl(null, 0, ShardMap.Steering.FREE, 7);
+        assertMigrationSettingsUpdate(null, 0, ShardMap.Steering.FREE, 7);
     }
 
-    private void assertMigrationControl(Boolean paused, long bytesPerS, ShardMap.Steering expected, long revision) {
+    private void assertMigrationSettingsUpdate(
+            Boolean paused, long bytesPerS, ShardMap.Steering expected, long revision) {
         Response reply = fixture.apply(Controller.encodeMigrationSettings(new Request.SteerMoves(paused, bytesPerS)));
         assertThat(reply).isEqualTo(new Response.Ok());
         assertThat(fixture.controller().shardMap().steering()).isEqualTo(expected);
@@ -252,7 +253,7 @@ class ControllerTest {
 
     @Test
     void gapInLogFailsStateMachine() {
-        assertThatThrownBy(() -> fixture.applyWithoutLogging(List.of(Entry.noop(2, 1))))
+        assertThatThrownBy(() -> fixture.applyWithoutSavingToRaftLog(List.of(Entry.noop(2, 1))))
                 .hasStackTraceContaining("entries follow each other");
     }
 
@@ -270,13 +271,13 @@ class ControllerTest {
         fixture.applyAndMigrate(newJoinChange("g4"));
         fixture.applyAndMigrate(newJoinChange("g5"));
         fixture.restart();
-        fixture.corruptRow("configurations", ControllerRows.encodeKey(1));
+        fixture.corruptRow("configurations", ControllerRowCodec.encodeKey(1));
         assertThatThrownBy(() -> fixture.controller().configuration(1))
                 .hasMessageContaining("configuration 1 is corrupt");
-        fixture.copyRow("configurations", ControllerRows.encodeKey(3), ControllerRows.encodeKey(2));
+        fixture.copyRow("configurations", ControllerRowCodec.encodeKey(3), ControllerRowCodec.encodeKey(2));
         assertThatThrownBy(() -> fixture.controller().configuration(2))
                 .hasMessageContaining("configuration 2 is corrupt");
-        fixture.corruptRow("state", ControllerRows.encodeKey(0));
+        fixture.corruptRow("state", ControllerRowCodec.encodeKey(0));
         assertThatThrownBy(fixture::restart).hasMessageContaining("the state is corrupt");
     }
 

@@ -16,7 +16,7 @@ class ReplicaPlacementPlannerTest {
 
     private final ControllerFixture fixture = new ControllerFixture(8, 2);
 
-    private static Change newPlaceChange(String group, Integer... nodeIds) {
+    private static Change newPlacementChange(String group, Integer... nodeIds) {
         return new Change.Place(List.of(new Change.Placed(group, List.of(nodeIds))));
     }
 
@@ -26,13 +26,13 @@ class ReplicaPlacementPlannerTest {
                 .assignmentOf(fixture.controller().shardMap().group(groupId));
     }
 
-    private String rejectionMessage(Change change) {
+    private String applyAndGetRejectionMessage(Change change) {
         return ((Response.Refused) fixture.applyChange(change)).message();
     }
 
     @Test
     void M6_replicaIdsAreNeverReusedOnANode() {
-        Response.Reconfigured reply = (Response.Reconfigured) fixture.applyChange(newPlaceChange("g1", 1, 2, 4));
+        Response.Reconfigured reply = (Response.Reconfigured) fixture.applyChange(newPlacementChange("g1", 1, 2, 4));
         assertThat(reply.why()).isEqualTo("g1 moves to n4 from n3.");
         assertThat(reply.after().group("g1").nodeIds()).containsExactly(1, 2, 4);
         long firstIndex = assignmentOf(G1).requestIndex();
@@ -41,7 +41,7 @@ class ReplicaPlacementPlannerTest {
         assertThat(assignmentOf(G1).outgoing()).containsExactly(new Member(3, 0));
 
         fixture.restart();
-        fixture.applyChange(newPlaceChange("g1", 1, 2, 3));
+        fixture.applyChange(newPlacementChange("g1", 1, 2, 3));
         assertThat(assignmentOf(G1).memberOn(3))
                 .as("the old replica may still be a member")
                 .isEqualTo(new Member(3, 0));
@@ -52,7 +52,7 @@ class ReplicaPlacementPlannerTest {
                 Controller.encodeMembershipChangeCompleted(G1, assignmentOf(G1).requestIndex()));
         assertThat(assignmentOf(G1).outgoing()).isEmpty();
 
-        fixture.applyChange(newPlaceChange("g1", 1, 2, 4));
+        fixture.applyChange(newPlacementChange("g1", 1, 2, 4));
         assertThat(assignmentOf(G1).memberOn(4).replicaId()).isGreaterThan(firstIndex);
     }
 
@@ -62,8 +62,8 @@ class ReplicaPlacementPlannerTest {
      */
     @Test
     void D11_outgoingReplicaThatLosesItsDiskIsDropped() {
-        fixture.applyChange(newPlaceChange("g1", 1, 2, 4));
-        fixture.apply(Controller.encodeReadmitNode(3, 77));
+        fixture.applyChange(newPlacementChange("g1", 1, 2, 4));
+        fixture.apply(Controller.encodeReadmitAfterDiskLoss(3, 77));
         assertThat(assignmentOf(G1).memberOn(3)).isNull();
         assertThat(assignmentOf(G1).nodeIds()).containsExactly(1, 2, 4);
     }
@@ -71,7 +71,7 @@ class ReplicaPlacementPlannerTest {
     @Test
     void controllerGroupCanBeMovedLikeAnyOtherGroup() {
         Response.Reconfigured reply =
-                (Response.Reconfigured) fixture.applyChange(newPlaceChange("controller", 4, 5, 6));
+                (Response.Reconfigured) fixture.applyChange(newPlacementChange("controller", 4, 5, 6));
         assertThat(reply.why()).isEqualTo("controller moves to n4 n5 n6 from n1 n2 n3.");
         fixture.restart();
         assertThat(fixture.controller().shardMap().group(ShardMap.CONTROLLER).nodeIds())
@@ -81,15 +81,15 @@ class ReplicaPlacementPlannerTest {
 
     @Test
     void D11_readmissionReplacesAllReplicasOfNodeOncePerDisk() {
-        fixture.apply(Controller.encodeReadmitNode(3, 77));
+        fixture.apply(Controller.encodeReadmitAfterDiskLoss(3, 77));
         long requestIndex = assignmentOf(G1).requestIndex();
         assertThat(assignmentOf(G1).members()).contains(new Member(3, requestIndex));
         assertThat(assignmentOf(2).members()).contains(new Member(3, requestIndex));
         assertThat(assignmentOf(ShardMap.CONTROLLER).members()).contains(new Member(3, requestIndex));
         long revision = fixture.controller().shardMap().revision();
-        fixture.apply(Controller.encodeReadmitNode(3, 77));
+        fixture.apply(Controller.encodeReadmitAfterDiskLoss(3, 77));
         assertThat(fixture.controller().shardMap().revision()).isEqualTo(revision);
-        fixture.apply(Controller.encodeReadmitNode(3, 78));
+        fixture.apply(Controller.encodeReadmitAfterDiskLoss(3, 78));
         assertThat(assignmentOf(G1).memberOn(3).replicaId()).isGreaterThan(requestIndex);
     }
 
@@ -113,25 +113,29 @@ class ReplicaPlacementPlannerTest {
 
     @Test
     void invalidChangesAreRejectedWithOneLineMessage() {
-        assertThat(rejectionMessage(new Change.RemoveNode(2)))
+        assertThat(applyAndGetRejectionMessage(new Change.RemoveNode(2)))
                 .isEqualTo("Node 'n2' has replicas of controller g1 g2, which must move to other nodes first.");
-        assertThat(rejectionMessage(new Change.RemoveNode(99))).isEqualTo("There is no node 99.");
-        assertThat(rejectionMessage(new Change.AddNode("n4", "db", 1))).startsWith("Node 'n4' already exists");
-        assertThat(rejectionMessage(new Change.AddNode("x", "127.0.0.1", 7104)))
+        assertThat(applyAndGetRejectionMessage(new Change.RemoveNode(99))).isEqualTo("There is no node 99.");
+        assertThat(applyAndGetRejectionMessage(new Change.AddNode("n4", "db", 1)))
+                .startsWith("Node 'n4' already exists");
+        assertThat(applyAndGetRejectionMessage(new Change.AddNode("x", "127.0.0.1", 7104)))
                 .isEqualTo("Node 'n4' already uses 127.0.0.1:7104.");
-        assertThat(rejectionMessage(new Change.AddNode("a b", "db", 1))).contains("is not a valid node name");
-        assertThat(rejectionMessage(new Change.AddNode("x", "a b", 1))).contains("is not a valid host name or address");
-        assertThat(rejectionMessage(new Change.AddNode("x", "db", 0))).contains("The port must be 1 to 65535");
-        assertThat(rejectionMessage(newPlaceChange("g9", 1))).isEqualTo("There is no group 'g9'.");
-        assertThat(rejectionMessage(newPlaceChange("g1"))).contains("1 to 9 nodes, not 0");
-        assertThat(rejectionMessage(newPlaceChange("g1", 1, 1))).contains("twice");
-        assertThat(rejectionMessage(new Change.Spread(List.of(1, 2, 3, 4, 5, 6, 7, 8, 9, 10))))
+        assertThat(applyAndGetRejectionMessage(new Change.AddNode("a b", "db", 1)))
+                .contains("is not a valid node name");
+        assertThat(applyAndGetRejectionMessage(new Change.AddNode("x", "a b", 1)))
+                .contains("is not a valid host name or address");
+        assertThat(applyAndGetRejectionMessage(new Change.AddNode("x", "db", 0)))
+                .contains("The port must be 1 to 65535");
+        assertThat(applyAndGetRejectionMessage(newPlacementChange("g9", 1))).isEqualTo("There is no group 'g9'.");
+        assertThat(applyAndGetRejectionMessage(newPlacementChange("g1"))).contains("1 to 9 nodes, not 0");
+        assertThat(applyAndGetRejectionMessage(newPlacementChange("g1", 1, 1))).contains("twice");
+        assertThat(applyAndGetRejectionMessage(new Change.Spread(List.of(1, 2, 3, 4, 5, 6, 7, 8, 9, 10))))
                 .isEqualTo("At least one node must remain.");
     }
 
     @Test
     void noOpPlacementCreatesNoConfiguration() {
-        Response.Reconfigured reply = (Response.Reconfigured) fixture.applyChange(newPlaceChange("g1", 3, 2, 1));
+        Response.Reconfigured reply = (Response.Reconfigured) fixture.applyChange(newPlacementChange("g1", 3, 2, 1));
         assertThat(reply.after().number()).isEqualTo(1);
         assertThat(reply.why()).isEqualTo("Already done; nothing changed.");
     }
@@ -140,7 +144,7 @@ class ReplicaPlacementPlannerTest {
     @Test
     void departedGroupIsRemovedFromDesiredMembership() {
         fixture.applyAndMigrate(newJoinChange("g3"));
-        fixture.applyChange(newPlaceChange("g3", 7, 8, 9));
+        fixture.applyChange(newPlacementChange("g3", 7, 8, 9));
         assertThat(fixture.controller().desiredMembership().assignments()).containsKey(3);
         fixture.applyAndMigrate(ControllerFixture.newLeaveChange("g3"));
         assertThat(fixture.controller().desiredMembership().assignments()).isEmpty();

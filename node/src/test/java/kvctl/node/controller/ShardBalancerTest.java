@@ -45,7 +45,7 @@ class ShardBalancerTest {
     }
 
     @Test
-    void largestRemainderRoundsUpIfThatAddsNoMove() {
+    void groupWithLargestFractionalShareGetsLeftoverShard() {
         assertThat(shardCounts(ShardBalancer.balance(new int[10], groupsWithWeights(10, 1)), 2))
                 .containsExactly(9, 1);
     }

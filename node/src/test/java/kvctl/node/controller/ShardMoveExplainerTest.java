@@ -47,7 +47,8 @@ class ShardMoveExplainerTest {
                 otherCases++;
                 int shards = shardGroups.length;
                 assertThat(explanation)
-                        .contains(" " + (shards - moves) + " of " + ShardMoveExplainer.pluralize(shards, "shard"));
+                        .contains(" " + (shards - moves) + " of "
+                                + ShardMoveExplainer.formatCountWithNoun(shards, "shard"));
             }
         }
         assertThat(mustGetCases).isGreaterThan(100);

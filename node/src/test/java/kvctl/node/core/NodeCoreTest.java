@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.SplittableRandom;
 import kvctl.node.control.ControlMessage;
-import kvctl.node.control.DiskWatermarks;
+import kvctl.node.control.DiskSpaceTracker;
 import kvctl.node.topology.Topology;
 import kvctl.raft.Message;
 import kvctl.raft.StateMachine;
@@ -49,10 +49,10 @@ class NodeCoreTest {
     private static byte[] firstSnapshotChunk() {
         Storage other = openStorage(new MemoryDisk());
         other.applyAtomically(() -> {
-            other.tables(1).table("kv").put(new byte[] {1}, new byte[1 << 20]);
-            other.tables(1).setLastApplied(50, 1);
+            other.groupTables(1).table("kv").put(new byte[] {1}, new byte[1 << 20]);
+            other.groupTables(1).setLastApplied(50, 1);
         });
-        try (StateMachine.SnapshotSource source = other.tables(1).openSnapshot()) {
+        try (StateMachine.SnapshotSource source = other.groupTables(1).openSnapshot()) {
             return source.read(1);
         }
     }
@@ -62,18 +62,20 @@ class NodeCoreTest {
     void D12_partialSnapshotIsDeletedWhenDiskSpaceStaysLow() {
         advanceAndRunIteration(0);
         byte[] chunk = firstSnapshotChunk();
-        long before = storage.usage().bytes();
+        long before = storage.diskUsage().bytes();
         core.receive(1, 2, new Message.InstallSnapshot(100, 2, 50, 1, 1, 0, chunk, false, 0, 1), nowMs);
         advanceAndRunIteration(1);
-        disk.setFreeBytes(DiskWatermarks.DISK_LOW_WATERMARK_BYTES - 1);
+        disk.setFreeBytes(DiskSpaceTracker.DISK_LOW_WATERMARK_BYTES - 1);
         advanceAndRunIteration(100);
         advanceAndRunIteration(5_000);
-        assertThat(storage.usage().bytes()).as("disk space may be freed soon").isGreaterThan(before + chunk.length / 2);
+        assertThat(storage.diskUsage().bytes())
+                .as("disk space may be freed soon")
+                .isGreaterThan(before + chunk.length / 2);
         advanceAndRunIteration(5_000);
         // The partial snapshot's rows are deleted first, and later iterations reclaim their disk space.
         advanceAndRunIteration(1_000);
         advanceAndRunIteration(1_000);
         advanceAndRunIteration(1_000);
-        assertThat(storage.usage().bytes()).isLessThan(before + chunk.length / 2);
+        assertThat(storage.diskUsage().bytes()).isLessThan(before + chunk.length / 2);
     }
 }

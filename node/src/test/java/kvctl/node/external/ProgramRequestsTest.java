@@ -102,19 +102,21 @@ final class ProgramRequestsTest {
     @Test
     void maelstromServicesKeepIndependentState() throws Exception {
         MaelstromServices services = new MaelstromServices();
-        assertThat(callService(services, "lin-kv", "'cas','key':1,'from':1,'to':2"))
+        assertThat(callMaelstromService(services, "lin-kv", "'cas','key':1,'from':1,'to':2"))
                 .contains("\"code\":20");
-        assertThat(callService(services, "lin-kv", "'cas','key':1,'from':1,'to':[2],'create_if_not_exists':true"))
+        assertThat(callMaelstromService(
+                        services, "lin-kv", "'cas','key':1,'from':1,'to':[2],'create_if_not_exists':true"))
                 .contains("cas_ok");
-        assertThat(callService(services, "lin-kv", "'cas','key':1,'from':1,'to':3"))
+        assertThat(callMaelstromService(services, "lin-kv", "'cas','key':1,'from':1,'to':3"))
                 .contains("\"code\":22");
-        assertThat(callService(services, "lin-kv", "'read','key':1,'msg_id':9"))
+        assertThat(callMaelstromService(services, "lin-kv", "'read','key':1,'msg_id':9"))
                 .isEqualTo("{\"type\":\"read_ok\",\"value\":[2],\"in_reply_to\":9}");
-        assertThat(callService(services, "seq-kv", "'read','key':1")).contains("\"code\":20");
-        assertThat(callService(services, "lin-tso", "'ts'")).isLessThan(callService(services, "lin-tso", "'ts'"));
+        assertThat(callMaelstromService(services, "seq-kv", "'read','key':1")).contains("\"code\":20");
+        assertThat(callMaelstromService(services, "lin-tso", "'ts'"))
+                .isLessThan(callMaelstromService(services, "lin-tso", "'ts'"));
     }
 
-    private static String callService(MaelstromServices services, String service, String body)
+    private static String callMaelstromService(MaelstromServices services, String service, String body)
             throws MaelstromMessage.MalformedMessageException {
         return services.handleRequest(
                         service, MaelstromMessage.parseUserBody(("{'type':" + body + "}").replace('\'', '"')))

@@ -96,7 +96,7 @@ final class CsrfGuardTest {
     }
 
     @Test
-    void crossSiteLinksMayOnlyLeadToReads() {
+    void crossSiteLinksAreAllowedOnlyForReads() {
         String[] click = {
             "Host",
             "127.0.0.1:7101",

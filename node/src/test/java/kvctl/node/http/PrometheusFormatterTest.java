@@ -12,8 +12,8 @@ import java.util.TreeSet;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import kvctl.node.loop.NodeMetrics;
-import kvctl.node.net.HostMetrics;
-import kvctl.protocol.Build;
+import kvctl.node.net.HostMonitor;
+import kvctl.protocol.BuildInfo;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
@@ -34,8 +34,8 @@ final class PrometheusFormatterTest {
     private static final NodeStatus.Store STORE =
             new NodeStatus.Store(true, 1_500_000, 80, 0, 50_000_000_000L, 64 << 20);
 
-    static String formatSampleMetrics() {
-        return formatSampleMetrics(nodeStatus(2, "follower", 1, List.of()));
+    static String formatExampleMetrics() {
+        return formatExampleMetrics(nodeStatus(2, "follower", 1, List.of()));
     }
 
     /** Creates the status of a node with one replica of group g1, whose log starts at index 50. */
@@ -44,12 +44,12 @@ final class PrometheusFormatterTest {
         return new NodeStatus(id, "n" + id, 1, 1, 1, 0, 0, STORE, List.of(replica), List.of());
     }
 
-    private static String formatSampleMetrics(NodeStatus... peerStatuses) {
+    private static String formatExampleMetrics(NodeStatus... peerStatuses) {
         NodeMetrics metrics = new NodeMetrics();
         metrics.recordEvent(NodeMetrics.CountedEvent.LOG_COMPACTED);
-        metrics.loopStalls().add(400_000_000);
-        metrics.commitLatency().add(300_000);
-        metrics.commitLatency().add(10_000_000_000L);
+        metrics.loopStallHistogram().add(400_000_000);
+        metrics.storageCommitLatency().add(300_000);
+        metrics.storageCommitLatency().add(10_000_000_000L);
         metrics.recordResponse(new Request.GetMap(), new Response.Ok(), 0);
         metrics.recordResponse(new Request.GetMap(), new Response.Refused(Response.Code.NOT_LEADER, "", 0), 0);
         NodeStatus.Peer peer = new NodeStatus.Peer(2, 90, true);
@@ -84,19 +84,19 @@ final class PrometheusFormatterTest {
                 30_000_000,
                 new PrometheusFormatter.PeerInfo(map, List.of(peerStatuses), links),
                 new PrometheusFormatter.HostInfo(
-                        new HostMetrics.ResourceUsage(12_340, 250, 40, 1024),
+                        new HostMonitor.ResourceUsage(12_340, 250, 40, 1024),
                         1_800_000_000_000L,
                         new Tls.Ends(1_830_000_000_000L, 2_000_000_000_000L),
-                        new Build("0.1.0", "28bc628d"))));
+                        new BuildInfo("0.1.0", "28bc628d"))));
     }
 
     @Test
     void outputMatchesGoldenFile() throws Exception {
         Path golden = Path.of("src/test/resources/kvctl/node/http/metrics.txt");
         if (Boolean.getBoolean("kvctl.write")) {
-            Files.writeString(golden, formatSampleMetrics());
+            Files.writeString(golden, formatExampleMetrics());
         }
-        assertThat(formatSampleMetrics())
+        assertThat(formatExampleMetrics())
                 .as("-Dkvctl.write=true regenerates the golden file")
                 .isEqualTo(Files.readString(golden));
     }
@@ -105,29 +105,29 @@ final class PrometheusFormatterTest {
     void onlyVotingFollowersCountTowardsFaultTolerance() {
         String canLose = "kvctl_group_can_lose{group=\"g1\"} ";
         NodeStatus follower = nodeStatus(2, "follower", 1, List.of());
-        assertThat(formatSampleMetrics(follower, nodeStatus(3, "follower", 1, List.of())))
+        assertThat(formatExampleMetrics(follower, nodeStatus(3, "follower", 1, List.of())))
                 .contains(canLose + "1\n");
-        assertThat(formatSampleMetrics(follower, nodeStatus(3, "forgetful", 1, List.of())))
+        assertThat(formatExampleMetrics(follower, nodeStatus(3, "forgetful", 1, List.of())))
                 .contains(canLose + "0\n");
-        assertThat(formatSampleMetrics(follower, nodeStatus(3, "pre-candidate", 0, List.of())))
+        assertThat(formatExampleMetrics(follower, nodeStatus(3, "pre-candidate", 0, List.of())))
                 .contains(canLose + "0\n");
-        assertThat(formatSampleMetrics(nodeStatus(3, "wiped", 0, List.of()))).contains(canLose + "-1\n");
+        assertThat(formatExampleMetrics(nodeStatus(3, "wiped", 0, List.of()))).contains(canLose + "-1\n");
     }
 
     @Test
     void followerIsReportedAsCopyingWhileItNeedsASnapshot() {
-        assertThat(isCopyingData("follower", 10)).isTrue();
-        assertThat(isCopyingData("follower", 49)).isFalse();
-        assertThat(isCopyingData("forgetful", 100)).isTrue();
-        assertThat(isCopyingData("learner", 100)).isTrue();
+        assertThat(isReportedAsCopyingData("follower", 10)).isTrue();
+        assertThat(isReportedAsCopyingData("follower", 49)).isFalse();
+        assertThat(isReportedAsCopyingData("forgetful", 100)).isTrue();
+        assertThat(isReportedAsCopyingData("learner", 100)).isTrue();
     }
 
-    private static boolean isCopyingData(String role, long matchIndex) {
+    private static boolean isReportedAsCopyingData(String role, long matchIndex) {
         NodeStatus local = nodeStatus(1, role, 2, List.of());
         NodeStatus leader = nodeStatus(2, "leader", 2, List.of(new NodeStatus.Peer(1, matchIndex, true)));
         PrometheusFormatter.PeerInfo peerInfo = new PrometheusFormatter.PeerInfo(null, List.of(leader), List.of());
         return new PrometheusFormatter.MetricsSnapshot(local, List.of(), null, 0, 0, Map.of(), 0, peerInfo, null)
-                .isCopyingData(local.replicas().get(0));
+                .needsDataCopy(local.replicas().get(0));
     }
 
     /**
@@ -137,7 +137,7 @@ final class PrometheusFormatterTest {
     void everySampleFollowsTheHeaderOfItsMetricFamily() {
         Set<String> families = new TreeSet<>();
         String family = "";
-        for (String line : formatSampleMetrics().split("\n")) {
+        for (String line : formatExampleMetrics().split("\n")) {
             if (line.startsWith("# TYPE ")) {
                 family = line.split(" ")[2];
                 assertThat(families.add(family)).as(line).isTrue();

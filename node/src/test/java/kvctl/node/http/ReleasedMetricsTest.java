@@ -14,7 +14,8 @@ final class ReleasedMetricsTest {
     void releasedMetricsKeepTheirTypesAndLabels() throws IOException {
         ReleasedNames metrics = new ReleasedNames("released-metrics.txt");
         String family = "";
-        for (String line : PrometheusFormatterTest.formatSampleMetrics().lines().toList()) {
+        for (String line :
+                PrometheusFormatterTest.formatExampleMetrics().lines().toList()) {
             String[] tokens = line.split("[ {]", -1);
             if (line.startsWith("# TYPE ")) {
                 family = tokens[2];

@@ -10,8 +10,8 @@ import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.Shards;
 import kvctl.raft.Entry;
+import kvctl.raft.RaftStore;
 import kvctl.raft.StateMachine;
-import kvctl.raft.Store;
 import kvctl.storage.GroupTables;
 import kvctl.storage.MemoryDisk;
 import kvctl.storage.Storage;
@@ -56,10 +56,10 @@ final class KvFixture {
 
     private void open() {
         storage = Storage.openSimulated(disk, new StorageIdentity("cluster", "n1", 1), 1, StorageConfig.DEFAULT);
-        storage.restore(groupId);
+        storage.loadRaftState(groupId);
         machine = new KvStateMachine(
                 groupId,
-                storage.tables(groupId),
+                storage.groupTables(groupId),
                 initialShards,
                 new WatchEventBuffer(EVENT_BYTES),
                 () -> nowMs,
@@ -76,10 +76,10 @@ final class KvFixture {
     }
 
     GroupTables tables() {
-        return storage.tables(groupId);
+        return storage.groupTables(groupId);
     }
 
-    void inTransaction(Runnable effects) {
+    void inStorageTransaction(Runnable effects) {
         storage.applyAtomically(effects);
     }
 
@@ -107,7 +107,7 @@ final class KvFixture {
     List<Entry> entriesForCommands(List<byte[]> commands) {
         List<Entry> entries = new ArrayList<>();
         for (byte[] command : commands) {
-            entries.add(Entry.command(machine.lastApplied() + entries.size() + 1, term, command));
+            entries.add(Entry.ofCommand(machine.lastApplied() + entries.size() + 1, term, command));
         }
         return entries;
     }
@@ -120,7 +120,7 @@ final class KvFixture {
     List<Object> apply(List<Entry> entries) {
         long last = entries.isEmpty() ? 0 : entries.get(entries.size() - 1).index();
         if (last > lastSaved) {
-            storage.save(List.of(new Store.StateUpdate(groupId, null, null, entries, null)));
+            storage.save(List.of(new RaftStore.RaftStateUpdate(groupId, null, null, entries, null)));
             lastSaved = last;
         }
         List<Object> replies = new ArrayList<>();
@@ -147,7 +147,7 @@ final class KvFixture {
     }
 
     /** Runs storage maintenance, which flushes the applied state to disk. */
-    void runMaintenance() {
+    void runStorageMaintenance() {
         storage.runMaintenance(0);
     }
 
@@ -155,12 +155,12 @@ final class KvFixture {
     void installSnapshotFrom(KvFixture other, int chunkBytes) {
         try (StateMachine.SnapshotSource source = other.machine.openSnapshot()) {
             StateMachine.SnapshotSink sink =
-                    machine.receiveSnapshot(source.lastIncludedIndex(), source.lastIncludedTerm());
+                    machine.startReceivingSnapshot(source.lastIncludedIndex(), source.lastIncludedTerm());
             for (byte[] chunk = source.read(chunkBytes); chunk.length > 0; chunk = source.read(chunkBytes)) {
                 sink.write(chunk);
             }
-            Store.LogStart start = new Store.LogStart(source.lastIncludedIndex(), source.lastIncludedTerm());
-            storage.save(List.of(new Store.StateUpdate(groupId, null, start, List.of(), sink)));
+            RaftStore.LogStart start = new RaftStore.LogStart(source.lastIncludedIndex(), source.lastIncludedTerm());
+            storage.save(List.of(new RaftStore.RaftStateUpdate(groupId, null, start, List.of(), sink)));
             lastSaved = start.index();
         }
     }
@@ -171,7 +171,7 @@ final class KvFixture {
 
     /** Returns the value of a key as a string, or null if the read returns no value. */
     String getString(String key) {
-        return get(key) instanceof Response.Value value ? string(value.value()) : null;
+        return get(key) instanceof Response.Value value ? decodeUtf8(value.value()) : null;
     }
 
     static int shardOf(String key) {
@@ -182,7 +182,7 @@ final class KvFixture {
         return text.getBytes(StandardCharsets.UTF_8);
     }
 
-    static String string(byte[] bytes) {
+    static String decodeUtf8(byte[] bytes) {
         return new String(bytes, StandardCharsets.UTF_8);
     }
 
@@ -194,19 +194,19 @@ final class KvFixture {
         return new Request.Tag(session, 1000 + session, seq, answeredBelow);
     }
 
-    static Request.Put put(Request.Tag tag, String key, String value) {
+    static Request.Put putRequest(Request.Tag tag, String key, String value) {
         return new Request.Put(tag, bytes(key), bytes(value));
     }
 
-    static Request.Append append(Request.Tag tag, String key, String value) {
+    static Request.Append appendRequest(Request.Tag tag, String key, String value) {
         return new Request.Append(tag, bytes(key), bytes(value));
     }
 
-    static Request.Delete delete(Request.Tag tag, String key) {
+    static Request.Delete deleteRequest(Request.Tag tag, String key) {
         return new Request.Delete(tag, bytes(key));
     }
 
-    static Request.Cas cas(Request.Tag tag, String key, long expectedVersion, String value) {
+    static Request.Cas casRequest(Request.Tag tag, String key, long expectedVersion, String value) {
         return new Request.Cas(tag, bytes(key), expectedVersion, bytes(value));
     }
 

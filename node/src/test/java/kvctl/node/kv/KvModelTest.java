@@ -79,7 +79,7 @@ class KvModelTest {
 
         /** Applies a write to the model and returns the expected response, or null if SESSION_EXPIRED is expected. */
         Response apply(Request.Write write, long index) {
-            String key = KvFixture.string(write.key());
+            String key = KvFixture.decodeUtf8(write.key());
             int shard = KvFixture.shardOf(key);
             long ms = write.tag().sessionMs();
             int client = (int) write.tag().sessionRandom();
@@ -134,7 +134,8 @@ class KvModelTest {
             if (write instanceof Request.Put put) {
                 next = put.value();
             } else if (write instanceof Request.Append append) {
-                next = KvFixture.bytes((old == null ? "" : KvFixture.string(old)) + KvFixture.string(append.value()));
+                next = KvFixture.bytes(
+                        (old == null ? "" : KvFixture.decodeUtf8(old)) + KvFixture.decodeUtf8(append.value()));
             } else if (write instanceof Request.Cas cas) {
                 if (cas.expectedVersion() != version) {
                     return KvFixture.unchangedResponse(version, counters.getOrDefault(shard, 0L), index);
@@ -167,12 +168,12 @@ class KvModelTest {
     @ValueSource(ints = {3, 8, 1000})
     void everyWriteTakesEffectOnceAndRetriesGetSameResponse(int maxSessions) {
         for (int seed = 1; seed <= SEEDS; seed++) {
-            reset();
+            resetTestState();
             runRandomHistory(new Random(seed), maxSessions, "seed " + seed + ", " + maxSessions + " sessions");
         }
     }
 
-    private void reset() {
+    private void resetTestState() {
         clients.clear();
         inFlight.clear();
         log.clear();
@@ -194,15 +195,15 @@ class KvModelTest {
                 leader.restart();
             } else if (random.nextInt(25) == 0) {
                 leader.crash(random.nextInt(3));
-                catchUp(leader, label);
+                catchUpAndCompareResponses(leader, label);
             }
             if (random.nextInt(60) == 0) {
                 follower.installSnapshotFrom(leader, 1 + random.nextInt(200));
             } else if (random.nextInt(5) == 0) {
-                catchUp(follower, label);
+                catchUpAndCompareResponses(follower, label);
             }
         }
-        catchUp(follower, label);
+        catchUpAndCompareResponses(follower, label);
         assertThat(follower.machine().stateHash())
                 .as(label)
                 .isEqualTo(leader.machine().stateHash());
@@ -218,11 +219,11 @@ class KvModelTest {
             Request.Tag tag = client.nextRequestId(KvFixture.shardOf(key), random);
             String value = "<" + nextValue++ + ">";
             Request.Write write = switch (random.nextInt(8)) {
-                case 0 -> KvFixture.put(tag, key, value);
-                case 1 -> KvFixture.delete(tag, key);
-                case 2 -> KvFixture.cas(tag, key, 0, value);
-                case 3 -> KvFixture.cas(tag, key, 1 + random.nextInt(30), value);
-                default -> KvFixture.append(tag, key, value);
+                case 0 -> KvFixture.putRequest(tag, key, value);
+                case 1 -> KvFixture.deleteRequest(tag, key);
+                case 2 -> KvFixture.casRequest(tag, key, 0, value);
+                case 3 -> KvFixture.casRequest(tag, key, 1 + random.nextInt(30), value);
+                default -> KvFixture.appendRequest(tag, key, value);
             };
             for (int copy = random.nextInt(4); copy >= 0; copy--) {
                 inFlight.add(write);
@@ -253,7 +254,7 @@ class KvModelTest {
                                 refused -> assertThat(refused.code()).isEqualTo(Response.Code.SESSION_EXPIRED));
             } else {
                 assertThat(reply).as(description).isEqualTo(expected);
-                int shard = KvFixture.shardOf(KvFixture.string(write.key()));
+                int shard = KvFixture.shardOf(KvFixture.decodeUtf8(write.key()));
                 WriteId key = new WriteId(
                         (int) write.tag().sessionRandom(),
                         write.tag().sessionMs(),
@@ -270,7 +271,7 @@ class KvModelTest {
      * Applies the log entries that the replica is missing, and asserts that it produces the same responses as the
      * leader did.
      */
-    private void catchUp(KvFixture replica, String label) {
+    private void catchUpAndCompareResponses(KvFixture replica, String label) {
         List<AppliedWrite> rest = log.subList((int) replica.machine().lastApplied(), log.size());
         List<Object> replies =
                 replica.apply(rest.stream().map(AppliedWrite::entry).toList());
@@ -301,7 +302,7 @@ class KvModelTest {
                 .isEqualTo(effects);
         long bytes = 0;
         for (int shard = 0; shard < KvFixture.SHARDS; shard++) {
-            bytes += replica.machine().sizeBytes(shard);
+            bytes += replica.machine().shardSizeBytes(shard);
         }
         assertThat(bytes)
                 .as(label)

@@ -1,11 +1,11 @@
 package kvctl.node.kv;
 
 import static kvctl.node.kv.KvFixture.GROUP;
-import static kvctl.node.kv.KvFixture.append;
+import static kvctl.node.kv.KvFixture.appendRequest;
 import static kvctl.node.kv.KvFixture.bytes;
-import static kvctl.node.kv.KvFixture.cas;
-import static kvctl.node.kv.KvFixture.delete;
-import static kvctl.node.kv.KvFixture.put;
+import static kvctl.node.kv.KvFixture.casRequest;
+import static kvctl.node.kv.KvFixture.deleteRequest;
+import static kvctl.node.kv.KvFixture.putRequest;
 import static kvctl.node.kv.KvFixture.requestId;
 import static kvctl.node.kv.KvFixture.shardOf;
 import static kvctl.node.kv.KvFixture.unchangedResponse;
@@ -28,35 +28,38 @@ class KvStateMachineTest {
     private KvFixture replica = new KvFixture();
 
     @Test
-    void putAppendCasAndDeleteUpdateOneKey() {
+    void putAppendCasAndDeleteWorkOnSingleKey() {
         assertThat(replica.get("a")).isEqualTo(new Response.NotFound(0, GROUP, 0));
-        assertThat(replica.applyOne(put(requestId(1, 1), "a", "1"))).isEqualTo(writtenResponse(1, 1, 1));
-        assertThat(replica.applyOne(append(requestId(1, 2), "a", "2"))).isEqualTo(writtenResponse(2, 2, 2));
+        assertThat(replica.applyOne(putRequest(requestId(1, 1), "a", "1"))).isEqualTo(writtenResponse(1, 1, 1));
+        assertThat(replica.applyOne(appendRequest(requestId(1, 2), "a", "2"))).isEqualTo(writtenResponse(2, 2, 2));
         assertThat(replica.getString("a")).isEqualTo("12");
-        assertThat(replica.applyOne(cas(requestId(1, 3), "a", 1, "no"))).isEqualTo(unchangedResponse(2, 2, 3));
-        assertThat(replica.applyOne(cas(requestId(1, 4), "a", 2, "yes"))).isEqualTo(writtenResponse(3, 3, 4));
+        assertThat(replica.applyOne(casRequest(requestId(1, 3), "a", 1, "no"))).isEqualTo(unchangedResponse(2, 2, 3));
+        assertThat(replica.applyOne(casRequest(requestId(1, 4), "a", 2, "yes"))).isEqualTo(writtenResponse(3, 3, 4));
         assertThat(replica.get("a"))
                 .usingRecursiveComparison()
                 .isEqualTo(new Response.Value(bytes("yes"), 3, GROUP, 4));
-        assertThat(replica.applyOne(delete(requestId(1, 5), "a"))).isEqualTo(writtenResponse(4, 0, 5));
-        assertThat(replica.applyOne(delete(requestId(1, 6), "a"))).isEqualTo(unchangedResponse(0, 4, 6));
+        assertThat(replica.applyOne(deleteRequest(requestId(1, 5), "a"))).isEqualTo(writtenResponse(4, 0, 5));
+        assertThat(replica.applyOne(deleteRequest(requestId(1, 6), "a"))).isEqualTo(unchangedResponse(0, 4, 6));
         assertThat(replica.get("a")).isEqualTo(new Response.NotFound(4, GROUP, 6));
-        assertThat(replica.applyOne(append(requestId(1, 7), "a", "x"))).isEqualTo(writtenResponse(5, 1, 7));
+        assertThat(replica.applyOne(appendRequest(requestId(1, 7), "a", "x"))).isEqualTo(writtenResponse(5, 1, 7));
         assertThat(replica.getString("a")).isEqualTo("x");
     }
 
     @Test
     void casWithVersionZeroCreatesAndNeverOverwrites() {
-        assertThat(replica.applyOne(cas(requestId(1, 1), "a", 0, "first"))).isEqualTo(writtenResponse(1, 5, 1));
-        assertThat(replica.applyOne(cas(requestId(1, 2), "a", 0, "second"))).isEqualTo(unchangedResponse(1, 1, 2));
-        assertThat(replica.applyOne(cas(requestId(1, 3), "b{a}", 5, "x"))).isEqualTo(unchangedResponse(0, 1, 3));
+        assertThat(replica.applyOne(casRequest(requestId(1, 1), "a", 0, "first")))
+                .isEqualTo(writtenResponse(1, 5, 1));
+        assertThat(replica.applyOne(casRequest(requestId(1, 2), "a", 0, "second")))
+                .isEqualTo(unchangedResponse(1, 1, 2));
+        assertThat(replica.applyOne(casRequest(requestId(1, 3), "b{a}", 5, "x")))
+                .isEqualTo(unchangedResponse(0, 1, 3));
         assertThat(replica.getString("a")).isEqualTo("first");
         assertThat(replica.getString("b{a}")).isNull();
     }
 
     @Test
     void deleteWithWrongVersionChangesNothing() {
-        replica.apply(put(requestId(1, 1), "a", "1"), put(requestId(1, 2), "a", "2"));
+        replica.apply(putRequest(requestId(1, 1), "a", "1"), putRequest(requestId(1, 2), "a", "2"));
         assertThat(replica.applyOne(new Request.Delete(requestId(1, 3), bytes("a"), 1)))
                 .isEqualTo(unchangedResponse(2, 2, 3));
         assertThat(replica.applyOne(new Request.Delete(requestId(1, 4), bytes("b"), 1)))
@@ -68,29 +71,29 @@ class KvStateMachineTest {
 
     @Test
     void emptyValueIsDistinctFromMissingKey() {
-        replica.apply(put(requestId(1, 1), "a", ""));
+        replica.apply(putRequest(requestId(1, 1), "a", ""));
         assertThat(replica.getString("a")).isEmpty();
-        replica.apply(append(requestId(1, 2), "a", ""), append(requestId(1, 3), "a", "z"));
+        replica.apply(appendRequest(requestId(1, 2), "a", ""), appendRequest(requestId(1, 3), "a", "z"));
         assertThat(replica.getString("a")).isEqualTo("z");
     }
 
     @Test
     void versionsKeepIncreasingAcrossDeleteRestartAndSnapshot() {
-        replica.apply(put(requestId(1, 1), "a", "1"), delete(requestId(1, 2), "a"));
+        replica.apply(putRequest(requestId(1, 1), "a", "1"), deleteRequest(requestId(1, 2), "a"));
         replica.restart();
-        assertThat(replica.applyOne(put(requestId(1, 3), "a", "1"))).isEqualTo(writtenResponse(3, 1, 3));
-        replica.apply(delete(requestId(1, 4), "a"));
+        assertThat(replica.applyOne(putRequest(requestId(1, 3), "a", "1"))).isEqualTo(writtenResponse(3, 1, 3));
+        replica.apply(deleteRequest(requestId(1, 4), "a"));
         KvFixture other = new KvFixture();
         other.installSnapshotFrom(replica, 10);
-        assertThat(other.applyOne(put(requestId(1, 5), "a", "1"))).isEqualTo(writtenResponse(5, 1, 5));
+        assertThat(other.applyOne(putRequest(requestId(1, 5), "a", "1"))).isEqualTo(writtenResponse(5, 1, 5));
     }
 
     @Test
     void eachShardHasItsOwnVersionCounter() {
         assertThat(replica.apply(
-                        put(requestId(1, 1), "{a}1", "x"),
-                        put(requestId(1, 2), "{a}2", "x"),
-                        put(requestId(1, 3), "{b}", "x")))
+                        putRequest(requestId(1, 1), "{a}1", "x"),
+                        putRequest(requestId(1, 2), "{a}2", "x"),
+                        putRequest(requestId(1, 3), "{b}", "x")))
                 .containsExactly(writtenResponse(1, 1, 1), writtenResponse(2, 1, 2), writtenResponse(1, 1, 3));
         assertThat(shardOf("{a}1")).isNotEqualTo(shardOf("{b}"));
     }
@@ -100,19 +103,20 @@ class KvStateMachineTest {
         assertThat(replica.apply(List.of(Entry.noop(1, 3)))).containsExactly((Object) null);
         assertThat(replica.machine().lastApplied()).isEqualTo(1);
         assertThat(replica.machine().lastAppliedTerm()).isEqualTo(3);
-        assertThat(replica.applyOne(put(requestId(1, 1), "a", "1"))).isEqualTo(writtenResponse(1, 1, 2));
+        assertThat(replica.applyOne(putRequest(requestId(1, 1), "a", "1"))).isEqualTo(writtenResponse(1, 1, 2));
     }
 
     @Test
     void gapInLogIndexesThrows() {
         List<Entry> gap = List.of(Entry.noop(2, 1));
-        assertThatThrownBy(() -> replica.inTransaction(() -> replica.machine().apply(gap)))
+        assertThatThrownBy(() ->
+                        replica.inStorageTransaction(() -> replica.machine().apply(gap)))
                 .hasStackTraceContaining("entries follow each other");
     }
 
     @Test
     void E1_sameWriteProposedThroughTwoLeadersTakesEffectOnce() {
-        Request.Write write = append(requestId(1, 1), "a", "x");
+        Request.Write write = appendRequest(requestId(1, 1), "a", "x");
         Response first = replica.applyOne(write);
         replica.setTerm(2);
         assertThat(replica.applyOne(write)).isEqualTo(first);
@@ -123,18 +127,18 @@ class KvStateMachineTest {
 
     @Test
     void E1_writeWithIdempotencyKeyTakesEffectOnce() {
-        Response first = replica.applyOne(append(Request.Tag.named(-7, 1, 1000), "k", "x"));
+        Response first = replica.applyOne(appendRequest(Request.Tag.named(-7, 1, 1000), "k", "x"));
         assertThat(first).isEqualTo(writtenResponse(1, 1, 1));
         replica.restart();
-        assertThat(replica.applyOne(append(Request.Tag.named(-7, 1, 999_000), "k", "x")))
+        assertThat(replica.applyOne(appendRequest(Request.Tag.named(-7, 1, 999_000), "k", "x")))
                 .isEqualTo(first);
         for (int other : new int[] {0, 2, 2000}) {
-            assertThat(replica.applyOne(append(Request.Tag.named(-7, other, 2000), "k", "y")))
+            assertThat(replica.applyOne(appendRequest(Request.Tag.named(-7, other, 2000), "k", "y")))
                     .isInstanceOfSatisfying(
                             Response.Refused.class,
                             refused -> assertThat(refused.code()).isEqualTo(Response.Code.BAD_REQUEST));
         }
-        replica.apply(append(Request.Tag.named(8, 1, 1000), "k", "z"));
+        replica.apply(appendRequest(Request.Tag.named(8, 1, 1000), "k", "z"));
         assertThat(replica.getString("k")).isEqualTo("xz");
     }
 
@@ -142,12 +146,14 @@ class KvStateMachineTest {
     void E6_idempotencyKeysAreEvictedWithOldestSessions() {
         replica = new KvFixture(3);
         for (int i = 1; i <= 20; i++) {
-            replica.apply(append(Request.Tag.named(i, 0, 1000 + i), "k", "x"));
-            replica.apply(append(Request.Tag.named(i, 0, 5000), "k", "x"));
-            replica.apply(append(requestId(1000 + i, 1), "k", "y"));
+            replica.apply(appendRequest(Request.Tag.named(i, 0, 1000 + i), "k", "x"));
+            replica.apply(appendRequest(Request.Tag.named(i, 0, 5000), "k", "x"));
+            replica.apply(appendRequest(requestId(1000 + i, 1), "k", "y"));
         }
         assertThat(replica.getString("k")).isEqualTo("xy".repeat(20));
-        replica.apply(append(Request.Tag.named(21, 0, 1), "k", "z"), append(Request.Tag.named(21, 0, 2), "k", "z"));
+        replica.apply(
+                appendRequest(Request.Tag.named(21, 0, 1), "k", "z"),
+                appendRequest(Request.Tag.named(21, 0, 2), "k", "z"));
         assertThat(replica.getString("k"))
                 .as("writes from a client whose clock is behind")
                 .isEqualTo("xy".repeat(20) + "z");
@@ -164,12 +170,12 @@ class KvStateMachineTest {
     void E1_idempotencyKeyIsRetainedWhenClientClockIsBehind() {
         replica = new KvFixture(3);
         for (int i = 1; i <= 5; i++) {
-            replica.apply(put(requestId(1_000_000 + i, 1), "k", ""));
+            replica.apply(putRequest(requestId(1_000_000 + i, 1), "k", ""));
         }
-        Request.Write named = append(Request.Tag.named(7, 0, 1000), "k", "x");
+        Request.Write named = appendRequest(Request.Tag.named(7, 0, 1000), "k", "x");
         Response first = replica.applyOne(named);
         for (int i = 6; i <= 7; i++) {
-            replica.apply(put(requestId(1_000_000 + i, 1), "k", ""));
+            replica.apply(putRequest(requestId(1_000_000 + i, 1), "k", ""));
             assertThat(replica.applyOne(named)).isEqualTo(first);
         }
     }
@@ -177,16 +183,17 @@ class KvStateMachineTest {
     @Test
     void E2_retryGetsOriginalResponseDespiteLaterWrites() {
         List<Request.Write> writes = List.of(
-                put(requestId(1, 1), "a", "1"),
-                cas(requestId(1, 2), "a", 77, "no"),
-                delete(requestId(1, 3), "{a}missing"),
-                cas(requestId(1, 4), "a", 1, "yes"),
-                delete(requestId(1, 5), "a"),
-                append(requestId(1, 6), "a", "123"),
-                append(requestId(1, 7), "a", "45"));
+                putRequest(requestId(1, 1), "a", "1"),
+                casRequest(requestId(1, 2), "a", 77, "no"),
+                deleteRequest(requestId(1, 3), "{a}missing"),
+                casRequest(requestId(1, 4), "a", 1, "yes"),
+                deleteRequest(requestId(1, 5), "a"),
+                appendRequest(requestId(1, 6), "a", "123"),
+                appendRequest(requestId(1, 7), "a", "45"));
         List<Object> first = new ArrayList<>();
         writes.forEach(write -> first.add(replica.applyOne(write)));
-        replica.apply(put(requestId(2, 1), "a", "other"), put(requestId(2, 2), "{a}missing", "there now"));
+        replica.apply(
+                putRequest(requestId(2, 1), "a", "other"), putRequest(requestId(2, 2), "{a}missing", "there now"));
 
         for (int round = 0; round < 2; round++) {
             for (int i = 0; i < writes.size(); i++) {
@@ -209,14 +216,14 @@ class KvStateMachineTest {
     @Test
     void E3_writesOfOneSessionMayArriveInAnyOrder() {
         assertThat(replica.apply(
-                        append(requestId(1, 3), "a", "3"),
-                        append(requestId(1, 1), "a", "1"),
-                        append(requestId(1, 2), "a", "2")))
+                        appendRequest(requestId(1, 3), "a", "3"),
+                        appendRequest(requestId(1, 1), "a", "1"),
+                        appendRequest(requestId(1, 2), "a", "2")))
                 .containsExactly(writtenResponse(1, 1, 1), writtenResponse(2, 2, 2), writtenResponse(3, 3, 3));
         assertThat(replica.apply(
-                        append(requestId(1, 1), "a", "1"),
-                        append(requestId(1, 2), "a", "2"),
-                        append(requestId(1, 3), "a", "3")))
+                        appendRequest(requestId(1, 1), "a", "1"),
+                        appendRequest(requestId(1, 2), "a", "2"),
+                        appendRequest(requestId(1, 3), "a", "3")))
                 .containsExactly(writtenResponse(2, 2, 2), writtenResponse(3, 3, 3), writtenResponse(1, 1, 1));
         assertThat(replica.getString("a")).isEqualTo("312");
     }
@@ -225,22 +232,23 @@ class KvStateMachineTest {
     void E3_retryThatFellOutOfSessionWindowIsRejected() {
         int window = Limits.MAX_SESSION_IN_FLIGHT;
         for (int seq = 1; seq <= window; seq++) {
-            replica.apply(append(requestId(1, seq), "a", "."));
+            replica.apply(appendRequest(requestId(1, seq), "a", "."));
         }
-        assertThat(replica.applyOne(append(requestId(1, 1), "a", "."))).isEqualTo(writtenResponse(1, 1, 1));
-        replica.apply(append(requestId(1, window + 1), "a", "."));
-        assertExpired(replica.applyOne(append(requestId(1, 1), "a", ".")));
-        assertThat(replica.applyOne(append(requestId(1, 2), "a", "."))).isEqualTo(writtenResponse(2, 2, 2));
+        assertThat(replica.applyOne(appendRequest(requestId(1, 1), "a", "."))).isEqualTo(writtenResponse(1, 1, 1));
+        replica.apply(appendRequest(requestId(1, window + 1), "a", "."));
+        assertSessionExpired(replica.applyOne(appendRequest(requestId(1, 1), "a", ".")));
+        assertThat(replica.applyOne(appendRequest(requestId(1, 2), "a", "."))).isEqualTo(writtenResponse(2, 2, 2));
         assertThat(replica.getString("a")).hasSize(window + 1);
     }
 
     @Test
     void E4_acknowledgedWriteIsNotExecutedAgain() {
-        replica.apply(append(requestId(1, 1), "a", "1"), append(requestId(1, 2, 2), "a", "2"));
-        assertExpired(replica.applyOne(append(requestId(1, 1), "a", "1")));
+        replica.apply(appendRequest(requestId(1, 1), "a", "1"), appendRequest(requestId(1, 2, 2), "a", "2"));
+        assertSessionExpired(replica.applyOne(appendRequest(requestId(1, 1), "a", "1")));
         replica.restart();
-        assertExpired(replica.applyOne(append(requestId(1, 1), "a", "1")));
-        assertThat(replica.applyOne(append(requestId(1, 2, 2), "a", "2"))).isEqualTo(writtenResponse(2, 2, 2));
+        assertSessionExpired(replica.applyOne(appendRequest(requestId(1, 1), "a", "1")));
+        assertThat(replica.applyOne(appendRequest(requestId(1, 2, 2), "a", "2")))
+                .isEqualTo(writtenResponse(2, 2, 2));
         assertThat(replica.getString("a")).isEqualTo("12");
     }
 
@@ -248,17 +256,17 @@ class KvStateMachineTest {
     void E4_writeFromEvictedSessionIsRejectedWithUnknownOutcome() {
         KvFixture small = new KvFixture(2);
         small.apply(
-                append(requestId(10, 1), "a", "x"),
-                append(requestId(20, 1), "a", "y"),
-                append(requestId(30, 1), "a", "z"));
+                appendRequest(requestId(10, 1), "a", "x"),
+                appendRequest(requestId(20, 1), "a", "y"),
+                appendRequest(requestId(30, 1), "a", "z"));
 
-        assertExpired(small.applyOne(append(requestId(10, 1), "a", "x")));
+        assertSessionExpired(small.applyOne(appendRequest(requestId(10, 1), "a", "x")));
         small.restart();
-        assertExpired(small.applyOne(append(requestId(10, 1), "a", "x")));
-        assertExpired(small.applyOne(append(requestId(10, 2), "a", "new")));
-        assertExpired(
-                small.applyOne(append(requestId(5, 1), "a", "never seen, but older than one that was forgotten")));
-        assertThat(small.apply(append(requestId(20, 1), "a", "y"), append(requestId(30, 1), "a", "z")))
+        assertSessionExpired(small.applyOne(appendRequest(requestId(10, 1), "a", "x")));
+        assertSessionExpired(small.applyOne(appendRequest(requestId(10, 2), "a", "new")));
+        assertSessionExpired(small.applyOne(
+                appendRequest(requestId(5, 1), "a", "never seen, but older than one that was forgotten")));
+        assertThat(small.apply(appendRequest(requestId(20, 1), "a", "y"), appendRequest(requestId(30, 1), "a", "z")))
                 .containsExactly(writtenResponse(2, 2, 2), writtenResponse(3, 3, 3));
         assertThat(small.getString("a")).isEqualTo("xyz");
     }
@@ -267,41 +275,43 @@ class KvStateMachineTest {
     void E4_lowestSessionIdIsEvictedFirstAndOnlyFromItsShard() {
         KvFixture small = new KvFixture(2);
         small.apply(
-                append(requestId(30, 1), "{a}", "3"),
-                append(requestId(10, 1), "{a}", "1"),
-                append(requestId(10, 1), "{b}", "1"));
-        assertThat(small.applyOne(append(requestId(20, 1), "{a}", "2"))).isEqualTo(writtenResponse(3, 3, 4));
-        assertExpired(small.applyOne(append(requestId(10, 1), "{a}", "1")));
-        assertThat(small.applyOne(append(requestId(10, 1), "{b}", "1"))).isEqualTo(writtenResponse(1, 1, 3));
+                appendRequest(requestId(30, 1), "{a}", "3"),
+                appendRequest(requestId(10, 1), "{a}", "1"),
+                appendRequest(requestId(10, 1), "{b}", "1"));
+        assertThat(small.applyOne(appendRequest(requestId(20, 1), "{a}", "2"))).isEqualTo(writtenResponse(3, 3, 4));
+        assertSessionExpired(small.applyOne(appendRequest(requestId(10, 1), "{a}", "1")));
+        assertThat(small.applyOne(appendRequest(requestId(10, 1), "{b}", "1"))).isEqualTo(writtenResponse(1, 1, 3));
         // Sessions that started in the same millisecond are ordered by their random part, compared as an unsigned
         // number.
         small.apply(
-                append(new Request.Tag(50, -1, 1, 1), "{a}", "4"),
-                append(new Request.Tag(50, 1, 1, 1), "{a}", "5"),
-                append(new Request.Tag(60, 1, 1, 1), "{a}", "6"));
-        assertExpired(small.applyOne(append(new Request.Tag(50, 1, 1, 1), "{a}", "5")));
-        assertThat(small.applyOne(append(new Request.Tag(50, -1, 1, 1), "{a}", "4")))
+                appendRequest(new Request.Tag(50, -1, 1, 1), "{a}", "4"),
+                appendRequest(new Request.Tag(50, 1, 1, 1), "{a}", "5"),
+                appendRequest(new Request.Tag(60, 1, 1, 1), "{a}", "6"));
+        assertSessionExpired(small.applyOne(appendRequest(new Request.Tag(50, 1, 1, 1), "{a}", "5")));
+        assertThat(small.applyOne(appendRequest(new Request.Tag(50, -1, 1, 1), "{a}", "4")))
                 .isEqualTo(writtenResponse(4, 4, 7));
     }
 
     @Test
-    void E4_sessionExpiredResponseReportsUsableSessionStartTime() {
+    void E4_sessionExpiredResponseSuggestsStartTimeForNewSession() {
         KvFixture small = new KvFixture(2);
         long futureMs = 4_000_000_000_000L;
         for (int i = 0; i < 3; i++) {
-            small.apply(put(requestId(futureMs + i, 1), "a", "x"));
+            small.apply(putRequest(requestId(futureMs + i, 1), "a", "x"));
         }
-        Response.Refused refused = (Response.Refused) small.applyOne(put(requestId(futureMs / 2, 1), "a", "y"));
+        Response.Refused refused = (Response.Refused) small.applyOne(putRequest(requestId(futureMs / 2, 1), "a", "y"));
         assertThat(refused.rememberedFromMs()).isBetween(futureMs, futureMs + 60_000);
-        assertThat(small.applyOne(put(requestId(refused.rememberedFromMs(), 1), "a", "y")))
+        assertThat(small.applyOne(putRequest(requestId(refused.rememberedFromMs(), 1), "a", "y")))
                 .isInstanceOf(Response.Written.class);
     }
 
     @Test
     void E4_newSessionMayStartWithAnySequenceNumber() {
-        assertThat(replica.applyOne(append(requestId(1, 500, 490), "a", "x"))).isEqualTo(writtenResponse(1, 1, 1));
-        assertExpired(replica.applyOne(append(requestId(1, 489, 480), "a", "x")));
-        assertThat(replica.applyOne(append(requestId(1, 495, 480), "a", "y"))).isEqualTo(writtenResponse(2, 2, 3));
+        assertThat(replica.applyOne(appendRequest(requestId(1, 500, 490), "a", "x")))
+                .isEqualTo(writtenResponse(1, 1, 1));
+        assertSessionExpired(replica.applyOne(appendRequest(requestId(1, 489, 480), "a", "x")));
+        assertThat(replica.applyOne(appendRequest(requestId(1, 495, 480), "a", "y")))
+                .isEqualTo(writtenResponse(2, 2, 3));
     }
 
     @Test
@@ -309,31 +319,31 @@ class KvStateMachineTest {
         for (int batch = 0; batch < 200; batch++) {
             Request.Write[] writes = new Request.Write[100];
             for (int i = 0; i < writes.length; i++) {
-                writes[i] = put(requestId(1 + batch * 100 + i, 1), "{a}" + i, "x");
+                writes[i] = putRequest(requestId(1 + batch * 100 + i, 1), "{a}" + i, "x");
             }
             replica.apply(writes);
         }
         assertThat(replica.machine().cachedSessionCount()).isEqualTo(4096);
-        assertThat(replica.applyOne(put(requestId(1, 1), "{a}0", "x"))).isEqualTo(writtenResponse(1, 1, 1));
+        assertThat(replica.applyOne(putRequest(requestId(1, 1), "{a}0", "x"))).isEqualTo(writtenResponse(1, 1, 1));
         assertThat(replica.machine().cachedSessionCount()).isEqualTo(4096);
     }
 
     @Test
     void E8_deduplicationIsIndependentPerShard() {
         assertThat(shardOf("{a}")).isNotEqualTo(shardOf("{b}"));
-        replica.apply(append(requestId(1, 9, 9), "{a}", "x"));
-        assertThat(replica.applyOne(append(requestId(1, 1), "{b}", "y"))).isEqualTo(writtenResponse(1, 1, 2));
+        replica.apply(appendRequest(requestId(1, 9, 9), "{a}", "x"));
+        assertThat(replica.applyOne(appendRequest(requestId(1, 1), "{b}", "y"))).isEqualTo(writtenResponse(1, 1, 2));
         assertThat(replica.getString("{b}")).isEqualTo("y");
     }
 
     @Test
     void E10_retryOfRejectedWriteGetsSameRejection() {
         replica.apply(new Request.Put(requestId(1, 1), bytes("a"), new byte[Limits.MAX_VALUE_BYTES]));
-        Response refused = replica.applyOne(append(requestId(1, 2), "a", "x"));
+        Response refused = replica.applyOne(appendRequest(requestId(1, 2), "a", "x"));
         assertThat(refused)
                 .isEqualTo(new Response.Refused(Response.Code.BAD_REQUEST, "Value is 4.1 MiB; limit is 4 MiB.", 0));
-        replica.apply(put(requestId(1, 3), "a", "small again"));
-        assertThat(replica.applyOne(append(requestId(1, 2), "a", "x"))).isEqualTo(refused);
+        replica.apply(putRequest(requestId(1, 3), "a", "small again"));
+        assertThat(replica.applyOne(appendRequest(requestId(1, 2), "a", "x"))).isEqualTo(refused);
         assertThat(replica.getString("a")).isEqualTo("small again");
     }
 
@@ -341,11 +351,11 @@ class KvStateMachineTest {
     void R15_stateAndResponsesDoNotDependOnBatching() {
         List<Request.Write> writes = new ArrayList<>();
         for (int i = 0; i < 300; i++) {
-            writes.add(append(requestId(1 + i % 7, 1 + i / 7, 1 + i / 14), "k" + i % 11, "v" + i));
+            writes.add(appendRequest(requestId(1 + i % 7, 1 + i / 7, 1 + i / 14), "k" + i % 11, "v" + i));
             writes.add(
                     i % 3 == 0
-                            ? delete(requestId(20, 1 + i), "k" + i % 11)
-                            : put(requestId(9, 1 + i), "k" + i % 5, "w" + i));
+                            ? deleteRequest(requestId(20, 1 + i), "k" + i % 11)
+                            : putRequest(requestId(9, 1 + i), "k" + i % 5, "w" + i));
         }
         KvFixture singleBatch = new KvFixture(3);
         List<Object> expected = singleBatch.apply(singleBatch.entriesForWrites(writes));
@@ -370,22 +380,22 @@ class KvStateMachineTest {
         KvFixture other = new KvFixture();
         long empty = replica.machine().stateHash();
         assertThat(other.machine().stateHash()).isEqualTo(empty);
-        replica.apply(put(requestId(1, 1), "a", "1"));
-        other.apply(put(requestId(1, 1), "a", "2"));
+        replica.apply(putRequest(requestId(1, 1), "a", "1"));
+        other.apply(putRequest(requestId(1, 1), "a", "2"));
         assertThat(replica.machine().stateHash())
                 .isNotEqualTo(empty)
                 .isNotEqualTo(other.machine().stateHash());
     }
 
     @Test
-    void S2_snapshotIncludesSessionsVersionsAndSessionFloor() {
+    void S2_snapshotIncludesSessionsVersionsAndEvictionState() {
         KvFixture small = new KvFixture(2);
         small.apply(
-                append(requestId(10, 1), "a", "x"),
-                append(requestId(20, 1), "a", "y"),
-                append(requestId(30, 1), "a", "z"));
+                appendRequest(requestId(10, 1), "a", "x"),
+                appendRequest(requestId(20, 1), "a", "y"),
+                appendRequest(requestId(30, 1), "a", "z"));
         KvFixture follower = new KvFixture(2);
-        follower.apply(put(requestId(99, 1), "old", "state"));
+        follower.apply(putRequest(requestId(99, 1), "old", "state"));
         assertThat(follower.machine().keyCount()).isEqualTo(1);
 
         follower.installSnapshotFrom(small, 16);
@@ -393,9 +403,9 @@ class KvStateMachineTest {
         assertThat(follower.machine().lastApplied()).isEqualTo(3);
         assertThat(follower.machine().stateHash()).isEqualTo(small.machine().stateHash());
         assertThat(follower.getString("old")).isNull();
-        assertThat(follower.apply(append(requestId(20, 1), "a", "y"), append(requestId(30, 1), "a", "z")))
+        assertThat(follower.apply(appendRequest(requestId(20, 1), "a", "y"), appendRequest(requestId(30, 1), "a", "z")))
                 .containsExactly(writtenResponse(2, 2, 2), writtenResponse(3, 3, 3));
-        assertExpired(follower.applyOne(append(requestId(10, 1), "a", "x")));
+        assertSessionExpired(follower.applyOne(appendRequest(requestId(10, 1), "a", "x")));
         follower.restart();
         assertThat(follower.getString("a")).isEqualTo("xyz");
         assertThat(follower.machine().keyCount()).isEqualTo(1);
@@ -403,15 +413,15 @@ class KvStateMachineTest {
 
     @Test
     void D1_crashRollsBackDataAndLastAppliedTogether() {
-        replica.apply(append(requestId(1, 1), "a", "1"));
-        replica.runMaintenance();
-        List<Entry> second = replica.entriesForWrites(List.of(append(requestId(1, 2), "a", "2")));
+        replica.apply(appendRequest(requestId(1, 1), "a", "1"));
+        replica.runStorageMaintenance();
+        List<Entry> second = replica.entriesForWrites(List.of(appendRequest(requestId(1, 2), "a", "2")));
         replica.apply(second);
         replica.crash(2);
         assertThat(replica.machine().lastApplied()).isEqualTo(1);
         assertThat(replica.getString("a")).isEqualTo("1");
         assertThat(replica.apply(second)).containsExactly(writtenResponse(2, 2, 2));
-        replica.runMaintenance();
+        replica.runStorageMaintenance();
         replica.crash(2);
         assertThat(replica.machine().lastApplied()).isEqualTo(2);
         assertThat(replica.getString("a")).isEqualTo("12");
@@ -421,17 +431,17 @@ class KvStateMachineTest {
     void D5_corruptRowIsNeverServed() {
         for (String name : List.of("kv", "sessions", "shards")) {
             KvFixture corrupted = new KvFixture();
-            corrupted.apply(put(requestId(1, 1), "a", "value"));
+            corrupted.apply(putRequest(requestId(1, 1), "a", "value"));
             GroupTables.Table table = corrupted.tables().table(name);
             List<byte[][]> found = new ArrayList<>();
             table.scan(new byte[0], 1, (key, row) -> found.add(new byte[][] {key, row}));
             byte[] bad = found.get(0)[1].clone();
             bad[bad.length - 1] ^= 1;
-            corrupted.inTransaction(() -> table.put(found.get(0)[0], bad));
+            corrupted.inStorageTransaction(() -> table.put(found.get(0)[0], bad));
             assertThatThrownBy(() -> {
                         corrupted.restart();
                         corrupted.get("a");
-                        corrupted.apply(put(requestId(1, 2), "b{a}", "x"));
+                        corrupted.apply(putRequest(requestId(1, 2), "b{a}", "x"));
                     })
                     .hasStackTraceContaining("a stored row is corrupt");
         }
@@ -439,13 +449,13 @@ class KvStateMachineTest {
 
     @Test
     void D5_rowStoredUnderWrongKeyIsDetectedAsCorrupt() {
-        replica.apply(put(requestId(1, 1), "{a}1", "value"));
+        replica.apply(putRequest(requestId(1, 1), "{a}1", "value"));
         GroupTables.Table table = replica.tables().table("kv");
         List<byte[][]> found = new ArrayList<>();
         table.scan(new byte[0], 1, (key, row) -> found.add(new byte[][] {key, row}));
         byte[] otherKey = found.get(0)[0].clone();
         otherKey[otherKey.length - 1] = '2';
-        replica.inTransaction(() -> table.put(otherKey, found.get(0)[1]));
+        replica.inStorageTransaction(() -> table.put(otherKey, found.get(0)[1]));
         assertThat(replica.getString("{a}1")).isEqualTo("value");
         assertThatThrownBy(() -> replica.get("{a}2")).hasStackTraceContaining("a stored row is corrupt");
     }
@@ -456,12 +466,14 @@ class KvStateMachineTest {
         for (int i = keys.length - 1; i >= 0; i--) {
             replica.apply(new Request.Put(requestId(1, keys.length - i), keys[i], bytes("v" + i)));
         }
-        replica.apply(put(requestId(1, 5), "{b}other shard", "x"));
+        replica.apply(putRequest(requestId(1, 5), "{b}other shard", "x"));
         int shard = shardOf("{a}");
 
         Response.Page all = scan(shard, "", "", 10);
         assertThat(all.rows()).extracting(Response.Row::key).containsExactly(keys);
-        assertThat(all.rows()).extracting(row -> KvFixture.string(row.value())).containsExactly("v0", "v1", "v2", "v3");
+        assertThat(all.rows())
+                .extracting(row -> KvFixture.decodeUtf8(row.value()))
+                .containsExactly("v0", "v1", "v2", "v3");
         assertThat(all.rows()).extracting(Response.Row::version).containsExactly(4L, 3L, 2L, 1L);
         assertThat(all.more()).isFalse();
         assertThat(all.index()).isEqualTo(5);
@@ -479,7 +491,7 @@ class KvStateMachineTest {
     @Test
     void scanHonorsLimitAndReportsWhetherMoreRowsExist() {
         for (int i = 0; i < 5; i++) {
-            replica.apply(put(requestId(1, 1 + i), "{a}" + i, "v"));
+            replica.apply(putRequest(requestId(1, 1 + i), "{a}" + i, "v"));
         }
         int shard = shardOf("{a}");
         assertThat(scan(shard, "{a}", "", 4).more()).isTrue();
@@ -501,7 +513,7 @@ class KvStateMachineTest {
         assertThat(page.more()).isTrue();
 
         Request.Write[] many = new Request.Write[Limits.MAX_PAGE_ROWS + 1];
-        Arrays.setAll(many, i -> put(requestId(2, 1 + i), "{b}" + i, "x"));
+        Arrays.setAll(many, i -> putRequest(requestId(2, 1 + i), "{b}" + i, "x"));
         replica.apply(many);
         Response.Page rows = scan(shardOf("{b}"), "{b}", "", Integer.MAX_VALUE);
         assertThat(rows.rows()).hasSize(Limits.MAX_PAGE_ROWS);
@@ -511,9 +523,9 @@ class KvStateMachineTest {
     @Test
     void countMatchesRowsReturnedByScan() {
         Request.Write[] many = new Request.Write[Limits.MAX_PAGE_ROWS + 1];
-        Arrays.setAll(many, i -> put(requestId(1, 1 + i), "{a}%05d".formatted(i), "x"));
+        Arrays.setAll(many, i -> putRequest(requestId(1, 1 + i), "{a}%05d".formatted(i), "x"));
         replica.apply(many);
-        replica.apply(put(requestId(2, 1), "{b}", "of another shard"));
+        replica.apply(putRequest(requestId(2, 1), "{b}", "of another shard"));
         int shard = shardOf("{a}");
         assertThat(count(shard, "", "").rows()).isEqualTo(many.length);
         assertThat(count(shard, "", "").next())
@@ -532,7 +544,7 @@ class KvStateMachineTest {
         }
         replica.apply(
                 new Request.Put(requestId(2, 2), bytes("{b}1"), new byte[Limits.TARGET_PAGE_BYTES]),
-                put(requestId(2, 3), "{b}2", "x"));
+                putRequest(requestId(2, 3), "{b}2", "x"));
         assertThat(count(shardOf("{b}"), "{b}", "").next())
                 .as("each count request is limited in bytes")
                 .isEqualTo(bytes("{b}2"));
@@ -547,20 +559,20 @@ class KvStateMachineTest {
     void keysAndBytesAreCountedPerShard() {
         int shard = shardOf("{a}");
         replica.apply(
-                put(requestId(1, 1), "{a}1", "12345"),
-                put(requestId(1, 2), "{a}2", ""),
-                put(requestId(1, 3), "{b}", "x"));
+                putRequest(requestId(1, 1), "{a}1", "12345"),
+                putRequest(requestId(1, 2), "{a}2", ""),
+                putRequest(requestId(1, 3), "{b}", "x"));
         assertThat(replica.machine().keyCount(shard)).isEqualTo(2);
-        assertThat(replica.machine().sizeBytes(shard)).isEqualTo(4 + 5 + 4);
+        assertThat(replica.machine().shardSizeBytes(shard)).isEqualTo(4 + 5 + 4);
         replica.apply(
-                append(requestId(1, 4), "{a}1", "67"),
-                put(requestId(1, 5), "{a}2", "abc"),
-                put(requestId(1, 6), "{a}1", "1"));
-        assertThat(replica.machine().sizeBytes(shard)).isEqualTo(4 + 1 + 4 + 3);
-        replica.apply(delete(requestId(1, 7), "{a}1"), delete(requestId(1, 8), "{a}1"));
+                appendRequest(requestId(1, 4), "{a}1", "67"),
+                putRequest(requestId(1, 5), "{a}2", "abc"),
+                putRequest(requestId(1, 6), "{a}1", "1"));
+        assertThat(replica.machine().shardSizeBytes(shard)).isEqualTo(4 + 1 + 4 + 3);
+        replica.apply(deleteRequest(requestId(1, 7), "{a}1"), deleteRequest(requestId(1, 8), "{a}1"));
         replica.restart();
         assertThat(replica.machine().keyCount(shard)).isEqualTo(1);
-        assertThat(replica.machine().sizeBytes(shard)).isEqualTo(7);
+        assertThat(replica.machine().shardSizeBytes(shard)).isEqualTo(7);
         assertThat(replica.machine().keyCount()).isEqualTo(2);
     }
 
@@ -568,7 +580,7 @@ class KvStateMachineTest {
         return (Response.Page) replica.machine().scan(new Request.Scan(shard, bytes(prefix), bytes(from), limit));
     }
 
-    private static void assertExpired(Response response) {
+    private static void assertSessionExpired(Response response) {
         assertThat(response).isInstanceOfSatisfying(Response.Refused.class, refused -> {
             assertThat(refused.code()).isEqualTo(Response.Code.SESSION_EXPIRED);
             assertThat(refused.code().definite()).isFalse();

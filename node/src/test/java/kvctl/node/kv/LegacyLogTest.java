@@ -1,7 +1,7 @@
 package kvctl.node.kv;
 
 import static kvctl.node.kv.KvFixture.bytes;
-import static kvctl.node.kv.KvFixture.put;
+import static kvctl.node.kv.KvFixture.putRequest;
 import static kvctl.node.kv.KvFixture.requestId;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -33,7 +33,7 @@ class LegacyLogTest {
         for (String restore : RESTORES) {
             replica.applyOne(HexFormat.of().parseHex(restore));
         }
-        replica.apply(put(requestId(2, 1), "{a}3", "x"), put(requestId(2, 1), "{a}3", "reused id"));
+        replica.apply(putRequest(requestId(2, 1), "{a}3", "x"), putRequest(requestId(2, 1), "{a}3", "reused id"));
         Txn persist = Txn.of(Txn.Write.persist(bytes("{a}1")));
         replica.applyOne(new TxnCommand(KvFixture.shardOf("{a}"), requestId(2, 2), 20, persist).encode());
 

@@ -92,7 +92,7 @@ class MigrationModelTest {
         propose(from, KvStateMachine.encodeCopyCommand(MOVED_SHARD, configNumber, to.id));
         int roundsUntilFreeze = random.nextInt(40);
         List<ShardChunk> inFlight = new ArrayList<>();
-        for (int round = 0; !to.leader.machine().serves(MOVED_SHARD); round++) {
+        for (int round = 0; !to.leader.machine().servesShard(MOVED_SHARD); round++) {
             assertThat(round).as(label).isLessThan(5000);
             groups.get(random.nextInt(3)).injectRandomFault(random);
             replayStaleCommand();
@@ -104,12 +104,14 @@ class MigrationModelTest {
             if (!pendingDrops.isEmpty() && random.nextInt(20) == 0) {
                 pendingDrops.remove(0).run();
             }
-            assertAtMostOneServes();
+            assertAtMostOneGroupServesShard();
         }
         assertThat(from.shardState(MOVED_SHARD).status()).as(label).isEqualTo(ShardState.Status.FROZEN);
         assertThat(to.shardState(MOVED_SHARD).configNumber()).as(label).isEqualTo(configNumber);
         for (String table : List.of("kv", "sessions")) {
-            assertThat(shardRows(to.leader, table)).as(label).isEqualTo(shardRows(from.leader, table));
+            assertThat(migratingShardRows(to.leader, table))
+                    .as(label)
+                    .isEqualTo(migratingShardRows(from.leader, table));
         }
         assertThat(to.shardState(MOVED_SHARD).keys())
                 .as(label)
@@ -127,7 +129,7 @@ class MigrationModelTest {
             propose(from, KvStateMachine.encodeDropCommand(MOVED_SHARD, configNumber));
             assertThat(from.shardState(MOVED_SHARD).status()).as(label).isEqualTo(ShardState.Status.GONE);
             for (String table : List.of("kv", "sessions", "changes", "touched")) {
-                assertThat(shardRows(from.leader, table)).as(label).isEmpty();
+                assertThat(migratingShardRows(from.leader, table)).as(label).isEmpty();
             }
         });
     }
@@ -142,7 +144,7 @@ class MigrationModelTest {
         byte[] cursor = state.configNumber() == configNumber ? state.cursor() : new byte[0];
         ShardChunk chunk = from.randomReplica(random)
                 .machine()
-                .readChunk(MOVED_SHARD, configNumber, cursor, 1 + random.nextInt(400));
+                .readMigrationChunk(MOVED_SHARD, configNumber, cursor, 1 + random.nextInt(400));
         if (chunk != null) {
             inFlight.add(chunk);
         }
@@ -182,7 +184,7 @@ class MigrationModelTest {
     private void sendRandomWrites(TwoReplicaGroup owner) {
         List<Request.Write> writes = new ArrayList<>();
         for (int i = random.nextInt(4); i > 0; i--) {
-            writes.add(sent.size() > 3 && random.nextInt(3) == 0 ? randomRetry() : newRandomWrite());
+            writes.add(sent.size() > 3 && random.nextInt(3) == 0 ? pickRecentWriteToRetry() : newRandomWrite());
         }
         TwoReplicaGroup group = random.nextInt(8) == 0 ? groups.get(random.nextInt(3)) : owner;
         List<Response> replies = writes.isEmpty()
@@ -193,7 +195,8 @@ class MigrationModelTest {
         for (int i = 0; i < writes.size(); i++) {
             boolean serves = group.leader
                     .machine()
-                    .serves(KvFixture.shardOf(KvFixture.string(writes.get(i).key())));
+                    .servesShard(
+                            KvFixture.shardOf(KvFixture.decodeUtf8(writes.get(i).key())));
             if (serves) {
                 Response expected = reference.applyOne(writes.get(i));
                 assertThat(normalizeResponse(replies.get(i))).as(label).isEqualTo(normalizeResponse(expected));
@@ -203,7 +206,7 @@ class MigrationModelTest {
         }
     }
 
-    private Request.Write randomRetry() {
+    private Request.Write pickRecentWriteToRetry() {
         return sent.get(Math.max(0, sent.size() - 1 - random.nextInt(30)));
     }
 
@@ -216,11 +219,11 @@ class MigrationModelTest {
         String key = (random.nextInt(5) == 0 ? "{b}" : "{a}") + random.nextInt(25);
         String value = "<" + nextValue++ + ">" + ".".repeat(random.nextInt(60));
         Request.Write write = switch (random.nextInt(6)) {
-            case 0 -> KvFixture.put(tag, key, value);
-            case 1 -> KvFixture.delete(tag, key);
-            case 2 -> KvFixture.cas(tag, key, 0, value);
-            case 3 -> KvFixture.cas(tag, key, 1 + random.nextInt(60), value);
-            default -> KvFixture.append(tag, key, "+");
+            case 0 -> KvFixture.putRequest(tag, key, value);
+            case 1 -> KvFixture.deleteRequest(tag, key);
+            case 2 -> KvFixture.casRequest(tag, key, 0, value);
+            case 3 -> KvFixture.casRequest(tag, key, 1 + random.nextInt(60), value);
+            default -> KvFixture.appendRequest(tag, key, "+");
         };
         sent.add(write);
         return write;
@@ -243,15 +246,17 @@ class MigrationModelTest {
      * Asserts that at most one group serves the migrating shard. This is the part of HAZARDS G15 that is visible to the
      * state machines.
      */
-    private void assertAtMostOneServes() {
-        assertThat(groups.stream().filter(group -> group.leader.machine().serves(MOVED_SHARD)))
+    private void assertAtMostOneGroupServesShard() {
+        assertThat(groups.stream().filter(group -> group.leader.machine().servesShard(MOVED_SHARD)))
                 .as(label)
                 .hasSizeLessThanOrEqualTo(1);
-        assertThat(groups.get(0).leader.machine().serves(FIXED_SHARD)).as(label).isTrue();
+        assertThat(groups.get(0).leader.machine().servesShard(FIXED_SHARD))
+                .as(label)
+                .isTrue();
     }
 
     private void assertMatchesReference(TwoReplicaGroup owner) {
-        assertThat(shardRows(owner.leader, "kv")).as(label).isEqualTo(shardRows(reference, "kv"));
+        assertThat(migratingShardRows(owner.leader, "kv")).as(label).isEqualTo(migratingShardRows(reference, "kv"));
         Request.Scan all = new Request.Scan(MOVED_SHARD, new byte[0], new byte[0], Limits.MAX_PAGE_ROWS);
         Response.Page page = (Response.Page) owner.leader.machine().scan(all);
         Response.Page expected = (Response.Page) reference.machine().scan(all);
@@ -267,14 +272,14 @@ class MigrationModelTest {
                 .isEqualTo(page.rows().size());
         // Retry the most recent writes. None may take effect again, unless the shard has evicted its idempotency key.
         for (Request.Write write : sent.subList(Math.max(0, sent.size() - 40), sent.size())) {
-            if (KvFixture.shardOf(KvFixture.string(write.key())) == MOVED_SHARD) {
+            if (KvFixture.shardOf(KvFixture.decodeUtf8(write.key())) == MOVED_SHARD) {
                 Response retried = owner.propose(KvFixture.encodeWrite(write));
                 assertThat(normalizeResponse(retried))
                         .as(label)
                         .isEqualTo(normalizeResponse(reference.applyOne(write)));
             }
         }
-        assertThat(shardRows(owner.leader, "kv")).as(label).isEqualTo(shardRows(reference, "kv"));
+        assertThat(migratingShardRows(owner.leader, "kv")).as(label).isEqualTo(migratingShardRows(reference, "kv"));
     }
 
     private static void assertWrongGroup(Response reply) {
@@ -285,10 +290,10 @@ class MigrationModelTest {
     }
 
     /** Returns the migrating shard's rows in one table, in hexadecimal. */
-    private static Map<String, String> shardRows(KvFixture replica, String table) {
+    private static Map<String, String> migratingShardRows(KvFixture replica, String table) {
         Map<String, String> rows = new TreeMap<>();
-        replica.tables().table(table).scan(new Shard(MOVED_SHARD).keyPrefix(), (key, row) -> {
-            boolean inShard = new Shard(MOVED_SHARD).ownsKey(key);
+        replica.tables().table(table).scan(new ShardMetadata(MOVED_SHARD).keyPrefix(), (key, row) -> {
+            boolean inShard = new ShardMetadata(MOVED_SHARD).containsRowKey(key);
             if (inShard) {
                 rows.put(HexFormat.of().formatHex(key), HexFormat.of().formatHex(row));
             }

@@ -1,11 +1,11 @@
 package kvctl.node.kv;
 
-import static kvctl.node.kv.KvFixture.append;
+import static kvctl.node.kv.KvFixture.appendRequest;
 import static kvctl.node.kv.KvFixture.bytes;
-import static kvctl.node.kv.KvFixture.cas;
-import static kvctl.node.kv.KvFixture.delete;
+import static kvctl.node.kv.KvFixture.casRequest;
+import static kvctl.node.kv.KvFixture.deleteRequest;
 import static kvctl.node.kv.KvFixture.encodeWrite;
-import static kvctl.node.kv.KvFixture.put;
+import static kvctl.node.kv.KvFixture.putRequest;
 import static kvctl.node.kv.KvFixture.requestId;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -13,7 +13,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeSet;
 import kvctl.node.kv.command.DeduplicatedCommand;
-import kvctl.node.kv.command.ShardUpgradeCommand;
+import kvctl.node.kv.command.ShardFormatUpgradeCommand;
 import kvctl.node.kv.command.TxnCommand;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
@@ -36,13 +36,13 @@ class RequestIdReuseTest {
     private static List<byte[]> differentWrites(Request.Tag id, long timestampMs) {
         Txn.Write put = Txn.Write.put(KEY, bytes("1"));
         return List.of(
-                encodeWrite(put(id, "{a}k", "1")),
-                encodeWrite(put(id, "{a}k", "2")),
-                encodeWrite(put(id, "{a}j", "1")),
-                encodeWrite(append(id, "{a}k", "1")),
-                encodeWrite(delete(id, "{a}k")),
-                encodeWrite(cas(id, "{a}k", 0, "1")),
-                encodeWrite(cas(id, "{a}k", 7, "1")),
+                encodeWrite(putRequest(id, "{a}k", "1")),
+                encodeWrite(putRequest(id, "{a}k", "2")),
+                encodeWrite(putRequest(id, "{a}j", "1")),
+                encodeWrite(appendRequest(id, "{a}k", "1")),
+                encodeWrite(deleteRequest(id, "{a}k")),
+                encodeWrite(casRequest(id, "{a}k", 0, "1")),
+                encodeWrite(casRequest(id, "{a}k", 7, "1")),
                 encodeTxn(id, timestampMs, Txn.of(put)),
                 encodeTxn(id, timestampMs, Txn.of(Txn.Write.put(KEY, bytes("1"), 60_000))),
                 encodeTxn(id, timestampMs, Txn.when(Txn.Condition.absent(KEY)).then(put)),
@@ -63,7 +63,7 @@ class RequestIdReuseTest {
         for (int first = 0; first < differentWrites(ID, 1).size(); first++) {
             for (Request.Tag id : List.of(requestId(1, first + 1), Request.Tag.named(first, 0, 1000))) {
                 Response original = fixture.applyOne(
-                        ShardUpgradeCommand.wrap(differentWrites(id, 1).get(first)));
+                        ShardFormatUpgradeCommand.wrap(differentWrites(id, 1).get(first)));
                 long version = fixture.machine().shardVersion(SHARD);
                 List<byte[]> others = new ArrayList<>(differentWrites(id, 2));
                 byte[] retry = others.remove(first);
@@ -78,7 +78,8 @@ class RequestIdReuseTest {
     void fingerprintsSurviveRestartSnapshotAndMigration() {
         for (int seq = 9; seq > 0; seq--) {
             // Write out of order, and write more results than a session's initial capacity.
-            fixture.applyOne(ShardUpgradeCommand.wrap(encodeWrite(put(requestId(1, seq), "{a}k", "" + seq))));
+            fixture.applyOne(
+                    ShardFormatUpgradeCommand.wrap(encodeWrite(putRequest(requestId(1, seq), "{a}k", "" + seq))));
         }
         fixture.restart();
         KvFixture follower = new KvFixture();
@@ -87,16 +88,16 @@ class RequestIdReuseTest {
         follower.applyOne(KvStateMachine.encodeCopyCommand(SHARD, 2, 2));
         follower.applyOne(KvStateMachine.encodeFreezeCommand(SHARD, 2));
         target.applyOne(KvStateMachine.encodeInstallCommand(
-                follower.machine().readChunk(SHARD, 2, new byte[0], 1 << 20), KvFixture.GROUP));
+                follower.machine().readMigrationChunk(SHARD, 2, new byte[0], 1 << 20), KvFixture.GROUP));
 
         for (KvFixture replica : List.of(fixture, target)) {
             for (int seq = 1; seq <= 9; seq++) {
-                assertRejectedAsReuse(replica.applyOne(put(requestId(1, seq), "{a}k", "x")));
-                Response retried = replica.applyOne(put(requestId(1, seq), "{a}k", "" + seq));
+                assertRejectedAsReuse(replica.applyOne(putRequest(requestId(1, seq), "{a}k", "x")));
+                Response retried = replica.applyOne(putRequest(requestId(1, seq), "{a}k", "" + seq));
                 assertThat(((Response.Written) retried).version()).isEqualTo(10 - seq);
             }
-            replica.applyOne(put(requestId(2, 1), "{a}k", "y"));
-            assertRejectedAsReuse(replica.applyOne(put(requestId(2, 1), "{a}k", "z")));
+            replica.applyOne(putRequest(requestId(2, 1), "{a}k", "y"));
+            assertRejectedAsReuse(replica.applyOne(putRequest(requestId(2, 1), "{a}k", "z")));
         }
     }
 
@@ -108,25 +109,26 @@ class RequestIdReuseTest {
             originals.add(
                     fixture.applyOne(differentWrites(requestId(1, i + 1), 1).get(i)));
         }
-        fixture.applyOne(ShardUpgradeCommand.wrap(encodeWrite(put(requestId(1, count + 1), "{a}k", "new"))));
+        fixture.applyOne(
+                ShardFormatUpgradeCommand.wrap(encodeWrite(putRequest(requestId(1, count + 1), "{a}k", "new"))));
         fixture.restart();
         for (int i = 0; i < count; i++) {
             assertThat(fixture.applyOne(differentWrites(requestId(1, i + 1), 2).get(i)))
                     .isEqualTo(originals.get(i));
         }
         assertRejectedAsReuse(fixture.applyOne(encodeTxn(ID, 3, Txn.of(Txn.Write.incr(KEY, 5)))));
-        assertRejectedAsReuse(fixture.applyOne(put(ID, "{a}k", "of another size")));
-        assertRejectedAsReuse(fixture.applyOne(put(requestId(1, count), "{a}k", "1")));
+        assertRejectedAsReuse(fixture.applyOne(putRequest(ID, "{a}k", "of another size")));
+        assertRejectedAsReuse(fixture.applyOne(putRequest(requestId(1, count), "{a}k", "1")));
     }
 
     @Test
-    void usedRequestIdIsNotAcknowledgedBeforeReplication() {
-        assertThat(fixture.machine().isWriteCertainToSucceed(put(ID, "{a}k", "1"), SHARD))
+    void writeWithUsedRequestIdIsNotAcknowledgedBeforeReplication() {
+        assertThat(fixture.machine().isWriteCertainToSucceed(putRequest(ID, "{a}k", "1"), SHARD))
                 .isTrue();
-        fixture.applyOne(put(ID, "{a}k", "1"));
-        assertThat(fixture.machine().isWriteCertainToSucceed(put(ID, "{a}k", "2"), SHARD))
+        fixture.applyOne(putRequest(ID, "{a}k", "1"));
+        assertThat(fixture.machine().isWriteCertainToSucceed(putRequest(ID, "{a}k", "2"), SHARD))
                 .isFalse();
-        assertThat(fixture.machine().isWriteCertainToSucceed(put(requestId(1, 2), "{a}k", "2"), SHARD))
+        assertThat(fixture.machine().isWriteCertainToSucceed(putRequest(requestId(1, 2), "{a}k", "2"), SHARD))
                 .isTrue();
     }
 

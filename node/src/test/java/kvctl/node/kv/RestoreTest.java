@@ -2,8 +2,8 @@ package kvctl.node.kv;
 
 import static kvctl.node.kv.KvFixture.SHARDS;
 import static kvctl.node.kv.KvFixture.bytes;
-import static kvctl.node.kv.KvFixture.delete;
-import static kvctl.node.kv.KvFixture.put;
+import static kvctl.node.kv.KvFixture.deleteRequest;
+import static kvctl.node.kv.KvFixture.putRequest;
 import static kvctl.node.kv.KvFixture.requestId;
 import static kvctl.node.kv.KvFixture.shardOf;
 import static kvctl.node.kv.KvFixture.unchangedResponse;
@@ -49,8 +49,8 @@ class RestoreTest {
         assertThat(versionOf("{a}1")).isEqualTo(51);
         assertThat(versionOf("{a}2")).isEqualTo(52);
         assertThat(replica.machine().keyCount(SHARD)).isEqualTo(2);
-        assertThat(replica.machine().sizeBytes(SHARD)).isEqualTo(9);
-        assertThat(replica.applyOne(put(requestId(2, 1), "{a}3", "new"))).isEqualTo(writtenResponse(53, 3, 3));
+        assertThat(replica.machine().shardSizeBytes(SHARD)).isEqualTo(9);
+        assertThat(replica.applyOne(putRequest(requestId(2, 1), "{a}3", "new"))).isEqualTo(writtenResponse(53, 3, 3));
         replica.restart();
         assertThat(versionOf("{a}1")).isEqualTo(51);
     }
@@ -58,19 +58,19 @@ class RestoreTest {
     @Test
     void T6_restoreInvalidatesOldWatchesAndNewWatchesSeeRestoredKeys() {
         Request.Watch watch = new Request.Watch(SHARD, KeyEvent.Scope.PREFIX, new byte[0], 0, 0);
-        replica.apply(put(requestId(2, 1), "{a}1", "mine"));
+        replica.apply(putRequest(requestId(2, 1), "{a}1", "mine"));
         replica.applyOne(encodeRestore(requestId(1, 1), 50));
         replica.applyOne(encodeRestore(requestId(1, 2), 50, row("{a}1", "old", 7), row("{a}2", "old", 8)));
-        assertThat(((Response.Refused) replica.machine().readEvents(watch, 1)).code())
+        assertThat(((Response.Refused) replica.machine().readWatchEvents(watch, 1)).code())
                 .isEqualTo(Response.Code.CONFLICT);
-        assertThat(((Response.Events) replica.machine().readEvents(watch, 50)).events())
-                .extracting(event -> event.version() + " " + KvFixture.string(event.key()))
+        assertThat(((Response.Events) replica.machine().readWatchEvents(watch, 50)).events())
+                .extracting(event -> event.version() + " " + KvFixture.decodeUtf8(event.key()))
                 .containsExactly("51 {a}2");
     }
 
     @Test
     void restoreDoesNotOverwriteExistingKeys() {
-        replica.apply(put(requestId(2, 1), "{a}1", "mine"));
+        replica.apply(putRequest(requestId(2, 1), "{a}1", "mine"));
         assertThat(replica.applyOne(encodeRestore(requestId(1, 1), 50))).isEqualTo(unchangedResponse(1, 50, 2));
         assertThat(replica.applyOne(encodeRestore(requestId(1, 2), 50, row("{a}1", "old", 7), row("{a}2", "old", 8))))
                 .isEqualTo(writtenResponse(51, 1, 3));
@@ -82,7 +82,7 @@ class RestoreTest {
     void E1_retriedRestoreDoesNotRecreateDeletedKey() {
         byte[] rows = encodeRestore(requestId(1, 1), 50, row("{a}1", "x", 7));
         Response first = replica.applyOne(rows);
-        replica.apply(delete(requestId(2, 1), "{a}1"));
+        replica.apply(deleteRequest(requestId(2, 1), "{a}1"));
         assertThat(replica.applyOne(rows)).isEqualTo(first);
         assertThat(replica.getString("{a}1")).isNull();
     }
@@ -90,14 +90,14 @@ class RestoreTest {
     @Test
     void G6_keysRestoredDuringMigrationReachTargetGroup() {
         KvFixture target = new KvFixture(2, KvStateMachine.MAX_SESSIONS_PER_SHARD, new TreeSet<>());
-        replica.apply(put(requestId(2, 1), "{a}1", "before"));
+        replica.apply(putRequest(requestId(2, 1), "{a}1", "before"));
         replica.applyOne(KvStateMachine.encodeCopyCommand(SHARD, 2, 2));
-        ShardChunk chunk = replica.machine().readChunk(SHARD, 2, new byte[0], 1 << 20);
+        ShardChunk chunk = replica.machine().readMigrationChunk(SHARD, 2, new byte[0], 1 << 20);
         target.applyOne(KvStateMachine.encodeInstallCommand(chunk, KvFixture.GROUP));
         replica.applyOne(encodeRestore(requestId(1, 1), 50, row("{a}2", "restored", 7)));
         replica.applyOne(KvStateMachine.encodeFreezeCommand(SHARD, 2));
         target.applyOne(KvStateMachine.encodeInstallCommand(
-                replica.machine().readChunk(SHARD, 2, chunk.endCursor(), 1 << 20), KvFixture.GROUP));
+                replica.machine().readMigrationChunk(SHARD, 2, chunk.endCursor(), 1 << 20), KvFixture.GROUP));
         assertThat(target.getString("{a}1")).isEqualTo("before");
         assertThat(target.getString("{a}2")).isEqualTo("restored");
         assertThat(target.machine().shardVersion(SHARD)).isEqualTo(51);
@@ -125,22 +125,23 @@ class RestoreTest {
     @Test
     void shardViewIsUnaffectedByLaterWrites() {
         for (int i = 0; i < 10; i++) {
-            replica.apply(put(requestId(1, i + 1), "{a}" + i, "before"));
+            replica.apply(putRequest(requestId(1, i + 1), "{a}" + i, "before"));
         }
-        try (ShardView view = replica.machine().openShardView(SHARD)) {
+        try (ShardSnapshot view = replica.machine().openShardView(SHARD)) {
             for (int i = 0; i < 10; i++) {
                 replica.apply(
-                        put(requestId(2, 2 * i + 1), "{a}" + i, "after"),
-                        put(requestId(2, 2 * i + 2), "{a}new" + i, "after"));
-                replica.runMaintenance();
+                        putRequest(requestId(2, 2 * i + 1), "{a}" + i, "after"),
+                        putRequest(requestId(2, 2 * i + 2), "{a}new" + i, "after"));
+                replica.runStorageMaintenance();
             }
-            replica.apply(delete(requestId(3, 1), "{a}3"));
+            replica.apply(deleteRequest(requestId(3, 1), "{a}3"));
             Response.Page page = view.readPage(new byte[0]);
             assertThat(page.shardVersion()).isEqualTo(10);
             assertThat(page.more()).isFalse();
             assertThat(page.rows())
                     .hasSize(10)
-                    .allSatisfy(row -> assertThat(KvFixture.string(row.value())).isEqualTo("before"));
+                    .allSatisfy(
+                            row -> assertThat(KvFixture.decodeUtf8(row.value())).isEqualTo("before"));
             assertThat(view.readPage(bytes("{a}5")).rows()).hasSize(5);
         }
         replica.applyOne(KvStateMachine.encodeCopyCommand(SHARD, 2, 2));

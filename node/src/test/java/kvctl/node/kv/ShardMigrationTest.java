@@ -1,10 +1,10 @@
 package kvctl.node.kv;
 
-import static kvctl.node.kv.KvFixture.append;
+import static kvctl.node.kv.KvFixture.appendRequest;
 import static kvctl.node.kv.KvFixture.bytes;
-import static kvctl.node.kv.KvFixture.cas;
-import static kvctl.node.kv.KvFixture.delete;
-import static kvctl.node.kv.KvFixture.put;
+import static kvctl.node.kv.KvFixture.casRequest;
+import static kvctl.node.kv.KvFixture.deleteRequest;
+import static kvctl.node.kv.KvFixture.putRequest;
 import static kvctl.node.kv.KvFixture.requestId;
 import static kvctl.node.kv.KvFixture.shardOf;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -37,24 +37,24 @@ class ShardMigrationTest {
     @Test
     void onlyWritesCertainToSucceedAreAcknowledgedBeforeReplication() {
         KvFixture fixture = new KvFixture(2);
-        Request.Write put = put(requestId(1, 2), "{a}", "1");
+        Request.Write put = putRequest(requestId(1, 2), "{a}", "1");
         assertThat(fixture.machine().isWriteCertainToSucceed(put, SHARD)).isTrue();
-        assertThat(fixture.machine().isWriteCertainToSucceed(delete(requestId(1, 2), "{a}"), SHARD))
+        assertThat(fixture.machine().isWriteCertainToSucceed(deleteRequest(requestId(1, 2), "{a}"), SHARD))
                 .isTrue();
         assertThat(fixture.machine()
                         .isWriteCertainToSucceed(new Request.Delete(requestId(1, 2), bytes("{a}"), 5), SHARD))
                 .isFalse();
-        assertThat(fixture.machine().isWriteCertainToSucceed(cas(requestId(1, 2), "{a}", 0, "1"), SHARD))
+        assertThat(fixture.machine().isWriteCertainToSucceed(casRequest(requestId(1, 2), "{a}", 0, "1"), SHARD))
                 .isFalse();
-        fixture.apply(put(requestId(1, 1), "{a}", "x".repeat(3 << 20)));
-        assertThat(fixture.machine().isWriteCertainToSucceed(append(requestId(1, 2), "{a}", "y"), SHARD))
+        fixture.apply(putRequest(requestId(1, 1), "{a}", "x".repeat(3 << 20)));
+        assertThat(fixture.machine().isWriteCertainToSucceed(appendRequest(requestId(1, 2), "{a}", "y"), SHARD))
                 .as("concurrent appends could make the value too large")
                 .isFalse();
-        fixture.apply(put(requestId(2, 1), "{a}", "1"), put(requestId(3, 1), "{a}", "1"));
+        fixture.apply(putRequest(requestId(2, 1), "{a}", "1"), putRequest(requestId(3, 1), "{a}", "1"));
         assertThat(fixture.machine().isWriteCertainToSucceed(put, SHARD))
                 .as("its session has been evicted")
                 .isFalse();
-        Request.Write other = put(requestId(4, 1), "{a}", "1");
+        Request.Write other = putRequest(requestId(4, 1), "{a}", "1");
         assertThat(fixture.machine().isWriteCertainToSucceed(other, SHARD)).isTrue();
         fixture.applyOne(KvStateMachine.encodeCopyCommand(SHARD, 2, 2));
         assertThat(fixture.machine().isWriteCertainToSucceed(other, SHARD))
@@ -73,8 +73,8 @@ class ShardMigrationTest {
                 assertThat(state.status()).isEqualTo(ShardState.Status.SERVING);
                 assertThat(state.configNumber()).isEqualTo(1);
             });
-            assertThat(fixture.machine().serves(1)).isTrue();
-            assertThat(fixture.machine().serves(2)).isFalse();
+            assertThat(fixture.machine().servesShard(1)).isTrue();
+            assertThat(fixture.machine().servesShard(2)).isFalse();
             assertThat(fixture.machine().shardState(2).status()).isEqualTo(ShardState.Status.GONE);
             assertThat(fixture.machine().shardState(2).configNumber()).isZero();
             if (round == 0) {
@@ -86,18 +86,18 @@ class ShardMigrationTest {
         KvFixture replica = new KvFixture(3, 10, new TreeSet<>());
         replica.installSnapshotFrom(fixture, 100);
         assertThat(replica.machine().stateHash()).isEqualTo(fixture.machine().stateHash());
-        assertThat(replica.machine().serves(4)).isTrue();
+        assertThat(replica.machine().servesShard(4)).isTrue();
     }
 
     @Test
     void shardPassesThroughAllMigrationStates() {
-        source.apply(put(requestId(1, 1), "{a}1", "12345"), put(requestId(1, 2), "{b}", "stays"));
+        source.apply(putRequest(requestId(1, 1), "{a}1", "12345"), putRequest(requestId(1, 2), "{b}", "stays"));
         assertThat(source.applyOne(KvStateMachine.encodeCopyCommand(SHARD, 2, 2)))
                 .isEqualTo(OK);
         assertThat(source.applyOne(KvStateMachine.encodeCopyCommand(SHARD, 2, 2)))
                 .isEqualTo(OK);
-        assertState(source, ShardState.Status.COPYING, 2, 2);
-        assertThat(source.applyOne(append(requestId(1, 3), "{a}1", "6"))).isInstanceOf(Response.Written.class);
+        assertShardState(source, ShardState.Status.COPYING, 2, 2);
+        assertThat(source.applyOne(appendRequest(requestId(1, 3), "{a}1", "6"))).isInstanceOf(Response.Written.class);
         assertThat(source.getString("{a}1")).isEqualTo("123456");
         assertThat(source.machine().shardState(SHARD).totalBytes()).isEqualTo(10);
 
@@ -107,7 +107,7 @@ class ShardMigrationTest {
         assertThat(chunk.copiedBytes()).isEqualTo(10);
         assertThat(target.applyOne(KvStateMachine.encodeInstallCommand(chunk, KvFixture.GROUP)))
                 .isEqualTo(OK);
-        assertState(target, ShardState.Status.RECEIVING, 2, KvFixture.GROUP);
+        assertShardState(target, ShardState.Status.RECEIVING, 2, KvFixture.GROUP);
         assertThat(target.machine().shardState(SHARD).copiedBytes()).isEqualTo(10);
         assertThat(target.machine().shardState(SHARD).keys()).isZero();
 
@@ -115,12 +115,12 @@ class ShardMigrationTest {
                 .isEqualTo(OK);
         assertThat(source.applyOne(KvStateMachine.encodeFreezeCommand(SHARD, 2)))
                 .isEqualTo(OK);
-        assertState(source, ShardState.Status.FROZEN, 2, 2);
+        assertShardState(source, ShardState.Status.FROZEN, 2, 2);
         ShardChunk last = readChunk(targetCursor());
         assertThat(last.isLast()).isTrue();
         assertThat(target.applyOne(KvStateMachine.encodeInstallCommand(last, KvFixture.GROUP)))
                 .isEqualTo(OK);
-        assertState(target, ShardState.Status.SERVING, 2, 0);
+        assertShardState(target, ShardState.Status.SERVING, 2, 0);
         assertThat(target.machine().shardState(SHARD).cursor()).isEmpty();
         assertThat(target.machine().shardState(SHARD).keys()).isEqualTo(1);
         assertThat(target.machine().shardState(SHARD).bytes()).isEqualTo(10);
@@ -128,7 +128,7 @@ class ShardMigrationTest {
 
         assertThat(source.applyOne(KvStateMachine.encodeDropCommand(SHARD, 2))).isEqualTo(OK);
         assertThat(source.applyOne(KvStateMachine.encodeDropCommand(SHARD, 2))).isEqualTo(OK);
-        assertState(source, ShardState.Status.GONE, 2, 0);
+        assertShardState(source, ShardState.Status.GONE, 2, 0);
         assertThat(source.machine().shardState(SHARD).keys()).isZero();
         assertThat(source.getString("{b}")).isEqualTo("stays");
         assertThat(source.machine().shardStates())
@@ -140,21 +140,22 @@ class ShardMigrationTest {
     void shardWithoutPreviousOwnerStartsEmpty() {
         byte[] install = KvStateMachine.encodeInstallCommand(KvStateMachine.createEmptyShardChunk(SHARD, 5), 0);
         assertThat(target.applyOne(install)).isEqualTo(OK);
-        assertState(target, ShardState.Status.SERVING, 5, 0);
-        assertThat(target.applyOne(put(requestId(1, 1), "{a}", "x"))).isEqualTo(new Response.Written(1, 1, 2, 2));
+        assertShardState(target, ShardState.Status.SERVING, 5, 0);
+        assertThat(target.applyOne(putRequest(requestId(1, 1), "{a}", "x")))
+                .isEqualTo(new Response.Written(1, 1, 2, 2));
         assertThat(target.applyOne(install)).isEqualTo(OK);
         assertThat(target.getString("{a}")).isEqualTo("x");
     }
 
     @Test
-    void writeCounterIsLocalToEachReplica() {
+    void writeCountStatisticIsNotReplicated() {
         source.apply(
-                put(requestId(1, 1), "{a}1", "x"),
-                put(requestId(1, 1), "{a}1", "x"),
-                put(requestId(1, 2), "{a}2", "x"));
+                putRequest(requestId(1, 1), "{a}1", "x"),
+                putRequest(requestId(1, 1), "{a}1", "x"),
+                putRequest(requestId(1, 2), "{a}2", "x"));
         assertThat(source.machine().shardState(SHARD).writes()).isEqualTo(2);
         KvFixture replica = new KvFixture();
-        replica.apply(put(requestId(1, 1), "{a}1", "x"));
+        replica.apply(putRequest(requestId(1, 1), "{a}1", "x"));
         replica.installSnapshotFrom(source, 100);
         assertThat(replica.machine().shardState(SHARD).writes()).isEqualTo(1);
         source.restart();
@@ -163,29 +164,29 @@ class ShardMigrationTest {
 
     @Test
     void G4_E2_writeAfterFreezeIsNeitherAppliedNorCached() {
-        source.apply(append(requestId(1, 1), "{a}", "x"));
+        source.apply(appendRequest(requestId(1, 1), "{a}", "x"));
         source.applyOne(KvStateMachine.encodeCopyCommand(SHARD, 2, 2));
         // Apply the shard's freeze command and the write in one batch, as happens when a write is proposed before the
         // freeze has been applied.
         List<Object> replies = source.apply(source.entriesForCommands(List.of(
                 KvStateMachine.encodeFreezeCommand(SHARD, 2),
-                KvFixture.encodeWrite(append(requestId(1, 2), "{a}", "y")))));
+                KvFixture.encodeWrite(appendRequest(requestId(1, 2), "{a}", "y")))));
         assertWrongGroup(replies.get(1));
-        assertWrongGroup(source.applyOne(append(requestId(1, 1), "{a}", "x")));
-        assertWrongGroup(target.applyOne(append(requestId(1, 2), "{a}", "y")));
+        assertWrongGroup(source.applyOne(appendRequest(requestId(1, 1), "{a}", "x")));
+        assertWrongGroup(target.applyOne(appendRequest(requestId(1, 2), "{a}", "y")));
         finishMigration();
-        assertWrongGroup(source.applyOne(append(requestId(1, 2), "{a}", "y")));
+        assertWrongGroup(source.applyOne(appendRequest(requestId(1, 2), "{a}", "y")));
         // A rejection by the source group means that the write was not applied, so the target group may apply it.
-        assertThat(target.applyOne(append(requestId(1, 2), "{a}", "y"))).isInstanceOf(Response.Written.class);
+        assertThat(target.applyOne(appendRequest(requestId(1, 2), "{a}", "y"))).isInstanceOf(Response.Written.class);
         assertThat(target.getString("{a}")).isEqualTo("xy");
     }
 
     @Test
     void G4_writeToShardBeingReceivedHasNoEffect() {
-        source.apply(append(requestId(1, 1), "{a}", "x"));
+        source.apply(appendRequest(requestId(1, 1), "{a}", "x"));
         source.applyOne(KvStateMachine.encodeCopyCommand(SHARD, 2, 2));
         target.applyOne(KvStateMachine.encodeInstallCommand(readChunk(START), KvFixture.GROUP));
-        assertWrongGroup(target.applyOne(append(requestId(1, 2), "{a}", "y")));
+        assertWrongGroup(target.applyOne(appendRequest(requestId(1, 2), "{a}", "y")));
         assertWrongGroup(target.get("{a}"));
         source.applyOne(KvStateMachine.encodeFreezeCommand(SHARD, 2));
         finishMigration();
@@ -195,7 +196,7 @@ class ShardMigrationTest {
 
     @Test
     void G5_C5_frozenShardRejectsReads() {
-        source.apply(put(requestId(1, 1), "{a}", "x"), put(requestId(1, 2), "{b}", "y"));
+        source.apply(putRequest(requestId(1, 1), "{a}", "x"), putRequest(requestId(1, 2), "{b}", "y"));
         source.applyOne(KvStateMachine.encodeCopyCommand(SHARD, 2, 2));
         Request.Scan scan = new Request.Scan(SHARD, bytes(""), bytes(""), 10);
         assertThat(source.get("{a}")).isInstanceOf(Response.Value.class);
@@ -215,11 +216,11 @@ class ShardMigrationTest {
 
     @Test
     void E7_targetGroupDeduplicatesRetriesAfterMigration() {
-        Request.Write lost = append(requestId(1, 1), "{a}", "x");
-        Request.Write failed = cas(requestId(2, 1), "{a}", 77, "no");
-        source.apply(lost, failed, delete(requestId(2, 2), "{a}missing"));
+        Request.Write lost = appendRequest(requestId(1, 1), "{a}", "x");
+        Request.Write failed = casRequest(requestId(2, 1), "{a}", 77, "no");
+        source.apply(lost, failed, deleteRequest(requestId(2, 2), "{a}missing"));
         source.applyOne(KvStateMachine.encodeCopyCommand(SHARD, 2, 2));
-        Request.Write late = append(requestId(1, 2), "{a}", "y");
+        Request.Write late = appendRequest(requestId(1, 2), "{a}", "y");
         source.applyOne(late);
         source.applyOne(KvStateMachine.encodeFreezeCommand(SHARD, 2));
         finishMigration();
@@ -228,7 +229,7 @@ class ShardMigrationTest {
         assertThat(((Response.Written) target.applyOne(late)).version()).isEqualTo(2);
         assertThat(((Response.Unchanged) target.applyOne(failed)).version()).isEqualTo(1);
         assertThat(target.getString("{a}")).isEqualTo("xy");
-        assertThat(((Response.Written) target.applyOne(put(requestId(1, 3), "{a}", "z"))).version())
+        assertThat(((Response.Written) target.applyOne(putRequest(requestId(1, 3), "{a}", "z"))).version())
                 .isEqualTo(3);
     }
 
@@ -236,38 +237,38 @@ class ShardMigrationTest {
     void E7_E4_sessionEvictedDuringMigrationStaysExpiredAtTarget() {
         KvFixture from = new KvFixture(2);
         KvFixture to = new KvFixture(2, 2, new TreeSet<>());
-        from.apply(append(requestId(10, 1), "{a}", "1"), append(requestId(20, 1), "{a}", "2"));
+        from.apply(appendRequest(requestId(10, 1), "{a}", "1"), appendRequest(requestId(20, 1), "{a}", "2"));
         from.applyOne(KvStateMachine.encodeCopyCommand(SHARD, 2, 2));
         // The first chunk includes session 10, which the next write then evicts at the source.
         to.applyOne(KvStateMachine.encodeInstallCommand(
-                from.machine().readChunk(SHARD, 2, START, CHUNK_BYTES), KvFixture.GROUP));
-        from.apply(append(requestId(30, 1), "{a}", "3"));
+                from.machine().readMigrationChunk(SHARD, 2, START, CHUNK_BYTES), KvFixture.GROUP));
+        from.apply(appendRequest(requestId(30, 1), "{a}", "3"));
         from.applyOne(KvStateMachine.encodeFreezeCommand(SHARD, 2));
         byte[] cursor = to.machine().shardState(SHARD).cursor();
         to.applyOne(KvStateMachine.encodeInstallCommand(
-                from.machine().readChunk(SHARD, 2, cursor, CHUNK_BYTES), KvFixture.GROUP));
-        assertThat(to.applyOne(append(requestId(10, 1), "{a}", "1")))
+                from.machine().readMigrationChunk(SHARD, 2, cursor, CHUNK_BYTES), KvFixture.GROUP));
+        assertThat(to.applyOne(appendRequest(requestId(10, 1), "{a}", "1")))
                 .isInstanceOfSatisfying(
                         Response.Refused.class,
                         refused -> assertThat(refused.code()).isEqualTo(Response.Code.SESSION_EXPIRED));
-        assertThat(((Response.Written) to.applyOne(append(requestId(20, 1), "{a}", "2"))).version())
+        assertThat(((Response.Written) to.applyOne(appendRequest(requestId(20, 1), "{a}", "2"))).version())
                 .isEqualTo(2);
         assertThat(to.getString("{a}")).isEqualTo("123");
     }
 
     @Test
     void E8_migrationDoesNotAffectSessionsOfOtherShards() {
-        source.apply(append(requestId(1, 1), "{a}", "x"), append(requestId(1, 2), "{b}", "y"));
+        source.apply(appendRequest(requestId(1, 1), "{a}", "x"), appendRequest(requestId(1, 2), "{b}", "y"));
         source.applyOne(KvStateMachine.encodeCopyCommand(SHARD, 2, 2));
         source.applyOne(KvStateMachine.encodeFreezeCommand(SHARD, 2));
         KvFixture other = new KvFixture(2, 100, new TreeSet<>(List.of(shardOf("{b}"))));
-        other.apply(append(requestId(1, 9, 9), "{b}", "z"));
+        other.apply(appendRequest(requestId(1, 9, 9), "{b}", "z"));
         other.applyOne(KvStateMachine.encodeInstallCommand(readChunk(START), KvFixture.GROUP));
-        assertThat(((Response.Written) other.applyOne(append(requestId(1, 1), "{a}", "x"))).version())
+        assertThat(((Response.Written) other.applyOne(appendRequest(requestId(1, 1), "{a}", "x"))).version())
                 .isEqualTo(1);
         assertThat(other.getString("{b}")).isEqualTo("z");
         source.applyOne(KvStateMachine.encodeDropCommand(SHARD, 2));
-        assertThat(((Response.Written) source.applyOne(append(requestId(1, 2), "{b}", "y"))).version())
+        assertThat(((Response.Written) source.applyOne(appendRequest(requestId(1, 2), "{b}", "y"))).version())
                 .isEqualTo(1);
         assertThat(source.getString("{b}")).isEqualTo("y");
     }
@@ -275,12 +276,12 @@ class ShardMigrationTest {
     @Test
     void G6_writesDuringCopyReachTargetThroughChangeLog() {
         for (int i = 0; i < 50; i++) {
-            source.apply(put(requestId(1, 1 + i), "{a}" + i, "v" + i));
+            source.apply(putRequest(requestId(1, 1 + i), "{a}" + i, "v" + i));
         }
         source.applyOne(KvStateMachine.encodeCopyCommand(SHARD, 2, 2));
         int seq = 100;
         boolean frozen = false;
-        while (!target.machine().serves(SHARD)) {
+        while (!target.machine().servesShard(SHARD)) {
             ShardChunk chunk = readChunk(targetCursor(), 150);
             target.applyOne(KvStateMachine.encodeInstallCommand(chunk, KvFixture.GROUP));
             if (chunk.changesLeft() == 0 && !frozen) {
@@ -288,7 +289,8 @@ class ShardMigrationTest {
                 source.applyOne(KvStateMachine.encodeFreezeCommand(SHARD, 2));
             } else if (!frozen && seq < 130) {
                 int i = seq++ % 50;
-                source.apply(delete(requestId(2, seq), "{a}" + i), put(requestId(3, seq), "{a}new" + i, "w"));
+                source.apply(
+                        deleteRequest(requestId(2, seq), "{a}" + i), putRequest(requestId(3, seq), "{a}new" + i, "w"));
             }
         }
         assertThat(seq).isEqualTo(130);
@@ -305,10 +307,10 @@ class ShardMigrationTest {
      */
     @Test
     void A1_changeLogHasOneRowPerModifiedKeyOrSession() {
-        source.apply(put(requestId(1, 1), "{a}1", "x"));
+        source.apply(putRequest(requestId(1, 1), "{a}1", "x"));
         source.applyOne(KvStateMachine.encodeCopyCommand(SHARD, 2, 2));
         for (int seq = 2; seq < 500; seq++) {
-            source.applyOne(put(requestId(1 + seq % 3, seq), "{a}" + seq % 5, "v" + seq));
+            source.applyOne(putRequest(requestId(1 + seq % 3, seq), "{a}" + seq % 5, "v" + seq));
         }
         for (String table : List.of("changes", "touched")) {
             List<byte[]> rows = new ArrayList<>();
@@ -328,14 +330,14 @@ class ShardMigrationTest {
     @Test
     void G6_migrationChangeNumbersStayCompatibleWithOlderReleases() {
         KvFixture fixture = new KvFixture(1);
-        fixture.apply(put(requestId(1, 1), "{a}", "x"));
+        fixture.apply(putRequest(requestId(1, 1), "{a}", "x"));
         fixture.applyOne(KvStateMachine.encodeCopyCommand(SHARD, 2, 2));
         for (int session = 2; session <= 5; session++) {
-            fixture.apply(put(requestId(session, 1), "{a}", "x"));
+            fixture.apply(putRequest(requestId(session, 1), "{a}", "x"));
         }
         long[] last = {0};
         fixture.tables().table("changes").scan(new byte[0], (key, row) -> {
-            last[0] = ByteBuffer.wrap(key).getLong(Shard.PREFIX_BYTES);
+            last[0] = ByteBuffer.wrap(key).getLong(ShardMetadata.PREFIX_BYTES);
             return true;
         });
         assertThat(last[0]).isEqualTo(4 * 3);
@@ -346,13 +348,14 @@ class ShardMigrationTest {
         KvFixture lagging = new KvFixture();
         List<Entry> copy = source.entriesForCommands(List.of(KvStateMachine.encodeCopyCommand(SHARD, 2, 2)));
         source.apply(copy);
-        assertThat(lagging.machine().readChunk(SHARD, 2, START, CHUNK_BYTES)).isNull();
+        assertThat(lagging.machine().readMigrationChunk(SHARD, 2, START, CHUNK_BYTES))
+                .isNull();
         lagging.apply(copy);
-        source.apply(put(requestId(1, 1), "{a}", "x"));
+        source.apply(putRequest(requestId(1, 1), "{a}", "x"));
         target.applyOne(KvStateMachine.encodeInstallCommand(readChunk(START), KvFixture.GROUP));
-        source.apply(put(requestId(1, 2), "{a}", "y"));
+        source.apply(putRequest(requestId(1, 2), "{a}", "y"));
         target.applyOne(KvStateMachine.encodeInstallCommand(readChunk(targetCursor()), KvFixture.GROUP));
-        ShardChunk old = lagging.machine().readChunk(SHARD, 2, targetCursor(), CHUNK_BYTES);
+        ShardChunk old = lagging.machine().readMigrationChunk(SHARD, 2, targetCursor(), CHUNK_BYTES);
         assertThat(old.isLast()).isFalse();
         assertThat(old.endCursor()).isEqualTo(old.startCursor());
         target.applyOne(KvStateMachine.encodeInstallCommand(old, KvFixture.GROUP));
@@ -364,7 +367,7 @@ class ShardMigrationTest {
     @Test
     void G8_chunksAreInstalledOnceAndInOrder() {
         for (int i = 0; i < 20; i++) {
-            source.apply(put(requestId(1, 1 + i), "{a}" + i, "v" + i));
+            source.apply(putRequest(requestId(1, 1 + i), "{a}" + i, "v" + i));
         }
         source.applyOne(KvStateMachine.encodeCopyCommand(SHARD, 2, 2));
         source.applyOne(KvStateMachine.encodeFreezeCommand(SHARD, 2));
@@ -384,13 +387,13 @@ class ShardMigrationTest {
                     assertThat(targetStateHash()).isEqualTo(hash);
                 }
             }
-            assertThat(target.machine().serves(SHARD)).isFalse();
+            assertThat(target.machine().servesShard(SHARD)).isFalse();
             target.restart();
             assertThat(target.applyOne(KvStateMachine.encodeInstallCommand(chunks.get(i), KvFixture.GROUP)))
                     .isEqualTo(OK);
         }
         assertThat(target.machine().keyCount(SHARD)).isEqualTo(20);
-        target.apply(put(requestId(1, 21), "{a}0", "newer"));
+        target.apply(putRequest(requestId(1, 21), "{a}0", "newer"));
         chunks.forEach(chunk -> target.applyOne(KvStateMachine.encodeInstallCommand(chunk, KvFixture.GROUP)));
         assertThat(target.getString("{a}0")).isEqualTo("newer");
     }
@@ -407,30 +410,30 @@ class ShardMigrationTest {
         assertConflict(target.applyOne(KvStateMachine.encodeCopyCommand(SHARD, 4, 5)));
         assertConflict(target.applyOne(KvStateMachine.encodeFreezeCommand(SHARD, 3)));
         assertConflict(target.applyOne(KvStateMachine.encodeDropCommand(SHARD, 4)));
-        assertState(target, ShardState.Status.COPYING, 4, 1);
+        assertShardState(target, ShardState.Status.COPYING, 4, 1);
         target.applyOne(KvStateMachine.encodeFreezeCommand(SHARD, 4));
         assertConflict(target.applyOne(KvStateMachine.encodeDropCommand(SHARD, 3)));
         assertThat(target.applyOne(KvStateMachine.encodeDropCommand(SHARD, 4))).isEqualTo(OK);
         assertConflict(target.applyOne(
                 KvStateMachine.encodeInstallCommand(KvStateMachine.createEmptyShardChunk(SHARD, 4), 0)));
-        assertState(target, ShardState.Status.GONE, 4, 0);
+        assertShardState(target, ShardState.Status.GONE, 4, 0);
         assertThat(target.applyOne(KvStateMachine.encodeDropCommand(SHARD, 4))).isEqualTo(OK);
     }
 
     @Test
     void G9_staleDropDoesNotDeleteShardThatMigratedBack() {
-        source.apply(append(requestId(1, 1), "{a}", "x"));
+        source.apply(appendRequest(requestId(1, 1), "{a}", "x"));
         source.applyOne(KvStateMachine.encodeCopyCommand(SHARD, 2, 2));
         source.applyOne(KvStateMachine.encodeFreezeCommand(SHARD, 2));
         finishMigration();
-        target.apply(append(requestId(1, 2), "{a}", "y"));
+        target.apply(appendRequest(requestId(1, 2), "{a}", "y"));
         target.applyOne(KvStateMachine.encodeCopyCommand(SHARD, 3, KvFixture.GROUP));
         target.applyOne(KvStateMachine.encodeFreezeCommand(SHARD, 3));
-        byte[] installBack =
-                KvStateMachine.encodeInstallCommand(target.machine().readChunk(SHARD, 3, START, CHUNK_BYTES), 2);
+        byte[] installBack = KvStateMachine.encodeInstallCommand(
+                target.machine().readMigrationChunk(SHARD, 3, START, CHUNK_BYTES), 2);
         // The shard cannot migrate back until its old copy has been dropped.
         assertConflict(source.applyOne(installBack));
-        assertState(source, ShardState.Status.FROZEN, 2, 2);
+        assertShardState(source, ShardState.Status.FROZEN, 2, 2);
         source.applyOne(KvStateMachine.encodeDropCommand(SHARD, 2));
         assertThat(source.applyOne(installBack)).isEqualTo(OK);
         assertConflict(source.applyOne(KvStateMachine.encodeDropCommand(SHARD, 2)));
@@ -438,7 +441,7 @@ class ShardMigrationTest {
         assertConflict(source.applyOne(KvStateMachine.encodeCopyCommand(SHARD, 2, 2)));
         assertThat(source.getString("{a}")).isEqualTo("xy");
         // Sessions that were cached when this group previously owned the shard must not be used.
-        assertThat(((Response.Written) source.applyOne(append(requestId(1, 2), "{a}", "y"))).version())
+        assertThat(((Response.Written) source.applyOne(appendRequest(requestId(1, 2), "{a}", "y"))).version())
                 .isEqualTo(2);
         assertThat(source.getString("{a}")).isEqualTo("xy");
     }
@@ -450,13 +453,13 @@ class ShardMigrationTest {
             KvFixture to = new KvFixture(2, 100, new TreeSet<>());
             List<Request.Write> writes = new ArrayList<>();
             for (int i = 0; i < 40; i++) {
-                writes.add(append(requestId(1, 1 + i), "k" + i, "v" + i));
+                writes.add(appendRequest(requestId(1, 1 + i), "k" + i, "v" + i));
             }
             List<Object> replies = from.apply(from.entriesForWrites(writes));
             from.applyOne(KvStateMachine.encodeCopyCommand(shard, 2, 2));
             from.applyOne(KvStateMachine.encodeFreezeCommand(shard, 2));
             to.applyOne(KvStateMachine.encodeInstallCommand(
-                    from.machine().readChunk(shard, 2, START, CHUNK_BYTES), KvFixture.GROUP));
+                    from.machine().readMigrationChunk(shard, 2, START, CHUNK_BYTES), KvFixture.GROUP));
             from.applyOne(KvStateMachine.encodeDropCommand(shard, 2));
             assertThat(from.machine().keyCount() + to.machine().keyCount()).isEqualTo(40);
             for (int i = 0; i < 40; i++) {
@@ -477,10 +480,10 @@ class ShardMigrationTest {
     void G9_R15_largeShardIsDroppedIncrementallyRegardlessOfBatching() {
         List<byte[]> commands = new ArrayList<>();
         for (int i = 0; i < 2500; i++) {
-            commands.add(KvFixture.encodeWrite(put(requestId(1 + i % 300, 1 + i / 300), "{a}" + i, "v")));
+            commands.add(KvFixture.encodeWrite(putRequest(requestId(1 + i % 300, 1 + i / 300), "{a}" + i, "v")));
         }
         commands.add(KvStateMachine.encodeCopyCommand(SHARD, 2, 2));
-        commands.add(KvFixture.encodeWrite(put(requestId(1, 100), "{a}", "v")));
+        commands.add(KvFixture.encodeWrite(putRequest(requestId(1, 100), "{a}", "v")));
         commands.add(KvStateMachine.encodeFreezeCommand(SHARD, 2));
         commands.add(KvStateMachine.encodeDropCommand(SHARD, 2));
         List<Entry> entries = source.entriesForCommands(commands);
@@ -493,12 +496,14 @@ class ShardMigrationTest {
         entries.forEach(entry -> other.apply(List.of(entry)));
         assertThat(other.machine().stateHash()).isEqualTo(source.machine().stateHash());
 
-        assertState(source, ShardState.Status.FROZEN, 2, 2);
-        assertThat(source.machine().readChunk(SHARD, 2, START, CHUNK_BYTES)).isNull();
+        assertShardState(source, ShardState.Status.FROZEN, 2, 2);
+        assertThat(source.machine().readMigrationChunk(SHARD, 2, START, CHUNK_BYTES))
+                .isNull();
         source.restart();
-        assertThat(source.machine().readChunk(SHARD, 2, START, CHUNK_BYTES)).isNull();
+        assertThat(source.machine().readMigrationChunk(SHARD, 2, START, CHUNK_BYTES))
+                .isNull();
         assertThat(source.applyOne(KvStateMachine.encodeDropCommand(SHARD, 2))).isEqualTo(OK);
-        assertState(source, ShardState.Status.GONE, 2, 0);
+        assertShardState(source, ShardState.Status.GONE, 2, 0);
         for (String table : List.of("kv", "sessions", "changes", "touched")) {
             List<byte[]> remaining = new ArrayList<>();
             source.tables().table(table).scan(new byte[0], (key, row) -> remaining.add(key));
@@ -509,13 +514,14 @@ class ShardMigrationTest {
     @Test
     void G14_chunkSizeIsBoundedAndOversizedRowGetsOwnChunk() {
         source.apply(
-                put(requestId(1, 1), "{a}1", "s"),
+                putRequest(requestId(1, 1), "{a}1", "s"),
                 new Request.Put(requestId(1, 2), bytes("{a}2"), new byte[3 << 20]),
-                put(requestId(1, 3), "{a}3", "s"));
+                putRequest(requestId(1, 3), "{a}3", "s"));
         source.applyOne(KvStateMachine.encodeCopyCommand(SHARD, 2, 2));
         for (int seq = 1; seq <= 100; seq++) {
             source.apply(
-                    put(requestId(2, seq), "{a}4", "v".repeat(500)), put(requestId(3, seq), "{a}" + 1000 + seq, "v"));
+                    putRequest(requestId(2, seq), "{a}4", "v".repeat(500)),
+                    putRequest(requestId(3, seq), "{a}" + 1000 + seq, "v"));
         }
         source.applyOne(KvStateMachine.encodeFreezeCommand(SHARD, 2));
         List<Integer> sizes = new ArrayList<>();
@@ -535,7 +541,7 @@ class ShardMigrationTest {
 
     @Test
     void A6_D5_corruptChunkIsRejectedInMessageAndFatalInLog() throws Exception {
-        source.apply(put(requestId(1, 1), "{a}1", "v"), put(requestId(1, 2), "{a}2", "v"));
+        source.apply(putRequest(requestId(1, 1), "{a}1", "v"), putRequest(requestId(1, 2), "{a}2", "v"));
         source.applyOne(KvStateMachine.encodeCopyCommand(SHARD, 2, 2));
         ShardChunk chunk = readChunk(START);
         BytesWriter out = new BytesWriter();
@@ -562,14 +568,15 @@ class ShardMigrationTest {
         source.applyOne(KvStateMachine.encodeCopyCommand(SHARD, 2, 2));
         assertThat(readChunk(new byte[] {9, 1, 1})).isNull();
         assertThat(readChunk(new byte[] {0})).isNull();
-        assertThat(source.machine().readChunk(SHARD, 3, START, CHUNK_BYTES)).isNull();
-        assertThat(source.machine().readChunk(shardOf("{b}"), 1, START, CHUNK_BYTES))
+        assertThat(source.machine().readMigrationChunk(SHARD, 3, START, CHUNK_BYTES))
+                .isNull();
+        assertThat(source.machine().readMigrationChunk(shardOf("{b}"), 1, START, CHUNK_BYTES))
                 .isNull();
     }
 
     /** Installs the remaining chunks of the frozen shard in the target group. */
     private void finishMigration() {
-        while (!target.machine().serves(SHARD)) {
+        while (!target.machine().servesShard(SHARD)) {
             assertThat(target.applyOne(KvStateMachine.encodeInstallCommand(readChunk(targetCursor()), KvFixture.GROUP)))
                     .isEqualTo(OK);
         }
@@ -584,7 +591,7 @@ class ShardMigrationTest {
     }
 
     private ShardChunk readChunk(byte[] cursor, int maxBytes) {
-        return source.machine().readChunk(SHARD, 2, cursor, maxBytes);
+        return source.machine().readMigrationChunk(SHARD, 2, cursor, maxBytes);
     }
 
     /**
@@ -602,7 +609,8 @@ class ShardMigrationTest {
         return hash[0];
     }
 
-    private static void assertState(KvFixture fixture, ShardState.Status status, long configNumber, int peerGroupId) {
+    private static void assertShardState(
+            KvFixture fixture, ShardState.Status status, long configNumber, int peerGroupId) {
         for (int round = 0; round < 2; round++) {
             ShardState state = fixture.machine().shardState(SHARD);
             assertThat(state.status()).isEqualTo(status);

@@ -11,7 +11,7 @@ import java.util.List;
 import java.util.stream.IntStream;
 import kvctl.node.kv.command.ClockTickCommand;
 import kvctl.node.kv.command.RestoreCommand;
-import kvctl.node.kv.command.ShardUpgradeCommand;
+import kvctl.node.kv.command.ShardFormatUpgradeCommand;
 import kvctl.node.kv.command.TxnCommand;
 import kvctl.protocol.KeyEvent;
 import kvctl.protocol.Limits;
@@ -45,7 +45,7 @@ class TxnLimitsTest {
     }
 
     @Test
-    void T3_keysExpireAtOnceButRowsAreDeletedIncrementally() {
+    void T3_keysExpireTogetherButRowsAreDeletedIncrementally() {
         for (int i = 0; i < 11; i++) {
             applyTxn(createPuts(i + "-", 1000, KEY, 100));
         }
@@ -56,7 +56,7 @@ class TxnLimitsTest {
         assertThat(replica.getString("{a}9-999")).isNull();
         Request.Scan scan = new Request.Scan(SHARD, EMPTY, EMPTY, 10);
         assertThat(((Response.Counted) replica.machine().scan(scan)).next()).isNotEmpty();
-        assertThat(replica.machine().shardClocks().shardsDueForTick()).containsExactly(SHARD);
+        assertThat(replica.machine().shardClocks().shardsDueForClockTick()).containsExactly(SHARD);
     }
 
     /**
@@ -68,15 +68,15 @@ class TxnLimitsTest {
             applyTxn(createPuts(i + "-", 1000, KEY, 100));
         }
         replica.advanceClock(200);
-        long baselineNs = measureTickNs(500);
-        assertThat(measureTickNs(7000)).isLessThan(3 * baselineNs);
+        long baselineNs = measureClockTickCpuNs(500);
+        assertThat(measureClockTickCpuNs(7000)).isLessThan(3 * baselineNs);
         assertThat(replica.machine().keyCount(SHARD)).isZero();
     }
 
     /**
      * Applies the given number of tick commands in one batch and returns the average CPU time per tick, in nanoseconds.
      */
-    private long measureTickNs(int ticks) {
+    private long measureClockTickCpuNs(int ticks) {
         List<Entry> entries = replica.entriesForCommands(
                 Collections.nCopies(ticks, replica.machine().shardClocks().encodeClockTick(SHARD, 4)));
         long startNs = ManagementFactory.getThreadMXBean().getCurrentThreadCpuTime();
@@ -149,13 +149,13 @@ class TxnLimitsTest {
     @Test
     void T5_watchFromFutureVersionIsRejected() {
         applyTxn(Txn.Write.put(KEY, KEY));
-        assertThat(((Response.Refused) replica.machine().readEvents(WATCH_ALL, 5000)).message())
+        assertThat(((Response.Refused) replica.machine().readWatchEvents(WATCH_ALL, 5000)).message())
                 .contains("is only at version 1");
     }
 
     @Test
     void noOpTtlUpdateReturnsVersionOfItsKey() {
-        Txn.Write other = Txn.Write.put(KvFixture.bytes(KvFixture.string(KEY) + "other"), KEY);
+        Txn.Write other = Txn.Write.put(KvFixture.bytes(KvFixture.decodeUtf8(KEY) + "other"), KEY);
         List<Txn.Write> writes = List.of(
                 Txn.Write.put(KEY, KEY, 500),
                 other,
@@ -167,7 +167,7 @@ class TxnLimitsTest {
         for (Txn.Write write : writes) {
             byte[] command =
                     new TxnCommand(SHARD, KvFixture.requestId(9, versions.size() + 1), 1, Txn.of(write)).encode();
-            versions.add(((Response.Committed) replica.applyOne(ShardUpgradeCommand.wrap(command))).version());
+            versions.add(((Response.Committed) replica.applyOne(ShardFormatUpgradeCommand.wrap(command))).version());
         }
         assertThat(versions).containsExactly(1L, 2L, 1L, 3L, 4L, 3L);
     }
@@ -178,30 +178,30 @@ class TxnLimitsTest {
                 new Request.Restore(KvFixture.requestId(2, 1), SHARD, 9, List.of(new Response.Row(KEY, KEY, 9, 500)));
         replica.applyOne(RestoreCommand.encode(restore, KvFixture.SHARDS, 7000));
         replica.advanceClock(100);
-        try (ShardView view = replica.machine().openShardView(SHARD)) {
+        try (ShardSnapshot view = replica.machine().openShardView(SHARD)) {
             assertThat(view.readPage(EMPTY).rows().get(0).ttlMs()).isEqualTo(400);
         }
     }
 
     @Test
-    void T5_eventPagesKeepTransactionsWholeAndGapsAreRejected() {
-        replica.machine().readEvents(WATCH_ALL, 0);
+    void T5_watchPagesNeverSplitTransactionsOrSkipEvents() {
+        replica.machine().readWatchEvents(WATCH_ALL, 0);
         byte[] large = new byte[100_000];
         for (int i = 0; i < 5; i++) {
             applyTxn(createPuts("k", 6, large, 0));
         }
         List<Integer> pages = new ArrayList<>();
         for (long after = 0; after < 5; ) {
-            Response.Events page = (Response.Events) replica.machine().readEvents(WATCH_ALL, after);
+            Response.Events page = (Response.Events) replica.machine().readWatchEvents(WATCH_ALL, after);
             pages.add(page.events().size());
             after = page.shardVersion();
         }
         assertThat(pages).containsExactly(12, 12, 6);
 
         applyTxn(createPuts("k", 15, large, 0));
-        assertThat(((Response.Refused) replica.machine().readEvents(WATCH_ALL, 0)).code())
+        assertThat(((Response.Refused) replica.machine().readWatchEvents(WATCH_ALL, 0)).code())
                 .isEqualTo(Response.Code.CONFLICT);
-        assertThat(((Response.Events) replica.machine().readEvents(WATCH_ALL, 1)).events())
+        assertThat(((Response.Events) replica.machine().readWatchEvents(WATCH_ALL, 1)).events())
                 .hasSize(12);
     }
 }

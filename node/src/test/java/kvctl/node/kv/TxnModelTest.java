@@ -1,7 +1,7 @@
 package kvctl.node.kv;
 
 import static kvctl.node.kv.KvFixture.bytes;
-import static kvctl.node.kv.KvFixture.string;
+import static kvctl.node.kv.KvFixture.decodeUtf8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.ArrayList;
@@ -65,7 +65,7 @@ class TxnModelTest {
 
     private void migrate(TwoReplicaGroup from, TwoReplicaGroup to, long configNumber) {
         from.propose(KvStateMachine.encodeCopyCommand(SHARD, configNumber, to.id));
-        for (int round = 0; !to.leader.machine().serves(SHARD); round++) {
+        for (int round = 0; !to.leader.machine().servesShard(SHARD); round++) {
             if (round < 10) {
                 runRandomSteps(from, 3);
             } else {
@@ -77,7 +77,7 @@ class TxnModelTest {
             byte[] cursor = state.configNumber() == configNumber ? state.cursor() : new byte[0];
             ShardChunk chunk = from.randomReplica(random)
                     .machine()
-                    .readChunk(SHARD, configNumber, cursor, 1 + random.nextInt(120));
+                    .readMigrationChunk(SHARD, configNumber, cursor, 1 + random.nextInt(120));
             if (chunk != null) {
                 to.propose(KvStateMachine.encodeInstallCommand(chunk, from.id));
             }
@@ -98,8 +98,9 @@ class TxnModelTest {
             Map<String, ModelValue> found = new TreeMap<>();
             page.rows()
                     .forEach(row -> found.put(
-                            string(row.key()),
-                            new ModelValue(string(row.value()), row.ttlMs() == 0 ? NO_EXPIRY : timeMs + row.ttlMs())));
+                            decodeUtf8(row.key()),
+                            new ModelValue(
+                                    decodeUtf8(row.value()), row.ttlMs() == 0 ? NO_EXPIRY : timeMs + row.ttlMs())));
             assertThat(found).isEqualTo(model);
         }
     }
@@ -119,7 +120,9 @@ class TxnModelTest {
         String key = randomKey();
         Request.Tag tag = nextRequestId();
         Request.Write write = List.of(
-                        KvFixture.put(tag, key, "7"), KvFixture.append(tag, key, "x"), KvFixture.delete(tag, key))
+                        KvFixture.putRequest(tag, key, "7"),
+                        KvFixture.appendRequest(tag, key, "x"),
+                        KvFixture.deleteRequest(tag, key))
                 .get(random.nextInt(3));
         group.propose(KvFixture.encodeWrite(write));
         applyToModel(new Txn.Write(Txn.Action.valueOf(write.op().name()), write.key(), write.value(), 0), model);
@@ -190,7 +193,7 @@ class TxnModelTest {
      * @return false if the write fails
      */
     private boolean applyToModel(Txn.Write write, Map<String, ModelValue> keys) {
-        String key = string(write.key());
+        String key = decodeUtf8(write.key());
         ModelValue old = keys.get(key);
         long oldExpiryMs = old == null ? NO_EXPIRY : old.expiryMs;
         long expiryMs = write.number() == 0 ? NO_EXPIRY : timeMs + write.number();
@@ -198,9 +201,10 @@ class TxnModelTest {
             case PUT ->
                 keys.put(
                         key,
-                        new ModelValue(string(write.value()), write.number() == Txn.KEEP_TTL ? oldExpiryMs : expiryMs));
+                        new ModelValue(
+                                decodeUtf8(write.value()), write.number() == Txn.KEEP_TTL ? oldExpiryMs : expiryMs));
             case APPEND ->
-                keys.put(key, new ModelValue((old == null ? "" : old.value) + string(write.value()), oldExpiryMs));
+                keys.put(key, new ModelValue((old == null ? "" : old.value) + decodeUtf8(write.value()), oldExpiryMs));
             case DELETE -> keys.remove(key);
             case EXPIRE -> keys.computeIfPresent(key, (same, stored) -> new ModelValue(stored.value, expiryMs));
             default -> {

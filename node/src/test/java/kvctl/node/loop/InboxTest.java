@@ -19,15 +19,15 @@ class InboxTest {
     private final List<InboundMessage> messages = new ArrayList<>();
     private final List<PendingRequest> requests = new ArrayList<>();
 
-    private static InboundMessage voteReply(long term) {
+    private static InboundMessage createVoteReply(long term) {
         return new InboundMessage(2, 1, new Message.RequestVoteReply(term, true), null, 5);
     }
 
-    private static InboundMessage appendEntries(long term, int bytes) {
+    private static InboundMessage createAppendEntries(long term, int bytes) {
         return new InboundMessage(2, 1, new Message.AppendEntries(term, 2, 0, 0, List.of(), 0, 0, 0), null, bytes);
     }
 
-    private static PendingRequest request(int bytes) {
+    private static PendingRequest createRequest(int bytes) {
         return new PendingRequest(null, 1, new Request.GetMap(), Long.MAX_VALUE, bytes);
     }
 
@@ -40,19 +40,19 @@ class InboxTest {
 
     @Test
     void A3_controlMessagesAreDrainedBeforeLogEntries() {
-        inbox.offer(List.of(appendEntries(1, 10), appendEntries(2, 10), voteReply(3)));
+        inbox.offer(List.of(createAppendEntries(1, 10), createAppendEntries(2, 10), createVoteReply(3)));
         assertThat(drainAndListTerms(10, 1000)).containsExactly(3L, 1L, 2L);
     }
 
     @Test
     void heartbeatNeverOvertakesEarlierEntries() {
-        inbox.offer(List.of(appendEntries(1, 90), appendEntries(2, 5)));
+        inbox.offer(List.of(createAppendEntries(1, 90), createAppendEntries(2, 5)));
         assertThat(drainAndListTerms(10, 1000)).containsExactly(1L, 2L);
     }
 
     @Test
     void drainStopsOnceByteLimitIsReached() {
-        inbox.offer(List.of(appendEntries(1, 30), appendEntries(2, 30), appendEntries(3, 30)));
+        inbox.offer(List.of(createAppendEntries(1, 30), createAppendEntries(2, 30), createAppendEntries(3, 30)));
         assertThat(drainAndListTerms(10, 40)).containsExactly(1L, 2L);
         assertThat(drainAndListTerms(10, 40)).containsExactly(3L);
     }
@@ -60,34 +60,34 @@ class InboxTest {
     @Test
     void A10_discardingMessagesOfPartitionedNodeFreesCapacity() {
         InboundMessage other = new InboundMessage(3, 1, new Message.RequestVoteReply(9, true), null, 5);
-        inbox.offer(List.of(appendEntries(1, 90), appendEntries(2, 20), voteReply(3), other));
+        inbox.offer(List.of(createAppendEntries(1, 90), createAppendEntries(2, 20), createVoteReply(3), other));
         inbox.discardMessagesFrom(nodeId -> nodeId == 2);
-        inbox.offer(List.of(appendEntries(4, 90), appendEntries(5, 20)));
+        inbox.offer(List.of(createAppendEntries(4, 90), createAppendEntries(5, 20)));
         assertThat(drainAndListTerms(10, 1000)).containsExactly(9L, 4L, 5L);
     }
 
     @Test
     void A1_everyQueueIsBounded() {
-        IntStream.range(0, 10).forEach(i -> inbox.offer(List.of(voteReply(i), appendEntries(i, 60))));
+        IntStream.range(0, 10).forEach(i -> inbox.offer(List.of(createVoteReply(i), createAppendEntries(i, 60))));
         assertThat(drainAndListTerms(10, Long.MAX_VALUE)).containsExactly(0L, 1L, 2L, 0L, 1L);
-        assertThat(inbox.offer(request(10))).isTrue();
-        assertThat(inbox.offer(request(10))).isTrue();
-        assertThat(inbox.offer(request(10))).isFalse();
+        assertThat(inbox.offer(createRequest(10))).isTrue();
+        assertThat(inbox.offer(createRequest(10))).isTrue();
+        assertThat(inbox.offer(createRequest(10))).isFalse();
         drainAndListTerms(10, Long.MAX_VALUE);
         assertThat(requests).hasSize(2);
-        assertThat(inbox.offer(request(5000)))
+        assertThat(inbox.offer(createRequest(5000)))
                 .as("one oversized request still fits")
                 .isTrue();
-        assertThat(inbox.offer(request(1))).isFalse();
+        assertThat(inbox.offer(createRequest(1))).isFalse();
     }
 
     @Test
     void drainingRequestsFreesCapacity() {
-        assertThat(inbox.offer(request(900))).isTrue();
-        assertThat(inbox.offer(request(900))).isTrue();
+        assertThat(inbox.offer(createRequest(900))).isTrue();
+        assertThat(inbox.offer(createRequest(900))).isTrue();
         drainAndListTerms(1, Long.MAX_VALUE);
         assertThat(requests).hasSize(1);
-        assertThat(inbox.offer(request(50))).isTrue();
+        assertThat(inbox.offer(createRequest(50))).isTrue();
     }
 
     @Test
@@ -107,13 +107,13 @@ class InboxTest {
         while (loop.getState() != Thread.State.TIMED_WAITING) {
             Thread.onSpinWait();
         }
-        inbox.offer(List.of(voteReply(1)));
-        inbox.offer(request(10));
+        inbox.offer(List.of(createVoteReply(1)));
+        inbox.offer(createRequest(10));
         assertThat(loop.getState()).isEqualTo(Thread.State.TIMED_WAITING);
         assertThat(wakeUpTasks).hasSize(1);
         wakeUpTasks.remove().run();
         loop.join();
-        inbox.offer(request(10));
+        inbox.offer(createRequest(10));
         assertThat(wakeUpTasks).as("the loop is not waiting").isEmpty();
     }
 
@@ -134,7 +134,7 @@ class InboxTest {
                 for (int n = 0; n < itemsPerThread; n++) {
                     InboundMessage inbound =
                             new InboundMessage(from, 1, new Message.RequestVoteReply(n, true), null, 5);
-                    largeInbox.offer(List.of(inbound, appendEntries(from * 1_000_000L + n, 10)));
+                    largeInbox.offer(List.of(inbound, createAppendEntries(from * 1_000_000L + n, 10)));
                     while (!largeInbox.offer(
                             new PendingRequest(null, from * 1_000_000L + n, new Request.GetMap(), 0, 10))) {
                         Thread.yield();
@@ -173,7 +173,7 @@ class InboxTest {
         assertThat(nextVote).containsOnly(itemsPerThread);
         assertThat(nextEntry).containsOnly(itemsPerThread);
         assertThat(nextRequest).containsOnly(itemsPerThread);
-        assertThat(largeInbox.offer(request(100_000)))
+        assertThat(largeInbox.offer(createRequest(100_000)))
                 .as("the full capacity is available again")
                 .isTrue();
     }
@@ -182,7 +182,7 @@ class InboxTest {
     void wakeUpBeforeWaitIsNotLost() {
         inbox.wake();
         inbox.await(60_000);
-        inbox.offer(List.of(voteReply(1)));
+        inbox.offer(List.of(createVoteReply(1)));
         inbox.await(60_000);
         assertThat(drainAndListTerms(10, 100)).containsExactly(1L);
     }

@@ -50,7 +50,7 @@ class NodeLoopTest {
                 Storage.openSimulated(new MemoryDisk(), new StorageIdentity("test", "n1", 1), 1, StorageConfig.DEFAULT);
         NodeCore.Dependencies dependencies = new NodeCore.Dependencies(
                 storage, new NoPeersTransport(), new SplittableRandom(1), this::throwSimulatedBug);
-        NodeCore core = new NodeCore(topology, 1, dependencies, RealClock.nowMs() - 1_000);
+        NodeCore core = new NodeCore(topology, 1, dependencies, MonotonicClock.nowMs() - 1_000);
         loop = new NodeLoop(
                 inbox,
                 core,
@@ -165,6 +165,6 @@ class NodeLoopTest {
         assertThat(loop.awaitTermination(10_000)).isTrue();
         assertThat(pending).allSatisfy(future -> assertThat(future).isDone());
         assertThat(fatal).isNotDone();
-        assertThatThrownBy(() -> storage.restore(1)).hasMessageContaining("closed");
+        assertThatThrownBy(() -> storage.loadRaftState(1)).hasMessageContaining("closed");
     }
 }

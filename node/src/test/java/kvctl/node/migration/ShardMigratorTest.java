@@ -8,7 +8,7 @@ import java.util.SplittableRandom;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.IntStream;
-import kvctl.node.control.DiskWatermarks;
+import kvctl.node.control.DiskSpaceTracker;
 import kvctl.node.controller.Controller;
 import kvctl.node.controller.ControllerFixture;
 import kvctl.node.kv.KvStateMachine;
@@ -43,10 +43,10 @@ class ShardMigratorTest {
     private long nowMs;
 
     private final class SingleLocalGroup implements ShardMigrator.LocalReplicas {
-        private final DiskWatermarks diskWatermarks = new DiskWatermarks(1, (to, message) -> {});
+        private final DiskSpaceTracker diskWatermarks = new DiskSpaceTracker(1, (to, message) -> {});
 
         @Override
-        public DiskWatermarks diskWatermarks() {
+        public DiskSpaceTracker diskWatermarks() {
             return diskWatermarks;
         }
 
@@ -56,7 +56,7 @@ class ShardMigratorTest {
         }
 
         @Override
-        public Controller controller() {
+        public Controller controllerStateMachine() {
             return null;
         }
     }
@@ -76,7 +76,7 @@ class ShardMigratorTest {
     void shardsAreNotScannedWhileNoMigrationIsPending() {
         KvStateMachine machine = new KvStateMachine(
                 GROUP,
-                storage.tables(GROUP),
+                storage.groupTables(GROUP),
                 new TreeSet<>(IntStream.range(0, SHARDS).boxed().toList()),
                 new WatchEventBuffer(0),
                 () -> 0);

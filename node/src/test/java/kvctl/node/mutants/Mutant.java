@@ -60,11 +60,11 @@ public record Mutant(
                         .filter(line -> !line.isEmpty())
                         .toList())
                 .filter(lines -> !lines.isEmpty())
-                .map(Mutant::parseBlock)
+                .map(Mutant::parseMutant)
                 .toList();
     }
 
-    private static Mutant parseBlock(List<String> lines) {
+    private static Mutant parseMutant(List<String> lines) {
         if (lines.size() < 4) {
             throw new IllegalArgumentException("not a mutant: " + lines);
         }

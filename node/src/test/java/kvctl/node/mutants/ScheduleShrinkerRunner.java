@@ -19,7 +19,7 @@ public final class ScheduleShrinkerRunner implements LongFunction<Map<String, Ob
 
     @Override
     public Map<String, Object> apply(long seed) {
-        ClusterSimulationRun.Options options = ClusterSimulationRun.Options.of(seed, ClusterSize.RANDOM);
+        ClusterSimulationRun.RunOptions options = ClusterSimulationRun.RunOptions.of(seed, ClusterSize.RANDOM);
         ScheduleShrinker shrunk = ScheduleShrinker.shrink(options, MAX_RUNS, () -> false);
         if (shrunk == null) {
             return null;
@@ -52,7 +52,7 @@ public final class ScheduleShrinkerRunner implements LongFunction<Map<String, Ob
      * Returns whether a run with these options violates the same rule as the shrunk schedule. Omitting faults may cause
      * a different violation, and a schedule is minimal only for one rule.
      */
-    private static boolean violatesSameRule(ClusterSimulationRun.Options options, ScheduleShrinker shrunk) {
+    private static boolean violatesSameRule(ClusterSimulationRun.RunOptions options, ScheduleShrinker shrunk) {
         return ClusterSimulationRun.runWithTrace(options, 0).violation() instanceof RuleViolationException violation
                 && shrunk.outcome().violation() instanceof RuleViolationException expected
                 && violation.rule() == expected.rule();

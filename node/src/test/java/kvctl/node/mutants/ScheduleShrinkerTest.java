@@ -57,8 +57,8 @@ class ScheduleShrinkerTest {
             List<Integer> numbers = remaining.stream()
                     .map(each -> Integer.valueOf(each.toString()))
                     .toList();
-            ClusterSimulationRun.Options sameFaults =
-                    ClusterSimulationRun.Options.of(seed, ClusterSize.RANDOM).withOnlyFaults(numbers);
+            ClusterSimulationRun.RunOptions sameFaults =
+                    ClusterSimulationRun.RunOptions.of(seed, ClusterSize.RANDOM).withOnlyFaults(numbers);
             assertThat(ClusterSimulationRun.run(sameFaults, new FaultCoverage()).violation())
                     .as("the same schedule without the bug")
                     .isNull();

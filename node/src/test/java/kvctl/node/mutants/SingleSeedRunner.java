@@ -24,14 +24,14 @@ public final class SingleSeedRunner {
 
     /** Simulates a whole cluster. If {@code nodes} is 0, the seed chooses the number of nodes. */
     public static Throwable cluster(long seed, int nodes) {
-        return ClusterSimulationRun.runWithTrace(ClusterSimulationRun.Options.of(seed, new ClusterSize(nodes, 0)), 0)
+        return ClusterSimulationRun.runWithTrace(ClusterSimulationRun.RunOptions.of(seed, new ClusterSize(nodes, 0)), 0)
                 .violation();
     }
 
     /** Simulates a whole cluster with transactions, TTLs and watches. */
     public static Throwable txn(long seed, int nodes) {
         return ClusterSimulationRun.runWithTrace(
-                        ClusterSimulationRun.Options.of(seed, new ClusterSize(nodes, 0))
+                        ClusterSimulationRun.RunOptions.of(seed, new ClusterSize(nodes, 0))
                                 .withTxnWorkload(true),
                         0)
                 .violation();

@@ -22,9 +22,9 @@ import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Change;
 import kvctl.protocol.Fault;
 import kvctl.protocol.Frame;
+import kvctl.protocol.FrameCodec;
 import kvctl.protocol.FrameDecoder;
 import kvctl.protocol.FrameEncoder;
-import kvctl.protocol.Frames;
 import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
 import kvctl.protocol.ProtocolException;
@@ -60,7 +60,7 @@ class InboundConnectionTest {
 
     private static void send(EmbeddedChannel channel, Frame frame) {
         BytesWriter out = new BytesWriter();
-        Frames.write(out, frame);
+        FrameCodec.write(out, frame);
         channel.writeInbound(Unpooled.wrappedBuffer(out.toBytes()));
     }
 
@@ -69,7 +69,7 @@ class InboundConnectionTest {
         for (ByteBuf next = channel.readOutbound(); next != null; next = channel.readOutbound()) {
             byte[] bytes = ByteBufUtil.getBytes(next);
             next.release();
-            frames.add(Frames.read(bytes, Frames.HEADER_BYTES, bytes.length - Frames.HEADER_BYTES));
+            frames.add(FrameCodec.read(bytes, FrameCodec.HEADER_BYTES, bytes.length - FrameCodec.HEADER_BYTES));
         }
         return frames;
     }
@@ -105,7 +105,7 @@ class InboundConnectionTest {
     void A10_reconfigurationAndFaultInjectionRequireAdminToken(@TempDir Path directory) throws Exception {
         Files.writeString(directory.resolve(AccessPolicy.ADMIN_TOKEN_FILE), "secret\n");
         self = new NodeIdentity(
-                "test", topology, topology.node(1), 1, new KnownPeers(), AccessPolicy.read(directory), null);
+                "test", topology, topology.node(1), 1, new KnownPeers(), AccessPolicy.readTokenFiles(directory), null);
         EmbeddedChannel channel = connectWithHello(new Inbox(10, 1000, 10, 1000), new FaultRegistry(1, 1, true));
         for (Request request : List.of(
                 new Request.InjectFault("f1", "", List.of(new Fault.FailingDisk(1)), 0, 1),

@@ -32,7 +32,7 @@ class OutboundQueueTest {
             CountDownLatch busy = new CountDownLatch(1);
             loop.execute(() -> {
                 busy.countDown();
-                waitFor(release);
+                awaitLatch(release);
             });
             assertThat(busy.await(10, TimeUnit.SECONDS)).isTrue();
             BytesWriter frames = new BytesWriter(WRITE_BYTES);
@@ -63,7 +63,7 @@ class OutboundQueueTest {
         assertThat(totalBytes).hasValue(0);
     }
 
-    private static void waitFor(CountDownLatch latch) {
+    private static void awaitLatch(CountDownLatch latch) {
         try {
             latch.await();
         } catch (InterruptedException e) {

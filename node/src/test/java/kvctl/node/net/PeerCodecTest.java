@@ -12,7 +12,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import kvctl.node.control.ControlMessage;
-import kvctl.node.control.DiskWatermarks;
+import kvctl.node.control.DiskSpaceTracker;
 import kvctl.node.controller.DesiredMembership;
 import kvctl.node.controller.ReplicaAssignment;
 import kvctl.node.kv.KvStateMachine;
@@ -33,7 +33,7 @@ class PeerCodecTest {
 
     private static List<Message> sampleRaftMessages() {
         List<Entry> entries = List.of(
-                Entry.noop(8, 3), Entry.command(9, 3, new byte[0]), Entry.command(10, 4, new byte[] {1, 2, -1}));
+                Entry.noop(8, 3), Entry.ofCommand(9, 3, new byte[0]), Entry.ofCommand(10, 4, new byte[] {1, 2, -1}));
         return List.of(
                 new Message.PreVote(0, 1, 0, 0),
                 new Message.PreVote(MAX_LONG, Integer.MAX_VALUE, MAX_LONG, MAX_LONG),
@@ -54,17 +54,19 @@ class PeerCodecTest {
 
     private static List<ControlMessage> sampleControlMessages() {
         return List.of(
-                new ControlMessage.MapWanted(MAX_LONG),
-                new ControlMessage.MapNews(Topology.defaults("demo", 5, 3, 7101).shardMap(), DesiredMembership.INITIAL),
-                new ControlMessage.MapNews(Topology.defaults("demo", 5, 3, 7101).shardMap(), sampleMembership()),
-                new ControlMessage.Placed(3, MAX_LONG, 5),
-                new ControlMessage.Lost(3, MAX_LONG, 5),
-                new ControlMessage.Pull(7, MAX_LONG, 1, Integer.MAX_VALUE, 2, new byte[] {1, 2}),
-                new ControlMessage.Piece(7, 3, 1, 2, true, null),
-                new ControlMessage.Piece(7, 3, 1, 2, false, KvStateMachine.createEmptyShardChunk(7, 3)),
-                new ControlMessage.Arrived(4095, 9, 3),
-                new ControlMessage.Probe(MAX_LONG),
-                new ControlMessage.RoomLeft(DiskWatermarks.Level.LITTLE));
+                new ControlMessage.ShardMapRequest(MAX_LONG),
+                new ControlMessage.ShardMapUpdate(
+                        Topology.defaults("demo", 5, 3, 7101).shardMap(), DesiredMembership.INITIAL),
+                new ControlMessage.ShardMapUpdate(
+                        Topology.defaults("demo", 5, 3, 7101).shardMap(), sampleMembership()),
+                new ControlMessage.MembershipChangeReport(3, MAX_LONG, 5),
+                new ControlMessage.DiskLossReport(3, MAX_LONG, 5),
+                new ControlMessage.ShardChunkRequest(7, MAX_LONG, 1, Integer.MAX_VALUE, 2, new byte[] {1, 2}),
+                new ControlMessage.ShardChunkResponse(7, 3, 1, 2, true, null),
+                new ControlMessage.ShardChunkResponse(7, 3, 1, 2, false, KvStateMachine.createEmptyShardChunk(7, 3)),
+                new ControlMessage.ShardMigrationReport(4095, 9, 3),
+                new ControlMessage.LinkProbe(MAX_LONG),
+                new ControlMessage.FreeSpaceReport(DiskSpaceTracker.Level.LITTLE));
     }
 
     private static DesiredMembership sampleMembership() {

@@ -30,9 +30,9 @@ import kvctl.node.topology.Topology;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Fault;
 import kvctl.protocol.Frame;
+import kvctl.protocol.FrameCodec;
 import kvctl.protocol.FrameDecoder;
 import kvctl.protocol.FrameEncoder;
-import kvctl.protocol.Frames;
 import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
 import kvctl.protocol.Limits;
@@ -77,7 +77,7 @@ class PeerConnectionsTest {
 
             @Override
             public void sendProbe(int to, long number) {
-                peers.sendProbe(to, number);
+                peers.sendLinkProbe(to, number);
             }
         });
         peers.start();
@@ -92,13 +92,14 @@ class PeerConnectionsTest {
 
     private static Frame readFrame(DataInputStream in) throws Exception {
         byte[] frameBytes = readFrameBytes(in);
-        return Frames.read(frameBytes, Frames.HEADER_BYTES, frameBytes.length - Frames.HEADER_BYTES);
+        return FrameCodec.read(frameBytes, FrameCodec.HEADER_BYTES, frameBytes.length - FrameCodec.HEADER_BYTES);
     }
 
     private static byte[] readFrameBytes(DataInputStream in) throws Exception {
-        byte[] header = new byte[Frames.HEADER_BYTES];
+        byte[] header = new byte[FrameCodec.HEADER_BYTES];
         in.readFully(header);
-        byte[] frameBytes = new byte[Frames.HEADER_BYTES + Frames.readBodyLength(header, 0, Limits.MAX_FRAME_BYTES)];
+        byte[] frameBytes =
+                new byte[FrameCodec.HEADER_BYTES + FrameCodec.readBodyLength(header, 0, Limits.MAX_FRAME_BYTES)];
         System.arraycopy(header, 0, frameBytes, 0, header.length);
         in.readFully(frameBytes, header.length, frameBytes.length - header.length);
         return frameBytes;
@@ -106,7 +107,7 @@ class PeerConnectionsTest {
 
     private static void writeFrame(Socket socket, Frame frame) throws IOException {
         BytesWriter out = new BytesWriter();
-        Frames.write(out, frame);
+        FrameCodec.write(out, frame);
         socket.getOutputStream().write(out.array(), 0, out.size());
     }
 
@@ -114,16 +115,16 @@ class PeerConnectionsTest {
         return new HelloReply.Accepted(Hello.VERSION, "test", nodeId, name, 5, null);
     }
 
-    private static Message voteReply(long term) {
+    private static Message createVoteReply(long term) {
         return new Message.RequestVoteReply(term, true);
     }
 
-    private static Message appendEntries(long term, int entryBytes) {
-        List<Entry> entries = List.of(Entry.command(1, term, new byte[entryBytes]));
+    private static Message createAppendEntries(long term, int entryBytes) {
+        List<Entry> entries = List.of(Entry.ofCommand(1, term, new byte[entryBytes]));
         return new Message.AppendEntries(term, 1, 0, 0, entries, 0, 1, 1);
     }
 
-    private Socket acceptAndReply(HelloReply reply) throws Exception {
+    private Socket acceptAndAnswerHello(HelloReply reply) throws Exception {
         Socket socket = serverSocket.accept();
         Hello hello = (Hello) readFrame(new DataInputStream(socket.getInputStream()));
         assertThat(hello).isEqualTo(Hello.ofPeer("test", 1, "n1", 77));
@@ -137,7 +138,7 @@ class PeerConnectionsTest {
      */
     private Socket awaitConnection() throws Exception {
         while (true) {
-            Socket socket = acceptAndReply(acceptedHelloReply(2, "n2"));
+            Socket socket = acceptAndAnswerHello(acceptedHelloReply(2, "n2"));
             await().until(() -> peers.isConnected(2) || socket.getInputStream().available() > 0);
             if (peers.isConnected(2)) {
                 return socket;
@@ -147,12 +148,12 @@ class PeerConnectionsTest {
     }
 
     @Test
-    void flushSendsOneFramePerLaneWithVotesFirst() throws Exception {
+    void flushSendsVotesInOneFrameThenLogEntriesInAnother() throws Exception {
         try (Socket socket = awaitConnection()) {
-            peers.send(1, 2, appendEntries(1, 10));
-            peers.send(2, 2, appendEntries(2, 10));
-            peers.send(1, 2, voteReply(3));
-            peers.send(2, 2, voteReply(4));
+            peers.send(1, 2, createAppendEntries(1, 10));
+            peers.send(2, 2, createAppendEntries(2, 10));
+            peers.send(1, 2, createVoteReply(3));
+            peers.send(2, 2, createVoteReply(4));
             peers.flush();
             DataInputStream in = new DataInputStream(socket.getInputStream());
             Frame.Peer votes = (Frame.Peer) readFrame(in);
@@ -174,7 +175,7 @@ class PeerConnectionsTest {
     void A6_anyBitFlipInFrameLengthClosesConnectionImmediately() throws Exception {
         byte[] frame;
         try (Socket socket = awaitConnection()) {
-            peers.send(1, 2, appendEntries(1, 100));
+            peers.send(1, 2, createAppendEntries(1, 100));
             peers.flush();
             frame = readFrameBytes(new DataInputStream(socket.getInputStream()));
         }
@@ -193,12 +194,12 @@ class PeerConnectionsTest {
 
     @Test
     void olderPeerReceivesFrameLengthsWithoutChecksum() throws Exception {
-        try (Socket socket = acceptAndReply(new HelloReply.Accepted(Hello.SEALS - 1, "test", 2, "n2", 5, null))) {
+        try (Socket socket = acceptAndAnswerHello(new HelloReply.Accepted(Hello.SEALS - 1, "test", 2, "n2", 5, null))) {
             await().until(() -> peers.isConnected(2));
-            peers.send(1, 2, appendEntries(1, 100));
+            peers.send(1, 2, createAppendEntries(1, 100));
             peers.flush();
             byte[] frame = readFrameBytes(new DataInputStream(socket.getInputStream()));
-            assertThat(ByteBuffer.wrap(frame).getInt()).isEqualTo(frame.length - Frames.HEADER_BYTES);
+            assertThat(ByteBuffer.wrap(frame).getInt()).isEqualTo(frame.length - FrameCodec.HEADER_BYTES);
         }
     }
 
@@ -211,8 +212,11 @@ class PeerConnectionsTest {
         assertThat(peers.findOutdatedNode(Hello.VERSION, false))
                 .as("never seen")
                 .isNull();
-        assertThat(peers.allNodesSupport(Hello.OLDEST_VERSION)).as("never seen").isFalse();
-        try (Socket socket = acceptAndReply(new HelloReply.Accepted(Hello.VERSION - 1, "test", 2, "n2", 5, null))) {
+        assertThat(peers.allNodesSupportProtocolVersion(Hello.OLDEST_VERSION))
+                .as("never seen")
+                .isFalse();
+        try (Socket socket =
+                acceptAndAnswerHello(new HelloReply.Accepted(Hello.VERSION - 1, "test", 2, "n2", 5, null))) {
             await().until(() -> peers.isConnected(2));
             assertThat(peers.findOutdatedNode(Hello.VERSION, true)).isEqualTo("n2");
             assertThat(socket.isConnected()).isTrue();
@@ -220,10 +224,10 @@ class PeerConnectionsTest {
         await().until(() -> !peers.isConnected(2));
         assertThat(peers.findOutdatedNode(Hello.VERSION, true)).isNull();
         assertThat(peers.findOutdatedNode(Hello.VERSION, false)).isEqualTo("n2");
-        assertThat(peers.allNodesSupport(Hello.VERSION)).isFalse();
+        assertThat(peers.allNodesSupportProtocolVersion(Hello.VERSION)).isFalse();
         awaitConnection().close();
         assertThat(peers.findOutdatedNode(Hello.VERSION, false)).as("restarted").isNull();
-        assertThat(peers.allNodesSupport(Hello.VERSION)).isTrue();
+        assertThat(peers.allNodesSupportProtocolVersion(Hello.VERSION)).isTrue();
     }
 
     /**
@@ -234,9 +238,9 @@ class PeerConnectionsTest {
     @Test
     void D19_peerThatReadmitsWipedNodeDoesNotCountForBootstrap() throws Exception {
         HelloReply reply = new HelloReply.Accepted(Hello.VERSION, "test", 2, "n2", 5, topology.shardMap());
-        try (Socket socket = acceptAndReply(reply)) {
+        try (Socket socket = acceptAndAnswerHello(reply)) {
             await().until(() -> peers.isConnected(2));
-            assertThat(peers.isRejectedByPeer()).isTrue();
+            assertThat(peers.isRejectedForDiskLoss()).isTrue();
             assertThat(peers.hasHandshakedWith(2)).isFalse();
             assertThat(socket.isConnected()).isTrue();
         }
@@ -256,20 +260,20 @@ class PeerConnectionsTest {
     @Test
     void reconnectsWhenPeerDoesNotReplyForTooLong() throws Exception {
         try (Socket unresponsive = awaitConnection()) {
-            CompletableFuture<Socket> reconnected = CompletableFuture.supplyAsync(() -> {
+            CompletableFuture<Socket> reconnection = CompletableFuture.supplyAsync(() -> {
                 try {
-                    return acceptAndReply(acceptedHelloReply(2, "n2"));
+                    return acceptAndAnswerHello(acceptedHelloReply(2, "n2"));
                 } catch (Exception e) {
                     throw new IllegalStateException(e);
                 }
             });
             await().atMost(40, TimeUnit.SECONDS).until(() -> {
-                peers.send(1, 2, appendEntries(1, 0));
+                peers.send(1, 2, createAppendEntries(1, 0));
                 peers.flush();
-                return reconnected.isDone();
+                return reconnection.isDone();
             });
             assertThat(unresponsive.isConnected()).isTrue();
-            reconnected.get().close();
+            reconnection.get().close();
         }
     }
 
@@ -280,7 +284,7 @@ class PeerConnectionsTest {
                 acceptedHelloReply(2, "n3"),
                 new HelloReply.Accepted(Hello.VERSION, "other", 2, "n2", 5, null),
                 new HelloReply.Refused(HelloReply.Code.WRONG_CLUSTER, "go away"))) {
-            try (Socket socket = acceptAndReply(reply)) {
+            try (Socket socket = acceptAndAnswerHello(reply)) {
                 assertThat(socket.getInputStream().read()).as("closed").isEqualTo(-1);
                 assertThat(peers.isConnected(2)).isFalse();
             }
@@ -298,15 +302,15 @@ class PeerConnectionsTest {
     void A10_queuedMessagesAreNotDeliveredAfterLinkCutIsAcknowledged() throws Exception {
         try (Socket socket = awaitConnection()) {
             for (int i = 0; i < 30; i++) {
-                peers.send(1, 2, appendEntries(i, 1 << 20));
+                peers.send(1, 2, createAppendEntries(i, 1 << 20));
                 peers.flush();
             }
             await().until(() -> peers.queuedBytes(2) > 0);
             // This message is buffered but has not been flushed to the send queue yet.
-            peers.send(1, 2, voteReply(8));
+            peers.send(1, 2, createVoteReply(8));
             sendFaultRequest(new Request.InjectFault("f1", "", List.of(new Fault.Cut(1, 2)), 0, 1));
             peers.flush();
-            peers.send(1, 2, voteReply(9));
+            peers.send(1, 2, createVoteReply(9));
             peers.flush();
             int alreadyDelivered = socket.getInputStream().available();
             assertThat(countBytesUntilClosed(socket))
@@ -352,25 +356,25 @@ class PeerConnectionsTest {
             writeFrame(socket, acceptedHelloReply(2, "n2"));
             sendFaultRequest(new Request.HealFaults("f1"));
         }
-        acceptAndReply(acceptedHelloReply(2, "n2")).close();
+        acceptAndAnswerHello(acceptedHelloReply(2, "n2")).close();
     }
 
     @Test
     void A2_peerThatNeverReadsUsesBoundedMemoryAndVotesStillFit() throws Exception {
         try (Socket socket = awaitConnection()) {
             for (int i = 0; i < 200; i++) {
-                peers.send(1, 2, appendEntries(i, 1 << 20));
+                peers.send(1, 2, createAppendEntries(i, 1 << 20));
                 peers.flush();
                 assertThat(peers.queuedBytes(2)).isLessThan(PeerConnections.MAX_LOG_QUEUE_BYTES + (2 << 20));
             }
             await().until(() -> {
                 // Keep sending until the send queue stays full, because the operating system eventually accepts some of
                 // the queued data.
-                peers.send(1, 2, appendEntries(200, 1 << 20));
+                peers.send(1, 2, createAppendEntries(200, 1 << 20));
                 peers.flush();
                 return peers.queuedBytes(2) >= PeerConnections.MAX_LOG_QUEUE_BYTES;
             });
-            peers.send(1, 2, voteReply(1000));
+            peers.send(1, 2, createVoteReply(1000));
             peers.flush();
             DataInputStream in = new DataInputStream(socket.getInputStream());
             await().until(() -> PeerCodec.readAll(((Frame.Peer) readFrame(in)).body(), 1)

@@ -9,7 +9,7 @@ import kvctl.node.auth.AccessPolicy;
 import kvctl.node.auth.KnownPeers;
 import kvctl.node.auth.NodeIdentity;
 import kvctl.node.loop.Inbox;
-import kvctl.node.loop.RealClock;
+import kvctl.node.loop.MonotonicClock;
 import kvctl.node.topology.Topology;
 import org.junit.jupiter.api.Test;
 
@@ -30,12 +30,12 @@ class StallDetectionTest {
             channel.write(Unpooled.wrappedBuffer(new byte[4 << 20]));
             ChannelOutboundBuffer socket = channel.unsafe().outboundBuffer();
             socket.addFlush();
-            long startMs = RealClock.nowMs();
-            connection.stalledMs(startMs);
+            long startMs = MonotonicClock.nowMs();
+            connection.writeStallMs(startMs);
 
             socket.progress(1 << 20);
-            assertThat(connection.stalledMs(startMs + 2_000)).isZero();
-            assertThat(connection.stalledMs(startMs + 5_000)).isEqualTo(3_000);
+            assertThat(connection.writeStallMs(startMs + 2_000)).isZero();
+            assertThat(connection.writeStallMs(startMs + 5_000)).isEqualTo(3_000);
         } finally {
             channel.finishAndReleaseAll();
         }

@@ -20,11 +20,11 @@ import org.junit.jupiter.api.Test;
 final class ReadBatchTest {
     private int heldBytes;
 
-    private static Response value(long version, int groupId, long index) {
+    private static Response valueResponse(long version, int groupId, long index) {
         return new Response.Value(new byte[] {'v'}, version, groupId, index);
     }
 
-    private int countReplies(String keys, Response... responses) {
+    private int runBatchAndCountReplies(String keys, Response... responses) {
         List<Command> reads = Arrays.stream(keys.split(" "))
                 .map(key -> new Command(RedisCommand.GET, new byte[][] {"GET".getBytes(UTF_8), key.getBytes(UTF_8)}))
                 .toList();
@@ -42,57 +42,68 @@ final class ReadBatchTest {
     }
 
     @Test
-    void readsInLogOrderOfOneGroupAreNotRepeated() {
-        assertThat(countReplies("a b c", value(1, 1, 7), value(2, 1, 7), value(3, 1, 8)))
+    void readsFromOneGroupInLogOrderNeedNoReread() {
+        assertThat(runBatchAndCountReplies(
+                        "a b c", valueResponse(1, 1, 7), valueResponse(2, 1, 7), valueResponse(3, 1, 8)))
                 .isEqualTo(3);
-        assertThat(countReplies("a a a", value(1, 1, 7))).isEqualTo(3);
+        assertThat(runBatchAndCountReplies("a a a", valueResponse(1, 1, 7))).isEqualTo(3);
     }
 
     @Test
-    void readsOfOtherGroupsAreAnsweredIfTheirKeysAreUnchanged() {
-        assertThat(countReplies("a b", value(1, 1, 7), value(2, 2, 9), value(2, 2, 10)))
+    void readsAcrossGroupsGetRepliesOnlyIfRereadFindsKeysUnchanged() {
+        assertThat(runBatchAndCountReplies(
+                        "a b", valueResponse(1, 1, 7), valueResponse(2, 2, 9), valueResponse(2, 2, 10)))
                 .isEqualTo(2);
-        assertThat(countReplies("a b", value(1, 1, 7), value(2, 2, 9), value(3, 2, 10)))
+        assertThat(runBatchAndCountReplies(
+                        "a b", valueResponse(1, 1, 7), valueResponse(2, 2, 9), valueResponse(3, 2, 10)))
                 .isEqualTo(1);
     }
 
     @Test
-    void singleRereadValidatesGroupIfLogIndexIsUnchanged() {
-        Response a = value(1, 1, 7);
-        Response b = value(2, 2, 9);
-        Response c = value(3, 2, 9);
-        assertThat(countReplies("a b c", a, b, c, b)).isEqualTo(3);
-        assertThat(countReplies("a b c", a, b, c, value(2, 2, 10), value(3, 2, 10)))
+    void oneRereadValidatesAllReadsOfGroupIfLogIndexIsUnchanged() {
+        Response a = valueResponse(1, 1, 7);
+        Response b = valueResponse(2, 2, 9);
+        Response c = valueResponse(3, 2, 9);
+        assertThat(runBatchAndCountReplies("a b c", a, b, c, b)).isEqualTo(3);
+        assertThat(runBatchAndCountReplies("a b c", a, b, c, valueResponse(2, 2, 10), valueResponse(3, 2, 10)))
                 .isEqualTo(3);
-        assertThat(countReplies("a b c", a, b, c, value(2, 2, 10), value(4, 2, 10)))
+        assertThat(runBatchAndCountReplies("a b c", a, b, c, valueResponse(2, 2, 10), valueResponse(4, 2, 10)))
                 .isEqualTo(2);
     }
 
     @Test
     void readServedOutOfOrderIsRevalidated() {
-        assertThat(countReplies("a b", value(2, 1, 8), value(1, 1, 6), value(3, 1, 8)))
+        assertThat(runBatchAndCountReplies(
+                        "a b", valueResponse(2, 1, 8), valueResponse(1, 1, 6), valueResponse(3, 1, 8)))
                 .isEqualTo(1);
     }
 
     @Test
     void repeatedKeyIsRevalidatedAfterReadFromAnotherGroup() {
-        assertThat(countReplies("a b a", value(1, 1, 7), value(2, 2, 9), value(3, 1, 8), value(2, 2, 9)))
+        assertThat(runBatchAndCountReplies(
+                        "a b a",
+                        valueResponse(1, 1, 7),
+                        valueResponse(2, 2, 9),
+                        valueResponse(3, 1, 8),
+                        valueResponse(2, 2, 9)))
                 .isEqualTo(2);
     }
 
     @Test
     void missingKeyIsUnchangedOnlyIfShardVersionIsUnchanged() {
         Response missing = new Response.NotFound(4, 2, 9);
-        assertThat(countReplies("a b", value(1, 1, 7), missing, new Response.NotFound(4, 2, 11)))
+        assertThat(runBatchAndCountReplies("a b", valueResponse(1, 1, 7), missing, new Response.NotFound(4, 2, 11)))
                 .isEqualTo(2);
-        assertThat(countReplies("a b", value(1, 1, 7), missing, new Response.NotFound(6, 2, 11)))
+        assertThat(runBatchAndCountReplies("a b", valueResponse(1, 1, 7), missing, new Response.NotFound(6, 2, 11)))
                 .isEqualTo(1);
     }
 
     @Test
     void batchStopsBeforeOversizedValue() {
         Response large = new Response.Value(new byte[ReadBatch.MAX_VALUE_BYTES + 1], 2, 1, 7);
-        assertThat(countReplies("a b c", value(1, 1, 7), large, value(3, 1, 7))).isEqualTo(1);
-        assertThat(countReplies("b c", large, value(3, 1, 7))).isZero();
+        assertThat(runBatchAndCountReplies("a b c", valueResponse(1, 1, 7), large, valueResponse(3, 1, 7)))
+                .isEqualTo(1);
+        assertThat(runBatchAndCountReplies("b c", large, valueResponse(3, 1, 7)))
+                .isZero();
     }
 }

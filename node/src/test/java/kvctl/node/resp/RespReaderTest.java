@@ -26,11 +26,11 @@ final class RespReaderTest {
         for (int at = 0; at < bytes.length(); at += chunkSize) {
             in.writeCharSequence(bytes.substring(at, Math.min(bytes.length(), at + chunkSize)), ISO_8859_1);
             byte[][] command;
-            while ((command = reader.read(in)) != null || reader.neededBytes() > 0) {
+            while ((command = reader.read(in)) != null || reader.additionalBytesNeeded() > 0) {
                 if (command == null) {
-                    reader.grantBytes(reader.neededBytes());
+                    reader.grantBufferBytes(reader.additionalBytesNeeded());
                 } else {
-                    commands.add(reader.skipReason() != null ? "problem" : String.join("|", toStrings(command)));
+                    commands.add(reader.commandSkipReason() != null ? "problem" : String.join("|", toStrings(command)));
                 }
             }
         }
@@ -87,15 +87,15 @@ final class RespReaderTest {
         ByteBuf in = Unpooled.buffer();
         in.writeCharSequence("*3\r\n$3\r\nSET\r\n$1\r\na\r\n$1000000\r\nxyz", ISO_8859_1);
         assertThat(reader.read(in)).isNull();
-        assertThat(reader.neededBytes()).isBetween(1_000_000 - RespReader.INITIAL_GRANT_BYTES, 1_000_100);
+        assertThat(reader.additionalBytesNeeded()).isBetween(1_000_000 - RespReader.INITIAL_GRANT_BYTES, 1_000_100);
         assertThat(in.readableBytes()).isEqualTo(3);
 
         reader.skipCommand("no room");
         in.writeBytes(new byte[999_997]).writeCharSequence("\r\nPING\r\n", ISO_8859_1);
         assertThat(toStrings(reader.read(in))).containsExactly("SET", "a");
-        assertThat(reader.skipReason()).isEqualTo("no room");
+        assertThat(reader.commandSkipReason()).isEqualTo("no room");
         assertThat(toStrings(reader.read(in))).containsExactly("PING");
-        assertThat(reader.skipReason()).isNull();
+        assertThat(reader.commandSkipReason()).isNull();
     }
 
     @Test

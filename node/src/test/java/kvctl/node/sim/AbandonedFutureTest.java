@@ -74,7 +74,7 @@ class AbandonedFutureTest {
     void startCluster() {
         List<Topology.Group> groups = List.of(new Topology.Group(1, "g1", List.of(1, 2, 3)));
         cluster = new SimKvCluster(new Simulation(1), ClusterRunParameters.topology(2, 3, 40, 16 << 20, groups), true);
-        client = cluster.startAll().withClientTimeout(10_000).newClient().kv();
+        client = cluster.startAllNodes().withClientTimeout(10_000).newClient().kv();
     }
 
     @ParameterizedTest
@@ -84,33 +84,33 @@ class AbandonedFutureTest {
         String start = watch.position();
         mode.abandon(watch.nextAsync());
         mode.abandon(watch.nextAsync());
-        put("1");
-        put("2");
+        putAndAwaitDelivery("1");
+        putAndAwaitDelivery("2");
 
         assertThat(watch.position()).isEqualTo(start);
-        assertThat(values(await(watch.nextAsync()))).containsExactly("1");
+        assertThat(eventValues(await(watch.nextAsync()))).containsExactly("1");
         assertThat(watch.position()).isEqualTo("1");
-        assertThat(values(await(watch.nextAsync()))).containsExactly("2");
+        assertThat(eventValues(await(watch.nextAsync()))).containsExactly("2");
     }
 
     @Test
-    void interruptedNextLosesNoEvent() {
+    void interruptedWatchNextLosesNoEvent() {
         Watch watch = startWatch();
         Thread.currentThread().interrupt();
         assertThatThrownBy(watch::next).isInstanceOf(KvException.class);
         assertThat(Thread.interrupted()).isTrue();
-        put("1");
-        assertThat(values(await(watch.nextAsync()))).containsExactly("1");
+        putAndAwaitDelivery("1");
+        assertThat(eventValues(await(watch.nextAsync()))).containsExactly("1");
     }
 
     @Test
     void cancelAfterCompletionLosesNoEvent() {
         Watch watch = startWatch();
         CompletableFuture<?> next = watch.nextAsync();
-        put("1");
-        put("2");
+        putAndAwaitDelivery("1");
+        putAndAwaitDelivery("2");
         assertThat(next.cancel(true)).isFalse();
-        assertThat(values(await(watch.nextAsync()))).containsExactly("1");
+        assertThat(eventValues(await(watch.nextAsync()))).containsExactly("1");
     }
 
     @Test
@@ -118,17 +118,17 @@ class AbandonedFutureTest {
         Watch watch = startWatch();
         CompletableFuture<List<KeyEvent>> polled = watch.nextAsync();
         FutureAbandonMode.GET_TIMES_OUT.abandon(polled);
-        put("1");
-        List<String> received = new ArrayList<>(values(polled.join()));
+        putAndAwaitDelivery("1");
+        List<String> received = new ArrayList<>(eventValues(polled.join()));
         polled.cancel(true);
 
         CompletableFuture<List<KeyEvent>> withCallback = watch.nextAsync();
-        CompletableFuture<?> unused = withCallback.thenAccept(events -> received.addAll(values(events)));
+        CompletableFuture<?> unused = withCallback.thenAccept(events -> received.addAll(eventValues(events)));
         FutureAbandonMode.GET_TIMES_OUT.abandon(withCallback);
         assertThatThrownBy(watch::nextAsync).isInstanceOf(IllegalStateException.class);
-        put("2");
-        put("3");
-        received.addAll(values(await(watch.nextAsync())));
+        putAndAwaitDelivery("2");
+        putAndAwaitDelivery("3");
+        received.addAll(eventValues(await(watch.nextAsync())));
         assertThat(received).containsExactly("1", "2", "3");
     }
 
@@ -144,7 +144,7 @@ class AbandonedFutureTest {
     @ParameterizedTest
     @EnumSource
     void scanReturnsEveryRowOnceAfterAbandonedWaits(FutureAbandonMode mode) {
-        Scan scan = startScan();
+        Scan scan = writeRowsAndStartScan();
         mode.abandon(scan.next());
         mode.abandon(scan.next());
         cluster.runFor(1000);
@@ -164,7 +164,7 @@ class AbandonedFutureTest {
         return watch;
     }
 
-    private Scan startScan() {
+    private Scan writeRowsAndStartScan() {
         for (int i = 0; i < ROWS.size(); i += 100) {
             Txn.Write[] puts = ROWS.subList(i, i + 100).stream()
                     .map(key -> Txn.Write.put(bytes(key), KEY))
@@ -175,7 +175,7 @@ class AbandonedFutureTest {
     }
 
     /** Writes the value and waits until watches have received it. */
-    private void put(String value) {
+    private void putAndAwaitDelivery(String value) {
         await(client.putAsync(KEY, bytes(value)));
         cluster.runFor(1000);
     }
@@ -184,7 +184,7 @@ class AbandonedFutureTest {
         return cluster.await(future, TIMEOUT_MS);
     }
 
-    private static List<String> values(List<KeyEvent> events) {
+    private static List<String> eventValues(List<KeyEvent> events) {
         return events.stream().map(event -> text(event.value())).toList();
     }
 

@@ -42,7 +42,7 @@ class ClusterFaultsTest {
                         new Simulation(seed),
                         ClusterRunParameters.topology(shards, nodes, 5_000, 16 << 20, topologyGroups),
                         false)
-                .startAll();
+                .startAllNodes();
     }
 
     private static SimKvCluster startSingleGroupCluster(long seed) {
@@ -52,13 +52,13 @@ class ClusterFaultsTest {
     private static void stopAndVerify(SimKvCluster cluster, SimWorkload load) {
         load.stop();
         cluster.awaitQuiescenceAndVerify(LONG_TIMEOUT_MS);
-        load.verify();
+        load.runFinalChecks();
     }
 
     // --- disk faults ---
 
-    private static RaftStatus status(SimServer server) {
-        return server.core().status(GROUP);
+    private static RaftStatus raftStatus(SimServer server) {
+        return server.core().raftStatus(GROUP);
     }
 
     /**
@@ -75,20 +75,20 @@ class ClusterFaultsTest {
             SimServer server = cluster.server(1 + round % 3);
             if (round % 2 == 0) {
                 server.crash();
-                assertThat(server.disk().corruptWrite(round / 4)).isTrue();
+                assertThat(server.disk().corruptRecentWalWrite(round / 4)).isTrue();
             } else {
                 assertThat(server.crashAndRollBackDisk(3)).isPositive();
             }
             server.start();
-            recoveries += status(server).recovering() ? 1 : 0;
+            recoveries += raftStatus(server).recovering() ? 1 : 0;
             boolean[] campaigned = {false};
             cluster.await(
                     "repair",
                     () -> {
-                        RaftStatus now = status(server);
+                        RaftStatus now = raftStatus(server);
                         campaigned[0] |= now.recovering() && now.role() != RaftStatus.Role.FOLLOWER;
                         return server.core().localGroupIds().stream()
-                                .noneMatch(id -> server.core().status(id).recovering());
+                                .noneMatch(id -> server.core().raftStatus(id).recovering());
                     },
                     SHORT_TIMEOUT_MS);
             assertThat(campaigned[0]).isFalse();
@@ -107,32 +107,32 @@ class ClusterFaultsTest {
         SimWorkload load = new SimWorkload(cluster, new SimWorkload.Options(1, 4, 10, 0.3, 0));
         cluster.await(load.put("k", "1"), SHORT_TIMEOUT_MS);
         cluster.runFor(500); // Waits until only one node considers itself the leader.
-        int leader = cluster.leader(GROUP);
+        int leader = cluster.leaderId(GROUP);
         int wiped = leader % 3 + 1;
         int behind = wiped % 3 + 1;
         cluster.network().isolate(behind);
         cluster.await(load.put("k", "2"), SHORT_TIMEOUT_MS);
         cluster.server(wiped).crashAndWipeDisk();
-        cluster.crash(leader);
+        cluster.crashNode(leader);
         cluster.network().healAll();
-        cluster.start(wiped);
-        assertThat(cluster.runUntil(() -> cluster.leader(GROUP) != 0, 5_000))
+        cluster.startNode(wiped);
+        assertThat(cluster.runUntil(() -> cluster.leaderId(GROUP) != 0, 5_000))
                 .as("a leader was elected without the acknowledged entry; %s", cluster)
                 .isFalse();
 
-        cluster.start(leader);
+        cluster.startNode(leader);
         load.start();
         cluster.runFor(1_000);
         load.stop();
-        assertThat(cluster.await(load.get("k"), SHORT_TIMEOUT_MS).value()).isEqualTo(SimWorkload.bytes("2"));
+        assertThat(cluster.await(load.get("k"), SHORT_TIMEOUT_MS).value()).isEqualTo(SimWorkload.toLatin1Bytes("2"));
         cluster.awaitQuiescenceAndVerify(LONG_TIMEOUT_MS);
-        assertThat(status(cluster.server(wiped)).members().voters())
+        assertThat(raftStatus(cluster.server(wiped)).members().voters())
                 .as("a new replica has replaced the wiped one")
                 .hasSize(3)
                 .anyMatch(member -> member.nodeId() == wiped && member.replicaId() != 0);
-        cluster.crash(behind);
+        cluster.crashNode(behind);
         cluster.await(load.put("k", "3"), SHORT_TIMEOUT_MS);
-        load.verify();
+        load.runFinalChecks();
     }
 
     /**
@@ -146,7 +146,7 @@ class ClusterFaultsTest {
         cluster.runFor(500);
         int wiped = 1 + (int) (seed % 3);
         cluster.server(wiped).crashAndWipeDisk();
-        cluster.start(wiped);
+        cluster.startNode(wiped);
         cluster.await(
                 "another replica",
                 () -> cluster.server(wiped).storage().groupIds().stream().anyMatch(groupId -> groupId == GROUP),
@@ -169,14 +169,14 @@ class ClusterFaultsTest {
         int survivor = 1 + (int) (seed % 3);
         List<Integer> wiped =
                 cluster.nodeIds().stream().filter(id -> id != survivor).toList();
-        cluster.crash(survivor);
+        cluster.crashNode(survivor);
         wiped.forEach(id -> cluster.server(id).crashAndWipeDisk());
-        wiped.forEach(cluster::start);
-        assertThat(cluster.runUntil(() -> cluster.leader(GROUP) != 0, 5_000))
+        wiped.forEach(cluster::startNode);
+        assertThat(cluster.runUntil(() -> cluster.leaderId(GROUP) != 0, 5_000))
                 .as("a leader was elected while the only node with data is down; %s", cluster)
                 .isFalse();
-        cluster.start(survivor);
-        assertThat(cluster.runUntil(() -> cluster.leader(GROUP) != 0, 5_000))
+        cluster.startNode(survivor);
+        assertThat(cluster.runUntil(() -> cluster.leaderId(GROUP) != 0, 5_000))
                 .as("a leader was elected although only one node has data; %s", cluster)
                 .isFalse();
         assertThat(cluster.server(survivor).storage().groupIds()).contains(GROUP);
@@ -195,7 +195,7 @@ class ClusterFaultsTest {
         MemoryDisk backup = cluster.server(restored).disk().copy();
         cluster.runFor(500);
         cluster.server(restored).crashAndRestoreDisk(backup);
-        cluster.start(restored);
+        cluster.startNode(restored);
         cluster.runFor(500);
         stopAndVerify(cluster, load);
     }
@@ -212,27 +212,30 @@ class ClusterFaultsTest {
         int third = 1 + (int) (seed % 3);
         List<Integer> restored =
                 cluster.nodeIds().stream().filter(id -> id != third).toList();
-        List<MemoryDisk> backup =
+        List<MemoryDisk> backups =
                 restored.stream().map(id -> cluster.server(id).disk().copy()).toList();
         for (int i = 0; i < 10; i++) {
             cluster.await(load.put("k", "lost with the disks"), SHORT_TIMEOUT_MS);
         }
         cluster.runFor(500);
-        cluster.crash(third);
+        cluster.crashNode(third);
         for (int i = 0; i < restored.size(); i++) {
-            cluster.server(restored.get(i)).crashAndRestoreDisk(backup.get(i));
-            cluster.start(restored.get(i));
+            cluster.server(restored.get(i)).crashAndRestoreDisk(backups.get(i));
+            cluster.startNode(restored.get(i));
         }
         cluster.await(load.put("k", "2"), LONG_TIMEOUT_MS);
         cluster.runFor(500);
-        cluster.start(third);
+        cluster.startNode(third);
         cluster.runFor(2_000);
-        assertThat(status(cluster.server(third)).leaderId()).as("%s", cluster).isZero();
-        cluster.server(cluster.leader(GROUP))
-                .execute(nowMs -> cluster.server(cluster.leader(GROUP)).core().transferLeaderships(nowMs));
+        assertThat(raftStatus(cluster.server(third)).leaderId())
+                .as("%s", cluster)
+                .isZero();
+        cluster.server(cluster.leaderId(GROUP))
+                .enqueueTask(
+                        nowMs -> cluster.server(cluster.leaderId(GROUP)).core().transferLeaderships(nowMs));
         cluster.runFor(2_000);
-        assertThat(cluster.leader(GROUP)).as("%s", cluster).isNotEqualTo(third);
-        assertThat(cluster.await(load.get("k"), LONG_TIMEOUT_MS).value()).isEqualTo(SimWorkload.bytes("2"));
+        assertThat(cluster.leaderId(GROUP)).as("%s", cluster).isNotEqualTo(third);
+        assertThat(cluster.await(load.get("k"), LONG_TIMEOUT_MS).value()).isEqualTo(SimWorkload.toLatin1Bytes("2"));
         cluster.await(load.put("k", "3"), LONG_TIMEOUT_MS);
     }
 
@@ -251,14 +254,16 @@ class ClusterFaultsTest {
         }
         cluster.await(load.put("k", "2"), LONG_TIMEOUT_MS);
         cluster.runFor(500);
-        cluster.start(third);
+        cluster.startNode(third);
         cluster.runFor(2_000);
-        assertThat(status(cluster.server(third)).leaderId()).as("%s", cluster).isZero();
-        SimServer leader = cluster.server(cluster.leader(GROUP));
-        leader.execute(nowMs -> leader.core().transferLeaderships(nowMs));
+        assertThat(raftStatus(cluster.server(third)).leaderId())
+                .as("%s", cluster)
+                .isZero();
+        SimServer leader = cluster.server(cluster.leaderId(GROUP));
+        leader.enqueueTask(nowMs -> leader.core().transferLeaderships(nowMs));
         cluster.runFor(2_000);
-        assertThat(cluster.leader(GROUP)).isNotEqualTo(third);
-        assertThat(cluster.await(load.get("k"), LONG_TIMEOUT_MS).value()).isEqualTo(SimWorkload.bytes("2"));
+        assertThat(cluster.leaderId(GROUP)).isNotEqualTo(third);
+        assertThat(cluster.await(load.get("k"), LONG_TIMEOUT_MS).value()).isEqualTo(SimWorkload.toLatin1Bytes("2"));
     }
 
     /**
@@ -274,15 +279,15 @@ class ClusterFaultsTest {
         createDivergingLogs(cluster, load, third);
         cluster.await(load.put("k", "2"), LONG_TIMEOUT_MS);
         cluster.runFor(500);
-        int leader = cluster.leader(GROUP);
-        cluster.crash(leader);
-        cluster.start(third);
+        int leader = cluster.leaderId(GROUP);
+        cluster.crashNode(leader);
+        cluster.startNode(third);
         cluster.runFor(3_000);
-        cluster.start(leader);
-        assertThat(cluster.await(load.get("k"), LONG_TIMEOUT_MS).value()).isEqualTo(SimWorkload.bytes("2"));
+        cluster.startNode(leader);
+        assertThat(cluster.await(load.get("k"), LONG_TIMEOUT_MS).value()).isEqualTo(SimWorkload.toLatin1Bytes("2"));
         cluster.await(load.put("k", "3"), LONG_TIMEOUT_MS);
         cluster.runFor(2_000);
-        assertThat(cluster.leader(GROUP)).as("%s", cluster).isNotEqualTo(third);
+        assertThat(cluster.leaderId(GROUP)).as("%s", cluster).isNotEqualTo(third);
     }
 
     /**
@@ -292,20 +297,20 @@ class ClusterFaultsTest {
     private void createDivergingLogs(SimKvCluster cluster, SimWorkload load, int third) {
         cluster.await(load.put("k", "1"), SHORT_TIMEOUT_MS);
         cluster.runFor(500);
-        cluster.nodeIds().forEach(cluster::crash);
-        List<MemoryDisk> backup = cluster.nodeIds().stream()
+        cluster.nodeIds().forEach(cluster::crashNode);
+        List<MemoryDisk> backups = cluster.nodeIds().stream()
                 .map(id -> cluster.server(id).disk().copy())
                 .toList();
-        cluster.startAll();
+        cluster.startAllNodes();
         for (int i = 0; i < 10; i++) {
             cluster.await(load.put("k", "lost with the disks"), LONG_TIMEOUT_MS);
         }
         cluster.runFor(500);
-        cluster.nodeIds().forEach(cluster::crash);
+        cluster.nodeIds().forEach(cluster::crashNode);
         for (int id : cluster.nodeIds()) {
             if (id != third) {
-                cluster.server(id).crashAndRestoreDisk(backup.get(id - 1));
-                cluster.start(id);
+                cluster.server(id).crashAndRestoreDisk(backups.get(id - 1));
+                cluster.startNode(id);
             }
         }
     }
@@ -358,9 +363,9 @@ class ClusterFaultsTest {
         SimWorkload load = new SimWorkload(cluster, new SimWorkload.Options(4, 8, 2, 0.3, 0.2)).start();
         cluster.runFor(1_000);
         for (int nodeId : cluster.nodeIds()) {
-            cluster.crash(nodeId);
+            cluster.crashNode(nodeId);
             assertThat(measureLongestStallMs(cluster, load, 300)).isLessThan(2 * ELECTION_TIMEOUT_MS);
-            cluster.start(nodeId);
+            cluster.startNode(nodeId);
             assertThat(measureLongestStallMs(cluster, load, 1_000)).isLessThan(2 * ELECTION_TIMEOUT_MS);
         }
         stopAndVerify(cluster, load);
@@ -379,15 +384,15 @@ class ClusterFaultsTest {
                 .toList();
         for (int nodeId : cluster.nodeIds()) {
             for (ShardMap.Group group : cluster.shardMap().groups()) {
-                if (cluster.leader(group.groupId()) == nodeId) {
+                if (cluster.leaderId(group.groupId()) == nodeId) {
                     int next = nodeId % 3 + 1;
                     cluster.newClient().kv().transferAsync(group.groupId(), next);
-                    cluster.await("next leader", () -> cluster.leader(group.groupId()) == next, SHORT_TIMEOUT_MS);
+                    cluster.await("next leader", () -> cluster.leaderId(group.groupId()) == next, SHORT_TIMEOUT_MS);
                 }
             }
-            cluster.crash(nodeId);
+            cluster.crashNode(nodeId);
             cluster.runFor(300);
-            cluster.start(nodeId);
+            cluster.startNode(nodeId);
             cluster.runFor(1_000);
         }
         writers.forEach(writer -> writer.stopped = true);
@@ -406,16 +411,16 @@ class ClusterFaultsTest {
     void leadershipTransferToStoppedNodeDoesNotBlockWrites(long seed) {
         SimKvCluster cluster = startCluster(seed, 4, 3, List.of(List.of(1, 2, 3)));
         cluster.runFor(1_000);
-        int leaderId = cluster.leader(1);
+        int leaderId = cluster.leaderId(1);
         int downId = leaderId % 3 + 1;
-        cluster.crash(downId);
+        cluster.crashNode(downId);
         cluster.runFor(2 * ELECTION_TIMEOUT_MS);
         ContinuousWriter writer = new ContinuousWriter(cluster, "a");
         for (int i = 0; i < 10; i++) {
             cluster.newClient().kv().transferAsync(1, downId);
             cluster.runFor(100);
         }
-        cluster.start(downId);
+        cluster.startNode(downId);
         writer.stopped = true;
         cluster.awaitQuiescenceAndVerify(SHORT_TIMEOUT_MS);
         assertThat(writer.failed).isZero();
@@ -435,16 +440,16 @@ class ClusterFaultsTest {
             this.cluster = cluster;
             this.client = cluster.newClient().kv();
             this.key = key.getBytes(UTF_8);
-            put();
+            putUntilStopped();
         }
 
-        private void put() {
+        private void putUntilStopped() {
             long fromUs = cluster.simulation().nowUs();
             client.putAsync(key, key).whenComplete((result, thrown) -> {
                 maxLatencyUs = Math.max(maxLatencyUs, cluster.simulation().nowUs() - fromUs);
                 failed += thrown == null ? 0 : 1;
                 if (!stopped) {
-                    put();
+                    putUntilStopped();
                 }
             });
         }
@@ -478,7 +483,7 @@ class ClusterFaultsTest {
             SimWorkload load = new SimWorkload(cluster, new SimWorkload.Options(1, 2, 10, 0.3, 0));
             cluster.await(load.put("k", "old"), SHORT_TIMEOUT_MS);
             cluster.runFor(500);
-            SimServer leader = cluster.server(cluster.leader(GROUP));
+            SimServer leader = cluster.server(cluster.leaderId(GROUP));
             CapturedResponse first = submitRead(leader);
             cluster.simulation().runFor(waitUs);
             leader.pause();
@@ -489,7 +494,7 @@ class ClusterFaultsTest {
             leader.resume();
             cluster.await("answers", () -> first.response != null && second.response != null, SHORT_TIMEOUT_MS);
             if (first.response instanceof Response.Value value) {
-                assertThat(value.value()).isEqualTo(SimWorkload.bytes("old"));
+                assertThat(value.value()).isEqualTo(SimWorkload.toLatin1Bytes("old"));
             }
             assertThat(second.response)
                     .as("the first read was sent %d us before the pause", waitUs)
@@ -501,7 +506,7 @@ class ClusterFaultsTest {
     private static CapturedResponse submitRead(SimServer server) {
         CapturedResponse captured = new CapturedResponse();
         server.submitRequest(
-                new PendingRequest(captured, 1, new Request.Get(SimWorkload.bytes("k")), Long.MAX_VALUE, 100));
+                new PendingRequest(captured, 1, new Request.Get(SimWorkload.toLatin1Bytes("k")), Long.MAX_VALUE, 100));
         return captured;
     }
 
@@ -524,7 +529,7 @@ class ClusterFaultsTest {
     void G7_groupsThatRepeatedlySwapShardsDoNotDeadlock(long seed) {
         SimKvCluster cluster = startCluster(seed, 2, 6, List.of(List.of(1, 2, 3), List.of(4, 5, 6)));
         SimWorkload load =
-                new SimWorkload(cluster, BUSY_WORKLOAD).preload(12, 5_000).start();
+                new SimWorkload(cluster, BUSY_WORKLOAD).preloadKeys(12, 5_000).start();
         for (int round = 0; round < 10; round++) {
             for (int shard = 0; shard < 2; shard++) {
                 String to = (round + shard) % 2 == 0 ? "g2" : "g1";
@@ -547,14 +552,16 @@ class ClusterFaultsTest {
             SimWorkload load = new SimWorkload(cluster, BUSY_WORKLOAD).start();
             cluster.runFor(500);
             List<CompletableFuture<Response.Reconfigured>> requests = List.of(
-                    cluster.newClient().kv().reconfigureAsync(SimKvCluster.newJoinChange("g2", 4, 5, 6), 1, false),
-                    cluster.newClient().kv().reconfigureAsync(SimKvCluster.newJoinChange("g3", 4, 5, 6), 1, false));
+                    cluster.newClient().kv().reconfigureAsync(SimKvCluster.newJoinGroupChange("g2", 4, 5, 6), 1, false),
+                    cluster.newClient()
+                            .kv()
+                            .reconfigureAsync(SimKvCluster.newJoinGroupChange("g3", 4, 5, 6), 1, false));
             cluster.simulation().runFor(afterUs);
-            int leader = cluster.leader(ShardMap.CONTROLLER);
-            cluster.crash(leader);
+            int leader = cluster.leaderId(ShardMap.CONTROLLER);
+            cluster.crashNode(leader);
             cluster.await("both answers", () -> requests.stream().allMatch(CompletableFuture::isDone), LONG_TIMEOUT_MS);
             cluster.awaitMigrations(LONG_TIMEOUT_MS);
-            cluster.start(leader);
+            cluster.startNode(leader);
 
             Configuration second = cluster.await(cluster.newClient().kv().configurationAsync(2), SHORT_TIMEOUT_MS)
                     .configuration();
@@ -562,8 +569,8 @@ class ClusterFaultsTest {
             List<String> names =
                     second.groups().stream().map(Configuration.Group::name).toList();
             assertThat(names).as("after %d us", afterUs).isIn(List.of("g1", "g2"), List.of("g1", "g3"));
-            assertResponseMatchesResult(requests.get(0), names.contains("g2"));
-            assertResponseMatchesResult(requests.get(1), names.contains("g3"));
+            assertConfigChangeResponseIsTruthful(requests.get(0), names.contains("g2"));
+            assertConfigChangeResponseIsTruthful(requests.get(1), names.contains("g3"));
             stopAndVerify(cluster, load);
         }
     }
@@ -572,8 +579,10 @@ class ClusterFaultsTest {
      * Asserts that the response to a configuration change is truthful. The winner may get an unknown outcome if the
      * leader crashed, but the loser must never be told that it succeeded.
      */
-    private static void assertResponseMatchesResult(CompletableFuture<Response.Reconfigured> requests, boolean won) {
-        KvException failure = requests.handle((response, thrown) -> thrown == null ? null : KvClient.failure(thrown))
+    private static void assertConfigChangeResponseIsTruthful(
+            CompletableFuture<Response.Reconfigured> responseFuture, boolean won) {
+        KvException failure = responseFuture
+                .handle((response, thrown) -> thrown == null ? null : KvClient.failure(thrown))
                 .join();
         if (failure == null) {
             assertThat(won).isTrue();

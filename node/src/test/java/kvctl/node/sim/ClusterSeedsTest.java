@@ -26,7 +26,7 @@ class ClusterSeedsTest {
         SeedRange range = SeedRange.fromProperties(System.getProperties(), SEEDS);
         if (range.count() == 1) {
             SeedResult outcome = ClusterSimulationRun.runWithTrace(
-                    ClusterSimulationRun.Options.of(range.first(), ClusterSize.RANDOM), 20_000);
+                    ClusterSimulationRun.RunOptions.of(range.first(), ClusterSize.RANDOM), 20_000);
             System.out.println(outcome.formatReport());
             assertThat(outcome.violation()).isNull();
             return;
@@ -34,14 +34,14 @@ class ClusterSeedsTest {
         long startNs = System.nanoTime();
         FaultCoverage coverage = new FaultCoverage();
         List<SeedResult> outcomes = range.seeds()
-                .mapToObj(seed ->
-                        ClusterSimulationRun.run(ClusterSimulationRun.Options.of(seed, ClusterSize.RANDOM), coverage))
+                .mapToObj(seed -> ClusterSimulationRun.run(
+                        ClusterSimulationRun.RunOptions.of(seed, ClusterSize.RANDOM), coverage))
                 .toList();
         System.out.println(
                 "cluster simulator: " + SeedResult.formatSummary(outcomes, (System.nanoTime() - startNs) / 1e6));
         assertThat(SeedResult.formatFailures(outcomes)).isEmpty();
         if (range.count() >= SEEDS) {
-            assertEveryOperationAndEveryFaultIsCounted(coverage);
+            assertAllOperationsAndFaultsCovered(coverage);
         }
     }
 
@@ -50,7 +50,7 @@ class ClusterSeedsTest {
         for (long seed = 5_000; seed < 5_005; seed++) {
             SeedResult first = ClusterSimulationRun.run(seed);
             SeedResult replay =
-                    ClusterSimulationRun.runWithTrace(ClusterSimulationRun.Options.of(seed, ClusterSize.RANDOM), 10);
+                    ClusterSimulationRun.runWithTrace(ClusterSimulationRun.RunOptions.of(seed, ClusterSize.RANDOM), 10);
             assertThat(replay.traceHash()).as("trace of seed %d", seed).isEqualTo(first.traceHash());
             assertThat(replay.events()).isEqualTo(first.events());
             assertThat(replay.counters()).isEqualTo(first.counters());
@@ -71,7 +71,7 @@ class ClusterSeedsTest {
         for (ClusterSize size :
                 List.of(new ClusterSize(5, 4), new ClusterSize(3, 8), new ClusterSize(9, 1), new ClusterSize(9, 8))) {
             SeedResult outcome =
-                    ClusterSimulationRun.run(ClusterSimulationRun.Options.of(17, size), new FaultCoverage());
+                    ClusterSimulationRun.run(ClusterSimulationRun.RunOptions.of(17, size), new FaultCoverage());
             assertThat(outcome.violation()).as("%s", size).isNull();
             ClusterRunParameters swarm = (ClusterRunParameters) outcome.options();
             assertThat(swarm.nodes()).isEqualTo(size.nodes());
@@ -83,7 +83,7 @@ class ClusterSeedsTest {
         ClusterRunParameters randomSize =
                 (ClusterRunParameters) ClusterSimulationRun.run(17).options();
         ClusterRunParameters fixedGroups = (ClusterRunParameters) ClusterSimulationRun.run(
-                        ClusterSimulationRun.Options.of(17, new ClusterSize(0, 4)), new FaultCoverage())
+                        ClusterSimulationRun.RunOptions.of(17, new ClusterSize(0, 4)), new FaultCoverage())
                 .options();
         assertThat(fixedGroups.nodes()).isEqualTo(randomSize.nodes());
         assertThat(fixedGroups.load()).isEqualTo(randomSize.load());
@@ -97,7 +97,7 @@ class ClusterSeedsTest {
     @Test
     void replayingFullFaultScheduleReproducesRun() {
         for (long seed = 5_000; seed < 5_005; seed++) {
-            ClusterSimulationRun.Options options = ClusterSimulationRun.Options.of(seed, ClusterSize.RANDOM);
+            ClusterSimulationRun.RunOptions options = ClusterSimulationRun.RunOptions.of(seed, ClusterSize.RANDOM);
             List<FaultSchedule.InjectedFault> rows =
                     ClusterSimulationRun.recordFaultSchedule(options).injectedFaults();
             assertThat(rows)
@@ -117,7 +117,7 @@ class ClusterSeedsTest {
 
     @Test
     void omittedFaultIsNotInjected() {
-        ClusterSimulationRun.Options options = ClusterSimulationRun.Options.of(1, ClusterSize.RANDOM);
+        ClusterSimulationRun.RunOptions options = ClusterSimulationRun.RunOptions.of(1, ClusterSize.RANDOM);
         SeedResult withoutFaults = ClusterSimulationRun.runWithTrace(options.withOnlyFaults(List.of()), 20_000);
         assertThat(withoutFaults.violation()).isNull();
         assertThat(withoutFaults.trace())
@@ -142,26 +142,28 @@ class ClusterSeedsTest {
      * Asserts that every operation and every fault kind was counted, which shows that all of them report to the
      * coverage tracker.
      */
-    private static void assertEveryOperationAndEveryFaultIsCounted(FaultCoverage coverage) {
+    private static void assertAllOperationsAndFaultsCovered(FaultCoverage coverage) {
         for (FaultCoverage.Operation operation : FaultCoverage.Operation.values()) {
-            assertThat(FaultCoverage.FAULT_KINDS.stream().mapToLong(fault -> coverage.overlapCount(operation, fault)))
+            assertThat(FaultCoverage.FAULT_KINDS.stream()
+                            .mapToLong(fault -> coverage.countRunsWithOverlap(operation, fault)))
                     .as("%s", operation)
                     .anyMatch(runs -> runs > 0);
         }
         for (Fault.Kind fault : FaultCoverage.FAULT_KINDS) {
-            assertThat(coverage.overlapCount(FaultCoverage.Operation.APPEND, fault))
+            assertThat(coverage.countRunsWithOverlap(FaultCoverage.Operation.APPEND, fault))
                     .as("%s", fault)
                     .isBetween(1L, coverage.runCount() - 1L);
         }
-        assertThat(coverage.coveredPairs()).isBetween(FaultCoverage.totalPairs() / 2, FaultCoverage.totalPairs());
+        assertThat(coverage.coveredPairCount())
+                .isBetween(FaultCoverage.totalPairCount() / 2, FaultCoverage.totalPairCount());
     }
 
     @Test
     void runWithoutFaultsHasNoFaultCoverage() {
         FaultCoverage coverage = new FaultCoverage();
         ClusterSimulationRun.run(
-                ClusterSimulationRun.Options.of(1, ClusterSize.RANDOM).withOnlyFaults(List.of()), coverage);
+                ClusterSimulationRun.RunOptions.of(1, ClusterSize.RANDOM).withOnlyFaults(List.of()), coverage);
         assertThat(coverage.runCount()).isEqualTo(1);
-        assertThat(coverage.coveredPairs()).isZero();
+        assertThat(coverage.coveredPairCount()).isZero();
     }
 }

@@ -91,10 +91,10 @@ class FaultCoverageTrackerTest {
     @Test
     void electionsAndSnapshotsAreDetectedFromSentMessages() {
         tracker.onFaultStarted(Kind.CLOCK);
-        tracker.messageSent(new Message.PreVote(2, 1, 0, 0));
+        tracker.onMessageSent(new Message.PreVote(2, 1, 0, 0));
         assertThat(overlappingFaults(Operation.ELECTION)).isEmpty();
-        tracker.messageSent(new Message.RequestVote(2, 1, 0, 0, false));
-        tracker.messageSent(new Message.InstallSnapshot(2, 1, 9, 1, 1, 0, new byte[0], true, 0, 1));
+        tracker.onMessageSent(new Message.RequestVote(2, 1, 0, 0, false));
+        tracker.onMessageSent(new Message.InstallSnapshot(2, 1, 9, 1, 1, 0, new byte[0], true, 0, 1));
         assertThat(overlappingFaults(Operation.ELECTION)).containsExactly(Kind.CLOCK);
         assertThat(overlappingFaults(Operation.SNAPSHOT)).containsExactly(Kind.CLOCK);
     }

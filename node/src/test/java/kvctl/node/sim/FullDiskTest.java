@@ -10,7 +10,7 @@ import java.util.stream.IntStream;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.client.Result;
-import kvctl.node.control.DiskWatermarks;
+import kvctl.node.control.DiskSpaceTracker;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Change;
 import kvctl.protocol.Txn;
@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 /** Tests that full disks cause no data loss, crash no node and need no restart to recover from (HAZARDS D12). */
 class FullDiskTest {
     private static final long SHORT_TIMEOUT_MS = 3_000;
-    private static final long LOW_SPACE_BYTES = DiskWatermarks.DISK_LOW_WATERMARK_BYTES - 1;
+    private static final long LOW_SPACE_BYTES = DiskSpaceTracker.DISK_LOW_WATERMARK_BYTES - 1;
     private static final byte[] KEY = "a".getBytes(UTF_8);
 
     private final SimKvCluster cluster = new SimKvCluster(
@@ -34,7 +34,7 @@ class FullDiskTest {
                                     new Topology.Group(1, "g1", List.of(1, 2, 3)),
                                     new Topology.Group(2, "g2", List.of(4, 5, 6)))),
                     false)
-            .startAll();
+            .startAllNodes();
     private final KvClient client = cluster.newClient().kv();
 
     private void setFreeDiskSpace(long bytes, int... nodeIds) {
@@ -65,15 +65,18 @@ class FullDiskTest {
     @Test
     void D12_leaderWithFullDiskTransfersLeadershipAndWritesContinue() {
         put("0");
-        int leader = cluster.leader(1);
+        int leader = cluster.leaderId(1);
         setFreeDiskSpace(0, leader);
         put("1");
-        assertThat(cluster.leader(1)).isNotEqualTo(leader);
+        assertThat(cluster.leaderId(1)).isNotEqualTo(leader);
         setFreeDiskSpace(Long.MAX_VALUE, leader);
         cluster.await(
                 "caught up",
-                () -> cluster.server(leader).core().status(1).lastApplied()
-                        == cluster.server(cluster.leader(1)).core().status(1).lastApplied(),
+                () -> cluster.server(leader).core().raftStatus(1).lastApplied()
+                        == cluster.server(cluster.leaderId(1))
+                                .core()
+                                .raftStatus(1)
+                                .lastApplied(),
                 SHORT_TIMEOUT_MS);
         assertThat(get()).isEqualTo("1");
         cluster.awaitQuiescenceAndVerify(60_000);
@@ -123,13 +126,14 @@ class FullDiskTest {
         put("0");
         cluster.runFor(500);
         setFreeDiskSpace(0, 1, 2, 3);
-        int leader = cluster.leader(1);
-        cluster.crash(leader);
-        cluster.await("new leader", () -> cluster.leader(1) != 0 && cluster.leader(1) != leader, 2 * SHORT_TIMEOUT_MS);
+        int leader = cluster.leaderId(1);
+        cluster.crashNode(leader);
+        cluster.await(
+                "new leader", () -> cluster.leaderId(1) != 0 && cluster.leaderId(1) != leader, 2 * SHORT_TIMEOUT_MS);
         assertThat(get()).isEqualTo("0");
         assertRejectedAsDiskFull(client.appendAsync(KEY, new byte[] {'x'}));
         setFreeDiskSpace(Long.MAX_VALUE, 1, 2, 3);
-        cluster.start(leader);
+        cluster.startNode(leader);
         put("1");
         cluster.awaitQuiescenceAndVerify(60_000);
     }

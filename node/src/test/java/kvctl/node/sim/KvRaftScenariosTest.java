@@ -22,7 +22,7 @@ class KvRaftScenariosTest {
                 4, 3, 8, MAX_RAFT_STATE, List.of(new Topology.Group(GROUP, "g1", List.of(1, 2, 3))));
         SimKvCluster cluster = new SimKvCluster(new Simulation(seed), topology, false).withClientTimeout(TIMEOUT_MS);
         SimWorkload load = new SimWorkload(cluster, new SimWorkload.Options(1, 1, 5, 0.5, 0));
-        cluster.startAll();
+        cluster.startAllNodes();
         for (int i = 0; i < 400; i++) {
             cluster.await(load.put("x", "" + i % 2), TIMEOUT_MS);
             cluster.await(load.get("x"), TIMEOUT_MS);
@@ -30,11 +30,11 @@ class KvRaftScenariosTest {
         for (SimServer server : cluster.servers()) {
             cluster.await(
                     "short log of n" + server.nodeId(),
-                    () -> server.core().status(GROUP).logBytes() <= 8 * MAX_RAFT_STATE,
+                    () -> server.core().raftStatus(GROUP).logBytes() <= 8 * MAX_RAFT_STATE,
                     TIMEOUT_MS);
         }
         cluster.awaitQuiescenceAndVerify(TIMEOUT_MS);
-        load.verify();
+        load.runFinalChecks();
         assertThat(cluster.server(1).core().stateMachine(GROUP).keyCount()).isEqualTo(1);
     }
 }

@@ -29,11 +29,11 @@ class LeaderColocationTest {
                     nodes: { n1: { port: 1 }, n2: { port: 2 }, n3: { port: 3 } }
                     groups: { g1: [n1, n2, n3], g2: [n1, n2, n3], g3: [n1, n2, n3] }
                     """);
-            SimKvCluster cluster = new SimKvCluster(new Simulation(seed), topology, false).startAll();
+            SimKvCluster cluster = new SimKvCluster(new Simulation(seed), topology, false).startAllNodes();
             List<Integer> leaders = awaitLeaders(cluster);
             colocatedAtStart += leaders.size() == 1 ? 1 : 0;
             cluster.runFor(FIRST_HEARTBEATS_MS);
-            cluster.crash(leaders.get(0));
+            cluster.crashNode(leaders.get(0));
             colocatedAfterCrash += awaitLeaders(cluster).size() == 1 ? 1 : 0;
         }
         assertThat(colocatedAtStart).isGreaterThan(SEEDS * 8 / 10);
@@ -43,7 +43,9 @@ class LeaderColocationTest {
     /** Waits until every group has a leader, and returns the distinct ids of the leading nodes. */
     private static List<Integer> awaitLeaders(SimKvCluster cluster) {
         cluster.await(
-                "leaders", () -> IntStream.range(0, 4).allMatch(group -> cluster.leader(group) != 0), ELECTION_WAIT_MS);
-        return IntStream.range(0, 4).mapToObj(cluster::leader).distinct().toList();
+                "leaders",
+                () -> IntStream.range(0, 4).allMatch(group -> cluster.leaderId(group) != 0),
+                ELECTION_WAIT_MS);
+        return IntStream.range(0, 4).mapToObj(cluster::leaderId).distinct().toList();
     }
 }

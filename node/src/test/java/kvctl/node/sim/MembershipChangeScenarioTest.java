@@ -27,22 +27,28 @@ class MembershipChangeScenarioTest {
                 .mapToObj(id -> new Topology.Group(id, "g" + id, List.of(1, 2, 3)))
                 .toList();
         Topology topology = ClusterRunParameters.topology(4, NODES, 300, 16 << 20, groups);
-        return new SimKvCluster(new Simulation(seed), topology, false).startAll();
+        return new SimKvCluster(new Simulation(seed), topology, false).startAllNodes();
     }
 
-    private static Change newPlacementChange(String group, Integer... nodeIds) {
+    private static Change newReplicaPlacementChange(String group, Integer... nodeIds) {
         return new Change.Place(List.of(new Change.Placed(group, List.of(nodeIds))));
     }
 
     private static void stopAndVerify(SimKvCluster cluster, SimWorkload load) {
         load.stop();
         cluster.awaitQuiescenceAndVerify(LONG_TIMEOUT_MS);
-        load.verify();
+        load.runFinalChecks();
     }
 
     private static List<Integer> voterNodeIds(SimKvCluster cluster, String group) {
         ShardMap.Group mapGroup = cluster.shardMap().group(group);
-        return cluster.server(mapGroup.nodeIds().get(0)).core().status(mapGroup.groupId()).members().voters().stream()
+        return cluster
+                .server(mapGroup.nodeIds().get(0))
+                .core()
+                .raftStatus(mapGroup.groupId())
+                .members()
+                .voters()
+                .stream()
                 .map(Member::nodeId)
                 .toList();
     }
@@ -54,18 +60,18 @@ class MembershipChangeScenarioTest {
         SimWorkload load = new SimWorkload(cluster, BUSY_WORKLOAD).start();
         cluster.runFor(500);
         List<Change> changes = List.of(
-                newPlacementChange("g1", 1, 4, 5),
-                newPlacementChange("controller", 3, 4, 5),
-                newPlacementChange("g1", 4, 5),
+                newReplicaPlacementChange("g1", 1, 4, 5),
+                newReplicaPlacementChange("controller", 3, 4, 5),
+                newReplicaPlacementChange("g1", 4, 5),
                 new Change.Spread(List.of(1, 2)),
-                newPlacementChange("g1", 3, 4, 5));
+                newReplicaPlacementChange("g1", 3, 4, 5));
         for (int i = 0; i < changes.size(); i++) {
             cluster.reconfigure(changes.get(i), LONG_TIMEOUT_MS);
             cluster.runFor(100 + 50 * i);
             int killed = 1 + (int) ((seed + i) % NODES);
-            cluster.crash(killed);
+            cluster.crashNode(killed);
             cluster.runFor(300);
-            cluster.start(killed);
+            cluster.startNode(killed);
         }
         stopAndVerify(cluster, load);
         for (String group : List.of("g1", "g2", "controller")) {
@@ -83,12 +89,14 @@ class MembershipChangeScenarioTest {
         for (int round = 0; round < 4; round++) {
             cluster.runFor(500);
             cluster.reconfigure(
-                    round % 2 == 0 ? newPlacementChange("g1", 1, 2, 4) : newPlacementChange("g1", 1, 2, 3),
+                    round % 2 == 0
+                            ? newReplicaPlacementChange("g1", 1, 2, 4)
+                            : newReplicaPlacementChange("g1", 1, 2, 3),
                     LONG_TIMEOUT_MS);
             int wiped = 1 + (int) ((seed + round / 2) % 3);
             cluster.server(wiped).crashAndWipeDisk();
             cluster.runFor(200);
-            cluster.start(wiped);
+            cluster.startNode(wiped);
             cluster.await(
                     "node with another disk",
                     () -> cluster.server(wiped).storage().groupIds().stream()
@@ -107,20 +115,20 @@ class MembershipChangeScenarioTest {
     void D11_wipedNodeDoesNotBecomeMemberByReceivingShardMap(long seed) {
         Topology topology = ClusterRunParameters.topology(
                 4, NODES, 300, 16 << 20, List.of(new Topology.Group(1, "g1", List.of(1, 2, 5))));
-        SimKvCluster cluster = new SimKvCluster(new Simulation(seed), topology, false).startAll();
+        SimKvCluster cluster = new SimKvCluster(new Simulation(seed), topology, false).startAllNodes();
         cluster.runFor(500);
         cluster.server(5).crashAndWipeDisk();
         cluster.server(4).crashAndWipeDisk();
-        cluster.start(4);
+        cluster.startNode(4);
         cluster.await(
                 "node with another disk",
                 () -> cluster.server(4).core().shardMap().revision() > 0,
                 LONG_TIMEOUT_MS);
         cluster.network().partition(List.of(List.of(1, 2, 3), List.of(4, 5)));
-        cluster.start(5);
+        cluster.startNode(5);
         cluster.await("map", () -> cluster.server(5).core().shardMap().revision() > 0, LONG_TIMEOUT_MS);
-        cluster.crash(5);
-        cluster.start(5);
+        cluster.crashNode(5);
+        cluster.startNode(5);
         cluster.runFor(1_000);
         assertThat(cluster.server(5).core().localGroupIds()).isEmpty();
         cluster.healLinks();
@@ -136,21 +144,21 @@ class MembershipChangeScenarioTest {
     void D11_wipedNodeRejoinsEvenIfControllerLeaderNeverSawItsOldDisk(long seed) {
         SimKvCluster cluster = startCluster(seed);
         cluster.runFor(500);
-        cluster.reconfigure(newPlacementChange("g1", 2, 3, 4), LONG_TIMEOUT_MS);
+        cluster.reconfigure(newReplicaPlacementChange("g1", 2, 3, 4), LONG_TIMEOUT_MS);
         cluster.awaitDesiredMembership(LONG_TIMEOUT_MS);
         cluster.server(4).crashAndWipeDisk();
         cluster.server(1).crashAndWipeDisk();
-        cluster.start(1);
+        cluster.startNode(1);
         KvClient client = cluster.newClient().kv();
         cluster.await(
                 "replica", () -> cluster.server(1).storage().replicaId(ShardMap.CONTROLLER) != 0, LONG_TIMEOUT_MS);
         cluster.awaitDesiredMembership(LONG_TIMEOUT_MS);
-        for (int tries = 0; cluster.leader(ShardMap.CONTROLLER) != 1 && tries < 100; tries++) {
+        for (int tries = 0; cluster.leaderId(ShardMap.CONTROLLER) != 1 && tries < 100; tries++) {
             client.transferAsync(ShardMap.CONTROLLER, 1);
             cluster.runFor(200);
         }
-        assertThat(cluster.leader(ShardMap.CONTROLLER)).isEqualTo(1);
-        cluster.start(4);
+        assertThat(cluster.leaderId(ShardMap.CONTROLLER)).isEqualTo(1);
+        cluster.startNode(4);
         assertThat(cluster.server(1).handshakeWith(cluster.server(4)))
                 .as("it dials the leader first")
                 .isTrue();
@@ -170,16 +178,17 @@ class MembershipChangeScenarioTest {
         for (String group : List.of("controller", "g1")) {
             SimKvCluster cluster = startCluster(seed);
             cluster.runFor(500);
-            List.of(4, 5).forEach(cluster::crash);
-            cluster.reconfigure(newPlacementChange(group, 4, 5), LONG_TIMEOUT_MS);
+            List.of(4, 5).forEach(cluster::crashNode);
+            cluster.reconfigure(newReplicaPlacementChange(group, 4, 5), LONG_TIMEOUT_MS);
             cluster.runFor(1_000);
             KvClient client = cluster.newClient().kv();
             for (int i = 0; i < 20; i++) {
                 cluster.await(client.putAsync(new byte[] {(byte) i}, new byte[1]), LONG_TIMEOUT_MS);
             }
-            cluster.reconfigure(SimKvCluster.newJoinChange("g3", 1, 2, 3), LONG_TIMEOUT_MS);
+            cluster.reconfigure(SimKvCluster.newJoinGroupChange("g3", 1, 2, 3), LONG_TIMEOUT_MS);
             cluster.awaitMigrations(LONG_TIMEOUT_MS);
-            cluster.await(client.reconfigureAsync(newPlacementChange(group, 1, 2, 3), 0, false), LONG_TIMEOUT_MS);
+            cluster.await(
+                    client.reconfigureAsync(newReplicaPlacementChange(group, 1, 2, 3), 0, false), LONG_TIMEOUT_MS);
             cluster.awaitDesiredMembership(LONG_TIMEOUT_MS);
         }
     }

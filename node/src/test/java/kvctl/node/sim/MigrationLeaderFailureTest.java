@@ -56,7 +56,7 @@ class MigrationLeaderFailureTest {
         PARTITIONED
     }
 
-    static Stream<Arguments> all() {
+    static Stream<Arguments> allScenarios() {
         List<Arguments> all = new ArrayList<>();
         for (boolean shared : new boolean[] {false, true}) {
             for (VictimGroup victim : VictimGroup.values()) {
@@ -71,7 +71,7 @@ class MigrationLeaderFailureTest {
     }
 
     @ParameterizedTest(name = "{0} leader {2} at {1}, groups share nodes: {3}")
-    @MethodSource("all")
+    @MethodSource("allScenarios")
     void G12_migrationCompletesAfterLeaderFailsAtAnyStep(
             VictimGroup victim, MigrationStep step, FailureMode failureMode, boolean shared) {
         long seed = ((victim.ordinal() * 10L + step.ordinal()) * 10 + failureMode.ordinal()) * 10 + (shared ? 1 : 0);
@@ -79,21 +79,21 @@ class MigrationLeaderFailureTest {
         Integer[] target = shared ? new Integer[] {1, 2, 3} : new Integer[] {7, 8, 9};
         Topology topology = ClusterRunParameters.topology(
                 2, shared ? 3 : 9, 40, 16 << 20, List.of(new Topology.Group(1, "g1", source)));
-        SimKvCluster cluster = new SimKvCluster(new Simulation(seed), topology, false).startAll();
+        SimKvCluster cluster = new SimKvCluster(new Simulation(seed), topology, false).startAllNodes();
         SimWorkload load = new SimWorkload(cluster, new SimWorkload.Options(3, 6, 10, 0.3, 0.2));
-        load.preload(VALUES, VALUE_BYTES).start();
+        load.preloadKeys(VALUES, VALUE_BYTES).start();
         LeaderFailureTrigger trigger = new LeaderFailureTrigger(cluster, victim, step, failureMode);
-        cluster.reconfigure(SimKvCluster.newJoinChange("g2", target), MIGRATION_TIMEOUT_MS);
+        cluster.reconfigure(SimKvCluster.newJoinGroupChange("g2", target), MIGRATION_TIMEOUT_MS);
         cluster.await("step " + step, () -> trigger.victim != 0, MIGRATION_TIMEOUT_MS);
         if (failureMode == FailureMode.DEAD) {
             cluster.awaitMigrations(MIGRATION_TIMEOUT_MS);
         }
         cluster.runFor(700);
-        cluster.startAll();
+        cluster.startAllNodes();
         cluster.awaitMigrations(MIGRATION_TIMEOUT_MS);
         load.stop();
         cluster.awaitQuiescenceAndVerify(MIGRATION_TIMEOUT_MS);
-        load.verify();
+        load.runFinalChecks();
         assertThat(cluster.shardMap().shardGroups()[SHARD]).isEqualTo(cluster.groupId("g2"));
         assertThat(load.completedCount()).isGreaterThan(VALUES + 20);
     }
@@ -120,7 +120,7 @@ class MigrationLeaderFailureTest {
             if (victim != 0 || !isStepReached()) {
                 return;
             }
-            int leader = cluster.leader(groupId());
+            int leader = cluster.leaderId(groupId());
             if (leader == 0) {
                 return;
             }
@@ -137,8 +137,10 @@ class MigrationLeaderFailureTest {
         }
 
         private boolean isStepReached() {
-            ShardState.Status source = cluster.invariantChecker().group(1).status(SHARD);
-            ShardState.Status target = cluster.invariantChecker().group(2).status(SHARD);
+            ShardState.Status source =
+                    cluster.invariantChecker().observedGroupState(1).status(SHARD);
+            ShardState.Status target =
+                    cluster.invariantChecker().observedGroupState(2).status(SHARD);
             boolean recorded =
                     cluster.shardMap().number() == 2 && cluster.shardMap().movingTo()[SHARD] == ShardMap.NO_GROUP;
             return switch (step) {

@@ -42,29 +42,31 @@ class MigrationProgressTest {
                         new Simulation(nodes),
                         ClusterRunParameters.topology(shards, nodes, 5_000, 16 << 20, topologyGroups),
                         false)
-                .startAll();
+                .startAllNodes();
     }
 
     private static SimWorkload createPreloadedWorkload(SimKvCluster cluster, int values, int valueBytes) {
         SimWorkload load =
-                new SimWorkload(cluster, new SimWorkload.Options(2, 6, 60, 0.3, 0.2)).preload(values, valueBytes);
+                new SimWorkload(cluster, new SimWorkload.Options(2, 6, 60, 0.3, 0.2)).preloadKeys(values, valueBytes);
         cluster.runFor(500); // Waits until all nodes and clients know the leaders.
         return load;
     }
 
-    private static void pauseOrThrottleMigrations(
+    private static void setMigrationPauseAndThrottle(
             SimKvCluster cluster, KvClient client, Boolean paused, long bytesPerS) {
         cluster.await(client.steerMovesAsync(paused, bytesPerS), SHORT_TIMEOUT_MS);
     }
 
     private static Status shardStatus(SimKvCluster cluster, String group) {
-        return cluster.invariantChecker().group(cluster.groupId(group)).status(SHARD);
+        return cluster.invariantChecker()
+                .observedGroupState(cluster.groupId(group))
+                .status(SHARD);
     }
 
     private static void stopAndVerify(SimKvCluster cluster, SimWorkload load) {
         load.stop();
         cluster.awaitQuiescenceAndVerify(LONG_TIMEOUT_MS);
-        load.verify();
+        load.runFinalChecks();
     }
 
     /** Measures the periods during which no group serves a shard. */
@@ -80,8 +82,9 @@ class MigrationProgressTest {
 
         private long countServingGroups(int shard) {
             return cluster.shardMap().dataGroups().stream()
-                    .filter(group ->
-                            cluster.invariantChecker().group(group.groupId()).servesShard(shard))
+                    .filter(group -> cluster.invariantChecker()
+                            .observedGroupState(group.groupId())
+                            .servesShard(shard))
                     .count();
         }
 
@@ -135,7 +138,7 @@ class MigrationProgressTest {
             cluster.runFor(1_000);
             outages.assertEachShardHasOneOwner();
             cluster.await(paused, SHORT_TIMEOUT_MS);
-            pauseOrThrottleMigrations(cluster, admin, false, -1);
+            setMigrationPauseAndThrottle(cluster, admin, false, -1);
             cluster.awaitMigrations(SHORT_TIMEOUT_MS);
             cluster.await("drop", () -> shardStatus(cluster, from) == Status.GONE, SHORT_TIMEOUT_MS);
         }
@@ -148,7 +151,7 @@ class MigrationProgressTest {
     void throttleSlowsCopyPhaseButNotFrozenPhase() {
         SimKvCluster cluster = startCluster(1, 5, List.of(List.of(4), List.of(5)));
         SimWorkload load = createPreloadedWorkload(cluster, 40, 3_000).start();
-        pauseOrThrottleMigrations(cluster, cluster.newClient().kv(), null, 2_000);
+        setMigrationPauseAndThrottle(cluster, cluster.newClient().kv(), null, 2_000);
         ShardOutageTracker outages = new ShardOutageTracker(cluster);
         long startUs = cluster.simulation().nowUs();
         cluster.reconfigure(new Change.Move(SHARD, "g2"), SHORT_TIMEOUT_MS);
@@ -163,12 +166,12 @@ class MigrationProgressTest {
         SimKvCluster cluster = startCluster(1, 5, List.of(List.of(4), List.of(5)));
         SimWorkload load = createPreloadedWorkload(cluster, 60, 3_000).start();
         KvClient admin = cluster.newClient().kv();
-        pauseOrThrottleMigrations(cluster, admin, null, 1);
+        setMigrationPauseAndThrottle(cluster, admin, null, 1);
         cluster.reconfigure(new Change.Move(SHARD, "g2"), SHORT_TIMEOUT_MS);
         cluster.await("first piece", () -> shardStatus(cluster, "g2") == Status.RECEIVING, SHORT_TIMEOUT_MS);
         cluster.runFor(10_000);
         assertThat(shardStatus(cluster, "g1")).isEqualTo(Status.COPYING);
-        pauseOrThrottleMigrations(cluster, admin, null, 0);
+        setMigrationPauseAndThrottle(cluster, admin, null, 0);
         cluster.awaitMigrations(SHORT_TIMEOUT_MS);
         stopAndVerify(cluster, load);
     }
@@ -179,10 +182,10 @@ class MigrationProgressTest {
             SimKvCluster cluster = startCluster(1, 7, List.of(List.of(4, 5, 6), List.of(7)));
             SimWorkload load = createPreloadedWorkload(cluster, 20, 20_000).start();
             for (int other = 4; other <= 6; other++) {
-                cluster.network().cut(isolated, other);
-                cluster.network().cut(other, isolated);
+                cluster.network().cutLink(isolated, other);
+                cluster.network().cutLink(other, isolated);
             }
-            cluster.await("leader", () -> cluster.leader(1) != 0, SHORT_TIMEOUT_MS);
+            cluster.await("leader", () -> cluster.leaderId(1) != 0, SHORT_TIMEOUT_MS);
             cluster.reconfigure(new Change.Move(SHARD, "g2"), SHORT_TIMEOUT_MS);
             cluster.awaitMigrations(2 * SHORT_TIMEOUT_MS);
             cluster.network().healAll();
@@ -195,18 +198,18 @@ class MigrationProgressTest {
     void targetReachesPartitionedSourceLeaderThroughItsFollowers(boolean bothWays) {
         SimKvCluster cluster = startCluster(1, 7, List.of(List.of(4, 5, 6), List.of(7)));
         SimWorkload load = new SimWorkload(cluster, new SimWorkload.Options(8, 30, 2, 0.1, 0.9))
-                .preload(20, 20_000)
+                .preloadKeys(20, 20_000)
                 .start();
         cluster.runFor(500);
-        int leader = cluster.leader(1);
-        cluster.network().cut(7, leader);
+        int leader = cluster.leaderId(1);
+        cluster.network().cutLink(7, leader);
         if (bothWays) {
-            cluster.network().cut(leader, 7);
+            cluster.network().cutLink(leader, 7);
         }
         ShardOutageTracker outages = new ShardOutageTracker(cluster);
         cluster.reconfigure(new Change.Move(SHARD, "g2"), SHORT_TIMEOUT_MS);
         cluster.awaitMigrations(3 * SHORT_TIMEOUT_MS);
-        assertThat(cluster.leader(1)).isEqualTo(leader);
+        assertThat(cluster.leaderId(1)).isEqualTo(leader);
         assertThat(outages.longestOutageMs()).isLessThan(100);
         cluster.network().healAll();
         stopAndVerify(cluster, load);
@@ -221,15 +224,15 @@ class MigrationProgressTest {
     void G12_targetReachesPartitionedControllerLeaderThroughItsFollowers(boolean bothWays) {
         SimKvCluster cluster = startCluster(1, 4, List.of(List.of(4), List.of(1), List.of(2), List.of(3)));
         SimWorkload load = createPreloadedWorkload(cluster, 20, 2_000).start();
-        int leader = cluster.leader(ShardMap.CONTROLLER);
+        int leader = cluster.leaderId(ShardMap.CONTROLLER);
         int target = leader % 3 + 1;
-        cluster.network().cut(target, leader);
+        cluster.network().cutLink(target, leader);
         if (bothWays) {
-            cluster.network().cut(leader, target);
+            cluster.network().cutLink(leader, target);
         }
         cluster.reconfigure(new Change.Move(SHARD, "g" + (target + 1)), SHORT_TIMEOUT_MS);
         cluster.awaitMigrations(2 * SHORT_TIMEOUT_MS);
-        assertThat(cluster.leader(ShardMap.CONTROLLER)).isEqualTo(leader);
+        assertThat(cluster.leaderId(ShardMap.CONTROLLER)).isEqualTo(leader);
         cluster.network().healAll();
         stopAndVerify(cluster, load);
     }
@@ -241,7 +244,7 @@ class MigrationProgressTest {
         KvClient admin = cluster.newClient().kv();
         cluster.reconfigure(new Change.Move(SHARD, "g2"), SHORT_TIMEOUT_MS);
         cluster.await("first piece", () -> shardStatus(cluster, "g2") == Status.RECEIVING, SHORT_TIMEOUT_MS);
-        pauseOrThrottleMigrations(cluster, admin, true, -1);
+        setMigrationPauseAndThrottle(cluster, admin, true, -1);
         assertThat(shardStatus(cluster, "g1")).isEqualTo(Status.COPYING);
         DirectPutSender puts = new DirectPutSender(cluster.server(4));
         while (puts.done < 60_000) {
@@ -249,7 +252,7 @@ class MigrationProgressTest {
             cluster.await("puts", () -> puts.done == puts.sent, SHORT_TIMEOUT_MS);
         }
         ShardOutageTracker outages = new ShardOutageTracker(cluster);
-        pauseOrThrottleMigrations(cluster, admin, false, -1);
+        setMigrationPauseAndThrottle(cluster, admin, false, -1);
         cluster.awaitMigrations(LONG_TIMEOUT_MS);
         assertThat(outages.longestOutageMs()).isLessThan(30);
         stopAndVerify(cluster, load);
@@ -268,7 +271,7 @@ class MigrationProgressTest {
                 16 << 20,
                 List.of(new Topology.Group(1, "g1", List.of(4)), new Topology.Group(2, "g2", List.of(5))));
         MigrationLimits limits = new MigrationLimits(2, 1 << 10, 4, 10, 20);
-        SimKvCluster cluster = new SimKvCluster(new Simulation(5), topology, limits, false).startAll();
+        SimKvCluster cluster = new SimKvCluster(new Simulation(5), topology, limits, false).startAllNodes();
         SimWorkload load = createPreloadedWorkload(cluster, 4, 100).start();
         DirectPutSender puts = new DirectPutSender(cluster.server(4));
         cluster.reconfigure(new Change.Move(SHARD, "g2"), SHORT_TIMEOUT_MS);
@@ -294,7 +297,7 @@ class MigrationProgressTest {
             for (int i = 0; i < count; i++) {
                 sent++;
                 Request.Tag tag = new Request.Tag(1, 9, sent, sent);
-                Request put = new Request.Put(tag, SimWorkload.bytes("put" + sent), new byte[150]);
+                Request put = new Request.Put(tag, SimWorkload.toLatin1Bytes("put" + sent), new byte[150]);
                 leader.submitRequest(new PendingRequest(this, sent, put, Long.MAX_VALUE, 100));
             }
         }
@@ -314,20 +317,20 @@ class MigrationProgressTest {
     void G12_shardIsNotFrozenWhileTargetCannotCommit() {
         SimKvCluster cluster = startCluster(1, 6, List.of(List.of(1, 2, 3), List.of(4, 5, 6)));
         SimWorkload load = createPreloadedWorkload(cluster, 4, 1_000).start();
-        cluster.await("leader", () -> cluster.leader(2) != 0, SHORT_TIMEOUT_MS);
-        int leader = cluster.leader(2);
+        cluster.await("leader", () -> cluster.leaderId(2) != 0, SHORT_TIMEOUT_MS);
+        int leader = cluster.leaderId(2);
         for (int node = 4; node <= 6; node++) {
             if (node != leader) {
                 // Drop the followers' messages to the leader, so that it remains leader for a while but cannot commit
                 // anything.
-                cluster.network().cut(node, leader);
+                cluster.network().cutLink(node, leader);
             }
         }
         ShardOutageTracker outages = new ShardOutageTracker(cluster);
         cluster.reconfigure(new Change.Move(SHARD, "g2"), SHORT_TIMEOUT_MS);
         for (int node = 4; node <= 6; node++) {
             if (node != leader) {
-                cluster.crash(node);
+                cluster.crashNode(node);
             }
         }
         boolean[] copied = new boolean[1];
@@ -342,7 +345,7 @@ class MigrationProgressTest {
                 .isTrue();
         assertThat(outages.longestOutageMs()).isZero();
         cluster.network().healAll();
-        cluster.startAll();
+        cluster.startAllNodes();
         cluster.awaitMigrations(2 * SHORT_TIMEOUT_MS);
         stopAndVerify(cluster, load);
     }
@@ -351,13 +354,13 @@ class MigrationProgressTest {
     void E10_reconfigurationOutcomeIsUnknownIfLeaderIsDeposed() {
         SimKvCluster cluster = startCluster(2, 4, List.of(List.of(4)));
         cluster.runFor(500);
-        int leader = cluster.leader(ShardMap.CONTROLLER);
+        int leader = cluster.leaderId(ShardMap.CONTROLLER);
         SimKvCluster.Client client = cluster.newClient();
         cluster.await(client.kv().configurationAsync(0), SHORT_TIMEOUT_MS);
         for (int node = 1; node <= 4; node++) {
             if (node != leader) {
                 // The followers still receive entries, but their replies do not reach the leader.
-                cluster.network().cut(node, leader);
+                cluster.network().cutLink(node, leader);
             }
         }
         client.transport()
@@ -366,7 +369,7 @@ class MigrationProgressTest {
                         .boxed()
                         .collect(Collectors.toSet()));
         CompletableFuture<Response.Reconfigured> request =
-                client.kv().reconfigureAsync(SimKvCluster.newJoinChange("g2", 4), 0, false);
+                client.kv().reconfigureAsync(SimKvCluster.newJoinGroupChange("g2", 4), 0, false);
         cluster.await("answer", request::isDone, 3 * SHORT_TIMEOUT_MS);
         assertThat(request).isCompletedExceptionally();
         KvException failure =
@@ -381,14 +384,14 @@ class MigrationProgressTest {
     void G10_crashedSourceGroupBlocksOnlyItsOwnMigrations() {
         SimKvCluster cluster = startCluster(16, 6, List.of(List.of(4), List.of(5)));
         SimWorkload load = createPreloadedWorkload(cluster, 16, 2_000);
-        cluster.crash(4);
-        cluster.reconfigure(SimKvCluster.newJoinChange("g3", 6), SHORT_TIMEOUT_MS);
+        cluster.crashNode(4);
+        cluster.reconfigure(SimKvCluster.newJoinGroupChange("g3", 6), SHORT_TIMEOUT_MS);
         int g3 = cluster.groupId("g3");
         assertThat(countMigratingShards(cluster, 1)).isGreaterThan(1);
         assertThat(countMigratingShards(cluster, 2)).isGreaterThan(1);
         cluster.await("shards of the healthy source", () -> countMigratingShards(cluster, 2) == 0, SHORT_TIMEOUT_MS);
         assertThat(countMigratingShards(cluster, 1)).isGreaterThan(1);
-        cluster.startAll();
+        cluster.startAllNodes();
         cluster.awaitMigrations(SHORT_TIMEOUT_MS);
         assertThat(cluster.shardMap().shardGroups()).contains(g3);
         stopAndVerify(cluster, load);

@@ -33,15 +33,17 @@ class MinKeyVersionScenarioTest {
         List<Topology.Group> groups = List.of(new Topology.Group(1, "g1", List.of(1, 2, 3)));
         cluster =
                 new SimKvCluster(new Simulation(seed), ClusterRunParameters.topology(4, 3, 40, 16 << 20, groups), true);
-        KvClient client =
-                cluster.startAll().withClientTimeout(TIMEOUT_MS).newClient().kv();
+        KvClient client = cluster.startAllNodes()
+                .withClientTimeout(TIMEOUT_MS)
+                .newClient()
+                .kv();
         KEYS.forEach(key -> await(client.putAsync(key, key)));
         byte[] lock = "lock".getBytes(UTF_8);
         long token = await(client.putAsync(lock, lock)).version();
-        cluster.reconfigure(SimKvCluster.newJoinChange("g2", 1, 2, 3), TIMEOUT_MS);
+        cluster.reconfigure(SimKvCluster.newJoinGroupChange("g2", 1, 2, 3), TIMEOUT_MS);
         cluster.runFor(seed % 10 * 20);
 
-        cluster.nodeIds().forEach(cluster::crash);
+        cluster.nodeIds().forEach(cluster::crashNode);
         List<CompletableFuture<Result>> early = KEYS.stream()
                 .flatMap(key -> Stream.of(client.getAsync(key), client.appendAsync(key, key)))
                 .toList();
@@ -58,9 +60,9 @@ class MinKeyVersionScenarioTest {
 
         // Neither a migration nor a restart raises key versions to the configured minimum a second time.
         cluster.awaitMigrations(TIMEOUT_MS);
-        cluster.reconfigure(SimKvCluster.newLeaveChange("g1"), TIMEOUT_MS);
+        cluster.reconfigure(SimKvCluster.newLeaveGroupChange("g1"), TIMEOUT_MS);
         cluster.awaitMigrations(TIMEOUT_MS);
-        cluster.nodeIds().forEach(cluster::crash);
+        cluster.nodeIds().forEach(cluster::crashNode);
         startWithVersionFloor();
         assertThat(await(client.scan(lock, lock, 1).rest()).get(0).version()).isEqualTo(VERSION_FLOOR);
         assertThat(await(client.casAsync(lock, VERSION_FLOOR, lock)).done()).isTrue();
@@ -68,7 +70,7 @@ class MinKeyVersionScenarioTest {
     }
 
     private void startWithVersionFloor() {
-        cluster.startAll().servers().forEach(server -> server.core().setVersionFloor(VERSION_FLOOR));
+        cluster.startAllNodes().servers().forEach(server -> server.core().setMinKeyVersionAfterRestore(VERSION_FLOOR));
     }
 
     private <T> T await(CompletableFuture<T> future) {

@@ -31,43 +31,44 @@ class RestoreScenarioTest {
     void everyKeyIsRestoredOnceWithANewVersion(long seed) {
         Topology topology = ClusterRunParameters.topology(
                 SHARDS, 3, 40, 16 << 20, List.of(new Topology.Group(1, "g1", List.of(1, 2, 3))));
-        cluster = new SimKvCluster(new Simulation(seed), topology, true).startAll();
+        cluster = new SimKvCluster(new Simulation(seed), topology, true).startAllNodes();
         client = cluster.newClient().kv();
         RandomGenerator random = new java.util.SplittableRandom(seed);
         for (int shard = 0; shard < SHARDS; shard++) {
             restoreWithRetries(shard, List.of());
-            List<Response.Row> rows = backupRows(shard);
+            List<Response.Row> rows = generateBackupRows(shard);
             for (int from = 0; from < rows.size(); from += BATCH_SIZE) {
                 injectFaults(random, shard, from);
                 restoreWithRetries(shard, rows.subList(from, Math.min(rows.size(), from + BATCH_SIZE)));
             }
         }
-        cluster.startAll();
+        cluster.startAllNodes();
         cluster.awaitMigrations(TIMEOUT_MS);
         cluster.awaitQuiescenceAndVerify(TIMEOUT_MS);
         for (int shard = 0; shard < SHARDS; shard++) {
             long version = VERSION;
-            for (Response.Row row : backupRows(shard)) {
+            for (Response.Row row : generateBackupRows(shard)) {
                 Result found = cluster.await(client.getAsync(row.key()), TIMEOUT_MS);
                 assertThat(found.version()).isEqualTo(++version);
             }
-            Result next = cluster.await(client.putAsync(backupRows(shard).get(0).key(), new byte[1]), TIMEOUT_MS);
+            Result next = cluster.await(
+                    client.putAsync(generateBackupRows(shard).get(0).key(), new byte[1]), TIMEOUT_MS);
             assertThat(next.version()).isGreaterThan(version);
         }
     }
 
     private void injectFaults(RandomGenerator random, int shard, int from) {
         if (shard == 1 && from == BATCH_SIZE) {
-            cluster.reconfigure(SimKvCluster.newJoinChange("g2", 1, 2, 3), TIMEOUT_MS);
+            cluster.reconfigure(SimKvCluster.newJoinGroupChange("g2", 1, 2, 3), TIMEOUT_MS);
         }
-        int leader = cluster.leader(1);
+        int leader = cluster.leaderId(1);
         if (leader != 0 && random.nextInt(4) == 0) {
-            cluster.crash(leader);
-            cluster.simulation().schedule(300_000, () -> cluster.start(leader));
+            cluster.crashNode(leader);
+            cluster.simulation().schedule(300_000, () -> cluster.startNode(leader));
         }
     }
 
-    private static List<Response.Row> backupRows(int shard) {
+    private static List<Response.Row> generateBackupRows(int shard) {
         List<Response.Row> rows = new ArrayList<>();
         for (int i = 0; i < KEYS; i++) {
             byte[] key = ("k" + i).getBytes(UTF_8);

@@ -38,7 +38,7 @@ final class ShardKvHarness {
         Topology topology = ClusterRunParameters.topology(SHARDS, 3 + 3 * NODES_PER_GROUP, 8, maxRaftState, List.of());
         cluster = new SimKvCluster(new Simulation(seed), topology, false).withClientTimeout(TIMEOUT_MS);
         load = new SimWorkload(cluster, new SimWorkload.Options(1, 10, 10, 0, 0));
-        cluster.startAll();
+        cluster.startAllNodes();
     }
 
     static List<Integer> nodesOf(int group) {
@@ -54,17 +54,17 @@ final class ShardKvHarness {
 
     // --- configuration changes (as in MIT 6.5840, these return while migrations are still running) ---
 
-    void join(int... groups) {
+    void joinGroups(int... groups) {
         List<Change.NewGroup> newGroups = IntStream.of(groups)
                 .mapToObj(group -> new Change.NewGroup(groupName(group), nodesOf(group), 1))
                 .toList();
         cluster.reconfigure(new Change.Join(newGroups), TIMEOUT_MS);
     }
 
-    void leave(int... groups) {
+    void leaveGroups(int... groups) {
         String[] names =
                 IntStream.of(groups).mapToObj(ShardKvHarness::groupName).toArray(String[]::new);
-        cluster.reconfigure(SimKvCluster.newLeaveChange(names), TIMEOUT_MS);
+        cluster.reconfigure(SimKvCluster.newLeaveGroupChange(names), TIMEOUT_MS);
     }
 
     /** Waits until all shard migrations of the latest configuration have finished. */
@@ -72,15 +72,15 @@ final class ShardKvHarness {
         cluster.awaitMigrations(TIMEOUT_MS);
     }
 
-    void shutdown(int... groups) {
-        IntStream.of(groups).forEach(group -> nodesOf(group).forEach(cluster::crash));
+    void crashGroups(int... groups) {
+        IntStream.of(groups).forEach(group -> nodesOf(group).forEach(cluster::crashNode));
     }
 
-    void start(int... groups) {
-        IntStream.of(groups).forEach(group -> nodesOf(group).forEach(cluster::start));
+    void startGroups(int... groups) {
+        IntStream.of(groups).forEach(group -> nodesOf(group).forEach(cluster::startNode));
     }
 
-    void sleep(long ms) {
+    void advanceVirtualTime(long ms) {
         cluster.runFor(ms);
     }
 
@@ -128,20 +128,20 @@ final class ShardKvHarness {
      */
     void checkLogSizes() {
         for (SimServer server : cluster.servers()) {
-            if (!server.isRunning()) {
+            if (!server.isUpAndNotPaused()) {
                 continue;
             }
             for (int groupId : server.core().localGroupIds()) {
                 boolean isShort = groupId == ShardMap.CONTROLLER
                         || cluster.runUntil(
-                                () -> server.core().status(groupId).logBytes() <= maxLogBytes, COMPACTION_GRACE_MS);
+                                () -> server.core().raftStatus(groupId).logBytes() <= maxLogBytes, COMPACTION_GRACE_MS);
                 RuleViolationException.throwUnless(
                         isShort,
                         ClusterRule.NO_LEFTOVERS,
                         "the log of group %d on n%d has %d bytes",
                         groupId,
                         server.nodeId(),
-                        server.core().status(groupId).logBytes());
+                        server.core().raftStatus(groupId).logBytes());
             }
         }
     }
@@ -153,9 +153,9 @@ final class ShardKvHarness {
     void stopAndVerify() {
         load.stop();
         cluster.healLinks();
-        cluster.startAll();
+        cluster.startAllNodes();
         cluster.awaitQuiescenceAndVerify(TIMEOUT_MS);
         checkAllValues();
-        load.verify();
+        load.runFinalChecks();
     }
 }

@@ -11,28 +11,28 @@ class ShardKvScenariosTest {
     @ForEachClusterSeed
     void Snapshot(long seed) {
         ShardKvHarness harness = new ShardKvHarness(seed, 1_000);
-        harness.join(0);
+        harness.joinGroups(0);
         for (int i = 0; i < 30; i++) {
             harness.put("s" + i, 20);
         }
         harness.checkAllValues();
-        harness.join(1, 2);
+        harness.joinGroups(1, 2);
         harness.awaitMigrations();
-        harness.leave(0);
+        harness.leaveGroups(0);
         harness.checkAllValues();
         harness.appendToAllKeys(20);
         harness.awaitMigrations();
-        harness.leave(1);
+        harness.leaveGroups(1);
         harness.awaitMigrations();
-        harness.join(0);
+        harness.joinGroups(0);
         harness.checkAllValues();
         harness.appendToAllKeys(20);
-        harness.sleep(1_000);
+        harness.advanceVirtualTime(1_000);
         harness.checkAllValues();
         harness.checkLogSizes();
         harness.awaitMigrations();
-        harness.shutdown(0, 1, 2);
-        harness.start(0, 1, 2);
+        harness.crashGroups(0, 1, 2);
+        harness.startGroups(0, 1, 2);
         harness.checkAllValues();
         harness.stopAndVerify();
     }
@@ -41,31 +41,32 @@ class ShardKvScenariosTest {
     @ForEachClusterSeed
     void Challenge1Delete(long seed) {
         ShardKvHarness harness = new ShardKvHarness(seed, 1);
-        harness.join(0);
+        harness.joinGroups(0);
         for (int i = 0; i < 30; i++) {
             harness.put("d" + i, 1_000);
         }
         harness.checkAllValues();
         for (int cycle = 0; cycle < 2; cycle++) {
             harness.awaitMigrations();
-            harness.join(1);
-            harness.sleep(300);
+            harness.joinGroups(1);
+            harness.advanceVirtualTime(300);
             harness.awaitMigrations();
-            harness.leave(0);
-            harness.sleep(300);
+            harness.leaveGroups(0);
+            harness.advanceVirtualTime(300);
             harness.awaitMigrations();
-            harness.join(0);
-            harness.sleep(300);
+            harness.joinGroups(0);
+            harness.advanceVirtualTime(300);
             harness.awaitMigrations();
-            harness.leave(1);
-            harness.sleep(300);
+            harness.leaveGroups(1);
+            harness.advanceVirtualTime(300);
             harness.awaitMigrations();
         }
-        harness.join(1, 2);
+        harness.joinGroups(1, 2);
         harness.awaitMigrations();
-        harness.sleep(1_000);
+        harness.advanceVirtualTime(1_000);
         harness.checkAllValues();
-        harness.sleep(8_000); // The data of a group that has left is deleted in batches, about one per second.
+        harness.advanceVirtualTime(
+                8_000); // The data of a group that has left is deleted in batches, about one per second.
         long bytes = harness.cluster.servers().stream()
                 .filter(server -> server.nodeId() > 3)
                 .mapToLong(server -> server.disk().tableBytes())

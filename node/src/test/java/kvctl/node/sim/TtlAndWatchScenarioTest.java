@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Test;
 class TtlAndWatchScenarioTest {
     private static final int SHARDS = 4;
     private static final long TIMEOUT_MS = 60_000;
-    private static final byte[] LOCK = bytes("lock");
+    private static final byte[] LOCK = toUtf8Bytes("lock");
 
     private SimKvCluster cluster;
     private KvClient client;
@@ -33,7 +33,7 @@ class TtlAndWatchScenarioTest {
         List<Topology.Group> groups = List.of(new Topology.Group(1, "g1", List.of(1, 2, 3)));
         cluster = new SimKvCluster(
                 new Simulation(seed), ClusterRunParameters.topology(SHARDS, 6, 40, 16 << 20, groups), true);
-        client = cluster.startAll().withClientTimeout(10_000).newClient().kv();
+        client = cluster.startAllNodes().withClientTimeout(10_000).newClient().kv();
         await(client.getAsync(LOCK));
     }
 
@@ -41,10 +41,10 @@ class TtlAndWatchScenarioTest {
     void T2_keyExpiresOnTimeAfterLeaderCrash(long seed) {
         startCluster(seed);
         long startMs = nowMs();
-        commitTxn(Txn.Write.put(LOCK, bytes("ann"), 4000));
+        commitTxn(Txn.Write.put(LOCK, toUtf8Bytes("ann"), 4000));
         cluster.runFor(1500);
-        cluster.crash(cluster.leader(1));
-        assertThat(pollUntilExpiredMs(LOCK) - startMs).isBetween(4000L, 4400L);
+        cluster.crashNode(cluster.leaderId(1));
+        assertThat(awaitExpiryTimeMs(LOCK) - startMs).isBetween(4000L, 4400L);
     }
 
     @ForEachClusterSeed
@@ -54,13 +54,13 @@ class TtlAndWatchScenarioTest {
         List<byte[]> keys = oneKeyPerShard();
         keys.forEach(key -> commitTxn(Txn.Write.put(key, key, 8000)));
         cluster.runFor(3000);
-        cluster.reconfigure(SimKvCluster.newJoinChange("g2", 4, 5, 6), TIMEOUT_MS);
+        cluster.reconfigure(SimKvCluster.newJoinGroupChange("g2", 4, 5, 6), TIMEOUT_MS);
         cluster.awaitMigrations(TIMEOUT_MS);
         for (byte[] key : keys) {
             assertThat(await(client.getAsync(key)).ttlMs()).isBetween(1L, 5300L);
         }
         for (byte[] key : keys) {
-            assertThat(pollUntilExpiredMs(key) - startMs).isBetween(8000L, 8600L);
+            assertThat(awaitExpiryTimeMs(key) - startMs).isBetween(8000L, 8600L);
         }
         cluster.awaitQuiescenceAndVerify(TIMEOUT_MS);
     }
@@ -68,21 +68,21 @@ class TtlAndWatchScenarioTest {
     @Test
     void T2_clusterDowntimeDoesNotCountTowardTtl() {
         startCluster(1);
-        commitTxn(Txn.Write.put(LOCK, bytes("ann"), 60_000));
+        commitTxn(Txn.Write.put(LOCK, toUtf8Bytes("ann"), 60_000));
         cluster.runFor(20_000);
-        cluster.nodeIds().forEach(cluster::crash);
+        cluster.nodeIds().forEach(cluster::crashNode);
         cluster.runFor(100_000);
-        cluster.startAll();
+        cluster.startAllNodes();
         assertThat(await(client.getAsync(LOCK)).ttlMs()).isBetween(35_000L, 45_100L);
     }
 
     @Test
     void expiredKeyIsDeletedWithoutReadsAndLogThenStopsGrowing() {
         startCluster(1);
-        commitTxn(Txn.Write.put(LOCK, bytes("ann"), 500));
+        commitTxn(Txn.Write.put(LOCK, toUtf8Bytes("ann"), 500));
         cluster.runFor(600);
         int shardId = Shards.forKey(LOCK, SHARDS);
-        assertThat(cluster.server(cluster.leader(1)).core().stateMachine(1).keyCount(shardId))
+        assertThat(cluster.server(cluster.leaderId(1)).core().stateMachine(1).keyCount(shardId))
                 .isZero();
         long index = await(client.getAsync(LOCK)).index();
         cluster.runFor(20_000);
@@ -92,7 +92,7 @@ class TtlAndWatchScenarioTest {
     @Test
     void T3_scanSkipsExpiredKeysAndWatchDeliversLargeValuesOfAllShards() {
         startCluster(1);
-        Watch watch = client.watch(KeyEvent.Scope.PREFIX, bytes("k"), null);
+        Watch watch = client.watch(KeyEvent.Scope.PREFIX, toUtf8Bytes("k"), null);
         await(watch.begun());
         List<byte[]> keys = oneKeyPerShard();
         keys.forEach(key -> await(client.putAsync(key, new byte[100_000])));
@@ -104,19 +104,20 @@ class TtlAndWatchScenarioTest {
         long expiryMs = nowMs() + 2000;
         for (int part = 0; part < 10; part++) {
             commitTxn(IntStream.range(100 * part, 100 * part + 100)
-                    .mapToObj(i -> Txn.Write.put(bytes("{a}" + i), new byte[1500], expiryMs - nowMs()))
+                    .mapToObj(i -> Txn.Write.put(toUtf8Bytes("{a}" + i), new byte[1500], expiryMs - nowMs()))
                     .toArray(Txn.Write[]::new));
         }
-        await(client.putAsync(bytes("{a}last"), LOCK));
-        pollUntilExpiredMs(bytes("{a}999"));
-        Result page = await(client.pageAsync(Shards.forKey(bytes("{a}"), SHARDS), bytes("{a}"), new byte[0], 10));
+        await(client.putAsync(toUtf8Bytes("{a}last"), LOCK));
+        awaitExpiryTimeMs(toUtf8Bytes("{a}999"));
+        Result page =
+                await(client.pageAsync(Shards.forKey(toUtf8Bytes("{a}"), SHARDS), toUtf8Bytes("{a}"), new byte[0], 10));
         assertThat(((Response.Page) page.response()).rows()).hasSize(1);
     }
 
     @Test
     void T5_laggingWatchFetchesOneLargeResponseAtATime() {
         startCluster(1);
-        Watch watch = client.watch(KeyEvent.Scope.PREFIX, bytes("k"), null);
+        Watch watch = client.watch(KeyEvent.Scope.PREFIX, toUtf8Bytes("k"), null);
         await(watch.begun());
         oneKeyPerShard().forEach(key -> await(client.putAsync(key, new byte[150_000])));
         for (int served = 1; served <= SHARDS; served++) {
@@ -133,14 +134,15 @@ class TtlAndWatchScenarioTest {
         startCluster(1);
         List<byte[]> keys = oneKeyPerShard();
         assertThatThrownBy(() -> commitTxn(Txn.Write.put(keys.get(0), LOCK), Txn.Write.put(keys.get(1), LOCK)))
-                .hasMessageContaining("'%s' is in shard 0 and '%s' in shard 1", text(keys.get(0)), text(keys.get(1)));
+                .hasMessageContaining(
+                        "'%s' is in shard 0 and '%s' in shard 1", decodeUtf8(keys.get(0)), decodeUtf8(keys.get(1)));
         assertThat(await(client.getAsync(keys.get(0))).done()).isFalse();
     }
 
     @ForEachClusterSeed
     void T5_watchMissesNoEventsDuringLeaderCrashAndMigration(long seed) {
         startCluster(seed);
-        Watch watch = client.watch(KeyEvent.Scope.PREFIX, bytes("k"), null);
+        Watch watch = client.watch(KeyEvent.Scope.PREFIX, toUtf8Bytes("k"), null);
         await(watch.begun());
         List<KeyEvent> received = new ArrayList<>();
         collectEvents(watch, received);
@@ -150,9 +152,9 @@ class TtlAndWatchScenarioTest {
             keys.forEach(key -> commitTxn(Txn.Write.incr(key, 1)));
             await(client.putAsync(LOCK, LOCK));
             if (round == 5) {
-                cluster.crash(cluster.leader(1));
+                cluster.crashNode(cluster.leaderId(1));
             } else if (round == 10) {
-                cluster.reconfigure(SimKvCluster.newJoinChange("g2", 4, 5, 6), TIMEOUT_MS);
+                cluster.reconfigure(SimKvCluster.newJoinGroupChange("g2", 4, 5, 6), TIMEOUT_MS);
             }
         }
         cluster.awaitMigrations(TIMEOUT_MS);
@@ -160,10 +162,10 @@ class TtlAndWatchScenarioTest {
         cluster.await("all events", () -> received.size() == SHARDS * (rounds + 2), TIMEOUT_MS);
         for (byte[] key : keys) {
             List<KeyEvent> keyEvents = received.stream()
-                    .filter(event -> text(event.key()).equals(text(key)))
+                    .filter(event -> decodeUtf8(event.key()).equals(decodeUtf8(key)))
                     .toList();
             for (int i = 0; i < rounds; i++) {
-                assertThat(text(keyEvents.get(i).value())).isEqualTo("" + (i + 1));
+                assertThat(decodeUtf8(keyEvents.get(i).value())).isEqualTo("" + (i + 1));
             }
             assertThat(keyEvents.get(rounds + 1).kind()).isEqualTo(KeyEvent.Kind.EXPIRE);
         }
@@ -172,22 +174,22 @@ class TtlAndWatchScenarioTest {
     @Test
     void T5_watchResumesAfterMigrationAndFailsIfEventsAreMissing() {
         startCluster(1);
-        Watch first = client.watch(KeyEvent.Scope.PREFIX, bytes("k"), null);
+        Watch first = client.watch(KeyEvent.Scope.PREFIX, toUtf8Bytes("k"), null);
         await(first.begun());
         first.close();
         List<byte[]> keys = oneKeyPerShard();
         keys.forEach(key -> await(client.putAsync(key, key)));
-        cluster.reconfigure(SimKvCluster.newJoinChange("g2", 4, 5, 6), TIMEOUT_MS);
+        cluster.reconfigure(SimKvCluster.newJoinGroupChange("g2", 4, 5, 6), TIMEOUT_MS);
         cluster.awaitQuiescenceAndVerify(TIMEOUT_MS);
 
         List<KeyEvent> received = new ArrayList<>();
-        Watch second = client.watch(KeyEvent.Scope.PREFIX, bytes("k"), first.position());
+        Watch second = client.watch(KeyEvent.Scope.PREFIX, toUtf8Bytes("k"), first.position());
         collectEvents(second, received);
         cluster.await("an event of each shard", () -> received.size() == SHARDS, TIMEOUT_MS);
         second.close();
 
-        cluster.nodeIds().forEach(cluster::crash);
-        cluster.startAll();
+        cluster.nodeIds().forEach(cluster::crashNode);
+        cluster.startAllNodes();
         Response.Row restoredRow = new Response.Row(keys.get(0), LOCK, 50);
         await(client.restoreAsync(0, 50, List.of(restoredRow), null));
         assertThatThrownBy(() ->
@@ -206,7 +208,7 @@ class TtlAndWatchScenarioTest {
     }
 
     /** Polls the key until it no longer exists, and returns the virtual time at which it was first found missing. */
-    private long pollUntilExpiredMs(byte[] key) {
+    private long awaitExpiryTimeMs(byte[] key) {
         while (await(client.getAsync(key)).done()) {
             cluster.runFor(20);
         }
@@ -216,8 +218,8 @@ class TtlAndWatchScenarioTest {
     private static List<byte[]> oneKeyPerShard() {
         List<byte[]> keys = new ArrayList<>();
         for (int i = 0; keys.size() < SHARDS; i++) {
-            if (Shards.forKey(bytes("k" + i), SHARDS) == keys.size()) {
-                keys.add(bytes("k" + i));
+            if (Shards.forKey(toUtf8Bytes("k" + i), SHARDS) == keys.size()) {
+                keys.add(toUtf8Bytes("k" + i));
             }
         }
         return keys;
@@ -235,11 +237,11 @@ class TtlAndWatchScenarioTest {
         return cluster.simulation().nowUs() / 1000;
     }
 
-    private static byte[] bytes(String text) {
+    private static byte[] toUtf8Bytes(String text) {
         return text.getBytes(UTF_8);
     }
 
-    private static String text(byte[] bytes) {
+    private static String decodeUtf8(byte[] bytes) {
         return new String(bytes, UTF_8);
     }
 }

@@ -59,14 +59,14 @@ final class ReleasedTopologyTest {
             """;
 
     @Test
-    void releasedKeysAreReadAndWritten() throws IOException {
+    void releasedYamlKeysAreStillReadAndWritten() throws IOException {
         ReleasedNames keys = new ReleasedNames("released-topology.txt");
-        keys.addJsonFields("store", rewriteAsJson(STORE));
-        keys.addJsonFields("program", rewriteAsJson(PROGRAM));
+        keys.addJsonFields("store", roundTripYamlAndConvertToJson(STORE));
+        keys.addJsonFields("program", roundTripYamlAndConvertToJson(PROGRAM));
         keys.assertNoneRemoved();
     }
 
-    private static String rewriteAsJson(String yaml) throws IOException {
+    private static String roundTripYamlAndConvertToJson(String yaml) throws IOException {
         String written = Topology.parse("released.yaml", yaml).toYaml();
         return new YAMLMapper().readTree(written).toString();
     }

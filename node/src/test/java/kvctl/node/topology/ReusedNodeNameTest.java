@@ -20,7 +20,7 @@ class ReusedNodeNameTest {
             """;
 
     @Test
-    void M11_groupsMustListTheirOriginalMembers() {
+    void M11_groupsMustListOriginalNodeWhenItsNameIsReused() {
         Topology topology = Topology.parse("t.yaml", TEXT);
         assertThat(topology.groups().get(0).nodeIds()).containsExactly(1, 2, 3);
         assertThat(Topology.parse("t.yaml", topology.toYaml())).isEqualTo(topology);

@@ -129,7 +129,7 @@ class TopologyInputToleranceTest {
     }
 
     @Test
-    void unusualYamlIsReportedWithItsPosition() {
+    void unsupportedYamlIsReportedWithItsPosition() {
         assertThat(errorHeadlines(VALID_YAML + "tls: *nothing\n").get(0)).startsWith("topology.yaml:8:6: ");
         assertThat(errorHeadlines(VALID_YAML + "[a]: b\n").get(0)).startsWith("topology.yaml:8:1: ");
         assertThat(errorHeadlines(VALID_YAML + "names: [~]\n").get(0)).startsWith("topology.yaml:8:9: 'names' must be");
@@ -183,7 +183,7 @@ class TopologyInputToleranceTest {
      * report something unrelated, or one error for every line.
      */
     @Test
-    void pasteArtifactIsReportedAsSingleError() {
+    void copyPasteDamageIsReportedAsSingleError() {
         assertThat(errorHeadlines(
                         "cluster: cities\nshards\uff1a 16\n" + VALID_YAML.substring(VALID_YAML.indexOf('\n') + 1)))
                 .containsExactly("topology.yaml:2:7: \uff1a (U+FF1A) has no meaning here: type : instead.");

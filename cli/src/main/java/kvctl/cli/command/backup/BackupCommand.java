@@ -12,7 +12,7 @@ import java.util.stream.Collectors;
 import kvctl.cli.core.options.ReadOptions;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
-import kvctl.cli.core.shell.Connection;
+import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.KvException;
 import kvctl.client.Machines;
@@ -20,7 +20,7 @@ import kvctl.client.Reads;
 import kvctl.client.Result;
 import kvctl.cluster.view.ClusterView;
 import kvctl.cluster.view.QuorumLoss;
-import kvctl.protocol.Build;
+import kvctl.protocol.BuildInfo;
 import kvctl.protocol.ByteSizeFormat;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Response;
@@ -74,7 +74,7 @@ public final class BackupCommand implements Callable<Integer> {
             description = "Save the data of these nodes (n1,n5), even for groups that lost most of their disks.")
     private @Nullable String from;
 
-    private Connection connection;
+    private ClusterConnection connection;
 
     /**
      * Maps a group id to the id of the node from which the group's shards are read. Groups without an entry are read
@@ -93,7 +93,7 @@ public final class BackupCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         boolean piped = file.equals("-");
-        if (piped && shell.console().outIsTty()) {
+        if (piped && shell.console().isStdoutTty()) {
             throw UserException.usage("A backup can't be shown on a terminal.", "kvctl backup FILE");
         }
         if (!piped) {
@@ -104,7 +104,8 @@ public final class BackupCommand implements Callable<Integer> {
         NodeVersionChecker.requireNodesSupportCommand(connection, "backup");
         ClusterView view =
                 from == null ? connection.fetchClusterView(null) : connection.fetchClusterViewWithFullTimeout();
-        sourceNodeByGroup = from == null ? Map.of() : selectSourceNodes(view, ReadOptions.resolveNodeIds(shell, from));
+        sourceNodeByGroup =
+                from == null ? Map.of() : selectSourceNodes(view, ReadOptions.selectorToNodeIds(shell, from));
         totalKeys = view.nodes().stream()
                 .filter(ClusterView.Node::isUp)
                 .flatMap(node -> node.status().replicas().stream())
@@ -130,7 +131,7 @@ public final class BackupCommand implements Callable<Integer> {
             shell.printInfo(savedKeys + " keys saved, " + ByteSizeFormat.format(bytes) + " in " + Durations.format(ms));
             return 0;
         }
-        try (RowWriter rows = shell.openConfirmationWriter(
+        try (RowWriter rows = shell.openConfirmationRowWriter(
                 "backup",
                 Column.ofText("file"),
                 Column.ofInteger("shards"),
@@ -218,7 +219,7 @@ public final class BackupCommand implements Callable<Integer> {
     private void saveAllShards(BackupWriter out) throws IOException {
         int shards = connection.fetchShardMap().shardGroups().length;
         String cluster = connection.shardMap().clusterId();
-        out.write(new BackupBlock.FileHeader(cluster, Build.CURRENT.version(), System.currentTimeMillis(), shards));
+        out.write(new BackupBlock.FileHeader(cluster, BuildInfo.CURRENT.version(), System.currentTimeMillis(), shards));
         for (int shard = 0; shard < shards; shard++) {
             savedKeys += saveShardWithRetries(shard, out);
         }

@@ -28,7 +28,8 @@ final class BackupProgress {
         this.shell = shell;
         this.console = shell.console();
         this.verb = verb;
-        this.redrawsInPlace = console.errIsTty() && !"dumb".equals(console.env().get("TERM"));
+        this.redrawsInPlace =
+                console.isStderrTty() && !"dumb".equals(console.env().get("TERM"));
     }
 
     /** Prints the progress, unless quiet mode is on or the previous update was too recent. */

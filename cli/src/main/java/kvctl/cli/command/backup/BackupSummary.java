@@ -23,7 +23,7 @@ record BackupSummary(long maxVersion, long keys, Map<Integer, Long> lastStartByS
      * @param fileName the name to use in error messages
      * @throws UserException if the file is corrupt or truncated; the message gives the position
      */
-    static BackupSummary verify(Path file, String fileName) throws IOException {
+    static BackupSummary verifyAndSummarize(Path file, String fileName) throws IOException {
         Map<Integer, Long> lastStartByShard = new HashMap<>();
         Map<Integer, Long> keys = new HashMap<>();
         long maxVersion = 0;

@@ -2,7 +2,7 @@ package kvctl.cli.command.backup;
 
 import java.util.List;
 import java.util.Map;
-import kvctl.cli.core.shell.Connection;
+import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cluster.view.ClusterView;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
@@ -25,10 +25,10 @@ final class NodeVersionChecker {
      *
      * @throws UserException listing the nodes that respond but run a release that is too old
      */
-    static void requireNodesSupportCommand(Connection connection, String command) {
+    static void requireNodesSupportCommand(ClusterConnection connection, String command) {
         ClusterView view = connection.fetchClusterView(null);
         Map<Integer, String> releases =
-                connection.sendAndAwait(client -> view.fetchVersions(client, VERSION_REQUEST_TIMEOUT_MS));
+                connection.sendAndAwait(client -> view.fetchReleaseVersions(client, VERSION_REQUEST_TIMEOUT_MS));
         List<String> outdatedNodes = view.nodes().stream()
                 .filter(node -> node.isUp() && !releases.containsKey(node.info().nodeId()))
                 .map(node -> node.info().name())

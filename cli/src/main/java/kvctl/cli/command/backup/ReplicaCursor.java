@@ -3,7 +3,7 @@ package kvctl.cli.command.backup;
 import java.util.ArrayDeque;
 import java.util.Arrays;
 import java.util.Deque;
-import kvctl.cli.core.shell.Connection;
+import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.KvException;
 import kvctl.protocol.Response;
@@ -17,7 +17,7 @@ final class ReplicaCursor {
     private static final long RETRY_DELAY_MS = 500;
 
     private final Shell shell;
-    private final Connection connection;
+    private final ClusterConnection connection;
     private final int shard;
     private final int nodeId;
     private final int maxAttempts;
@@ -34,7 +34,7 @@ final class ReplicaCursor {
      * @param attempts the maximum number of attempts to open the snapshot, which fails while a follower cannot reach
      *     its leader
      */
-    ReplicaCursor(Shell shell, Connection connection, int shard, int nodeId, int attempts) {
+    ReplicaCursor(Shell shell, ClusterConnection connection, int shard, int nodeId, int attempts) {
         this.shell = shell;
         this.connection = connection;
         this.shard = shard;
@@ -63,7 +63,7 @@ final class ReplicaCursor {
     }
 
     /** Returns the current row if it has the given key, and null otherwise. */
-    Response.@Nullable Row currentRowIfKey(byte[] key) {
+    Response.@Nullable Row currentRowIfKeyMatches(byte[] key) {
         Response.Row row = rows.peek();
         return row != null && Arrays.equals(row.key(), key) ? row : null;
     }

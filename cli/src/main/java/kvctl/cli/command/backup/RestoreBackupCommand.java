@@ -14,12 +14,12 @@ import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
-import kvctl.cli.core.shell.Connection;
+import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.KvException;
 import kvctl.client.Reads;
 import kvctl.client.RequestId;
-import kvctl.node.VersionFloor;
+import kvctl.node.KeyVersionFloor;
 import kvctl.protocol.Response;
 import kvctl.protocol.Shards;
 import kvctl.text.ExitCode;
@@ -72,7 +72,7 @@ public final class RestoreBackupCommand implements Callable<Integer> {
                     + "ones are added.")
     private boolean onlyMissing;
 
-    private Connection connection;
+    private ClusterConnection connection;
     private BackupProgress progress;
     private BackupSummary summary;
     private int shards;
@@ -103,12 +103,12 @@ public final class RestoreBackupCommand implements Callable<Integer> {
                 file.equals("-") || Files.exists(path) && !Files.isRegularFile(path) && !Files.isDirectory(path);
         Path input = isStream ? spoolToTempFile() : path;
         try {
-            summary = BackupSummary.verify(input, file);
+            summary = BackupSummary.verifyAndSummarize(input, file);
             connection = shell.connection();
             NodeVersionChecker.requireNodesSupportCommand(connection, "restore");
             shards = connection.fetchShardMap().shardGroups().length;
-            checkTargetCluster();
-            versionFloor = VersionFloor.computeForRestore(summary.maxVersion(), System.currentTimeMillis());
+            checkClusterReadyForRestore();
+            versionFloor = KeyVersionFloor.computeForRestore(summary.maxVersion(), System.currentTimeMillis());
             raiseShardVersions();
             progress = new BackupProgress(shell, "restored");
             sentKeys = 0;
@@ -124,7 +124,7 @@ public final class RestoreBackupCommand implements Callable<Integer> {
                 Files.delete(input);
             }
         }
-        try (RowWriter rows = shell.openConfirmationWriter(
+        try (RowWriter rows = shell.openConfirmationRowWriter(
                 "restore",
                 Column.ofText("file"),
                 Column.ofInteger("shards"),
@@ -141,7 +141,7 @@ public final class RestoreBackupCommand implements Callable<Integer> {
      */
     private Path spoolToTempFile() throws IOException {
         boolean isStdin = file.equals("-");
-        if (isStdin && shell.isStdinReserved()) {
+        if (isStdin && shell.isStdinReservedForCommands()) {
             throw UserException.usage(
                     "Standard input is already used for the commands, so it can't supply a backup, too.", null);
         }
@@ -182,7 +182,7 @@ public final class RestoreBackupCommand implements Callable<Integer> {
      * Checks that all shards are available and, unless {@code --missing} is given, empty. The check only reads, so a
      * rejected restore changes nothing.
      */
-    private void checkTargetCluster() {
+    private void checkClusterReadyForRestore() {
         byte[] all = new byte[0];
         long keys = connection.sendAndAwait(client ->
                 client.with(Reads.LINEARIZABLE).scan(all, all, Long.MAX_VALUE).count());
@@ -216,13 +216,15 @@ public final class RestoreBackupCommand implements Callable<Integer> {
         Batch batch = pendingBatches.remove(shard);
         pendingBytes -= batch.bytes;
         try {
-            restoredKeys += shell.retry(RETRY_TIMEOUT_MS, RETRY_DELAY_MS, Connection::isRetryable, lastFailure -> {
-                RequestId retryId =
-                        lastFailure instanceof KvException e ? e.requestId().orElse(null) : null;
-                return connection
-                        .sendAndAwait(client -> client.restoreAsync(shard, versionFloor, batch.rows, retryId))
-                        .valueBytes();
-            });
+            restoredKeys +=
+                    shell.retry(RETRY_TIMEOUT_MS, RETRY_DELAY_MS, ClusterConnection::isRetryable, lastFailure -> {
+                        RequestId retryId = lastFailure instanceof KvException e
+                                ? e.requestId().orElse(null)
+                                : null;
+                        return connection
+                                .sendAndAwait(client -> client.restoreAsync(shard, versionFloor, batch.rows, retryId))
+                                .valueBytes();
+                    });
         } catch (KvException e) {
             throw new UserException(
                             ExitCode.of(e.code().exitCode()),

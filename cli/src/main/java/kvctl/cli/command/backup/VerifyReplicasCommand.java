@@ -9,7 +9,7 @@ import java.util.TreeMap;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
-import kvctl.cli.core.shell.Connection;
+import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.Shell;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
@@ -52,7 +52,7 @@ public final class VerifyReplicasCommand implements Callable<Integer> {
     private static final long MAX_SNAPSHOT_SKEW_MS = 60_000;
 
     private final Shell shell;
-    private Connection connection;
+    private ClusterConnection connection;
     private long keys;
     private long differences;
 
@@ -83,14 +83,14 @@ public final class VerifyReplicasCommand implements Callable<Integer> {
                 "cluster-verify",
                 Column.ofText("group"),
                 Column.ofInteger("shard"),
-                Column.ofBytes("key"),
+                Column.ofKeyOrValue("key"),
                 Column.ofText("node"),
                 Column.ofInteger("version"),
                 Column.ofByteSize("value_bytes", "VALUE"))) {
             for (int shard = 0; shard < map.shardGroups().length; shard++) {
                 ShardMap.Group group = map.group(map.shardGroups()[shard]);
                 if (map.shardGroups()[shard] != ShardMap.NO_GROUP) {
-                    compareShard(new ShardLocation(map, group, shard), rows, progress, totalKeys);
+                    compareShard(new ShardPlacement(map, group, shard), rows, progress, totalKeys);
                 }
             }
             rows.writeTrailingField("keys", keys);
@@ -115,9 +115,9 @@ public final class VerifyReplicasCommand implements Callable<Integer> {
         return 0;
     }
 
-    private record ShardLocation(ShardMap map, ShardMap.Group group, int shard) {}
+    private record ShardPlacement(ShardMap map, ShardMap.Group group, int shard) {}
 
-    private void compareShard(ShardLocation location, RowWriter rows, BackupProgress progress, long totalKeys) {
+    private void compareShard(ShardPlacement location, RowWriter rows, BackupProgress progress, long totalKeys) {
         List<ReplicaCursor> replicas = new ArrayList<>();
         for (int nodeId : location.group().nodeIds()) {
             int attempts = errorsByNode.containsKey(location.map().nodeName(nodeId)) ? 1 : MAX_OPEN_ATTEMPTS;
@@ -143,7 +143,7 @@ public final class VerifyReplicasCommand implements Callable<Integer> {
             if (replicasDiffer(replicas, key, oldestVersion)) {
                 differences++;
                 for (ReplicaCursor replica : replicas) {
-                    Response.Row row = replica.currentRowIfKey(key);
+                    Response.Row row = replica.currentRowIfKeyMatches(key);
                     rows.writeRow(
                             location.group().name(),
                             location.shard(),
@@ -154,7 +154,7 @@ public final class VerifyReplicasCommand implements Callable<Integer> {
                 }
             }
             for (ReplicaCursor replica : List.copyOf(replicas)) {
-                if (replica.currentRowIfKey(key) != null && !replica.advance()) {
+                if (replica.currentRowIfKeyMatches(key) != null && !replica.advance()) {
                     replicas.remove(replica);
                     recordReadError(location, replica);
                 }
@@ -163,7 +163,7 @@ public final class VerifyReplicasCommand implements Callable<Integer> {
         }
     }
 
-    private void recordReadError(ShardLocation location, ReplicaCursor replica) {
+    private void recordReadError(ShardPlacement location, ReplicaCursor replica) {
         if (replica.errorMessage() != null) {
             errorsByNode.put(location.map().nodeName(replica.nodeId()), replica.errorMessage());
         }
@@ -182,7 +182,7 @@ public final class VerifyReplicasCommand implements Callable<Integer> {
         boolean missing = false;
         boolean differ = false;
         for (ReplicaCursor replica : replicas) {
-            Response.Row row = replica.currentRowIfKey(key);
+            Response.Row row = replica.currentRowIfKeyMatches(key);
             if (row == null) {
                 missing |= replica.shardVersion() == oldestVersion;
             } else if (row.version() > oldestVersion) {

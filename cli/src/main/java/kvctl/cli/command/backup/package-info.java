@@ -3,7 +3,7 @@
  *
  * <h2>Consistency of a backup</h2>
  *
- * <p>The leader of a shard opens a point-in-time snapshot ({@code kvctl.node.kv.ShardView}) and serves it page by page
+ * <p>The leader of a shard opens a point-in-time snapshot ({@code kvctl.node.kv.ShardSnapshot}) and serves it page by page
  * while writes continue. A scan would not work: each page would reflect a different moment, and rereading until nothing
  * has changed never terminates under load. If the node fails, the backup of that shard restarts, and so does its
  * section in the file. Each shard has its own snapshot time, which is safe because no transaction spans shards.
@@ -12,7 +12,7 @@
  *
  * <p>A restore loads the keys, their values and their remaining TTLs, which count from the time of the restore. Each
  * key is mapped to its shard again, so the target cluster may have different groups and a different number of shards.
- * All shards continue above a {@link kvctl.node.VersionFloor}, and each restored key gets a new version, so no version
+ * All shards continue above a {@link kvctl.node.KeyVersionFloor}, and each restored key gets a new version, so no version
  * or fencing token from before the restore is valid for it. A backup does not contain the deduplication state, so an
  * earlier write that is retried with its {@code --request-id} counts as a new write. The whole file is read and
  * verified before the first key is written. An existing key is left unchanged, because it was written after the backup;

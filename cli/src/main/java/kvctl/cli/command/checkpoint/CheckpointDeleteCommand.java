@@ -42,7 +42,7 @@ final class CheckpointDeleteCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         ClusterDir dir = ClusterDir.selected(
-                KvctlHome.resolve(shell.console().env()), shell.settings().cluster());
+                KvctlHome.locate(shell.console().env()), shell.settings().cluster());
         Checkpoint checkpoint = Checkpoint.requireExisting(dir, name);
         if (!yes
                 && !ConfirmPrompt.confirm(

@@ -39,7 +39,7 @@ final class CheckpointListCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         ClusterDir dir = ClusterDir.selected(
-                KvctlHome.resolve(shell.console().env()), shell.settings().cluster());
+                KvctlHome.locate(shell.console().env()), shell.settings().cluster());
         List<Checkpoint> all = Checkpoint.listAll(dir);
         try (RowWriter rows = shell.openRowWriter(
                 "checkpoint-list",

@@ -6,8 +6,8 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import kvctl.cli.command.cluster.ClusterLock;
 import kvctl.cli.command.cluster.ClusterStartPlan;
-import kvctl.cli.command.cluster.NodeStarter;
-import kvctl.cli.command.node.ProcessCommand;
+import kvctl.cli.command.cluster.LocalNodeStarter;
+import kvctl.cli.command.node.NodeProcessCommand;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.ConfirmPrompt;
 import kvctl.cli.core.output.RowWriter;
@@ -20,7 +20,7 @@ import kvctl.cluster.local.Endpoints;
 import kvctl.cluster.local.KvctlHome;
 import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.process.DiscoveredNodeProcess;
-import kvctl.cluster.process.ProcessManager;
+import kvctl.cluster.process.NodeProcessManager;
 import kvctl.node.topology.Topology;
 import kvctl.node.topology.TopologyException;
 import kvctl.protocol.ShardMap;
@@ -75,9 +75,9 @@ final class CheckpointRestoreCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        long waitMs = NodeStarter.startTimeoutMs(shell, wait);
+        long waitMs = LocalNodeStarter.startTimeoutMs(shell, wait);
         ClusterDir dir = ClusterDir.selected(
-                KvctlHome.resolve(shell.console().env()), shell.settings().cluster());
+                KvctlHome.locate(shell.console().env()), shell.settings().cluster());
         Checkpoint checkpoint = Checkpoint.requireExisting(dir, name);
         CheckpointManifest manifest = checkpoint.manifest();
         String saved = Instant.ofEpochMilli(manifest.savedMs()).toString();
@@ -93,7 +93,7 @@ final class CheckpointRestoreCommand implements Callable<Integer> {
             restore(dir, checkpoint, manifest, waitMs);
             return null;
         });
-        try (RowWriter rows = shell.openConfirmationWriter(
+        try (RowWriter rows = shell.openConfirmationRowWriter(
                 "checkpoint-restore",
                 Column.ofText("checkpoint"),
                 Column.ofText("saved"),
@@ -106,9 +106,9 @@ final class CheckpointRestoreCommand implements Callable<Integer> {
 
     private void restore(ClusterDir dir, Checkpoint checkpoint, CheckpointManifest manifest, long waitMs)
             throws IOException {
-        Topology topology = restoredTopology(dir, checkpoint);
+        Topology topology = buildRestoredTopology(dir, checkpoint);
         List<Endpoints.Node> nodes = dir.endpoints().nodes();
-        ShardMap latestMap = ProcessCommand.pollRunningNodes(shell, dir).map();
+        ShardMap latestMap = NodeProcessCommand.pollRunningNodes(shell, dir).map();
         CheckpointSaveCommand.requireAllNodesLocal(dir, latestMap);
         try (CheckpointRestore swap = new CheckpointRestore(checkpoint, topology, () -> shell.sleep(0))) {
             killNodesAndSwapFiles(
@@ -119,8 +119,8 @@ final class CheckpointRestoreCommand implements Callable<Integer> {
         }
         boolean succeeded = false;
         try {
-            new CheckpointRestorer(new NodeStarter(shell, dir, topology), manifest, waitMs)
-                    .run(latestMap == null ? 0 : latestMap.revision());
+            new CheckpointRestorer(new LocalNodeStarter(shell, dir, topology), manifest, waitMs)
+                    .restoreRuntimeState(latestMap == null ? 0 : latestMap.revision());
             succeeded = true;
         } finally {
             if (!succeeded) {
@@ -139,15 +139,15 @@ final class CheckpointRestoreCommand implements Callable<Integer> {
     private void killNodesAndSwapFiles(ClusterDir dir, CheckpointRestore swap, List<String> nodes) throws IOException {
         boolean succeeded = false;
         try {
-            ProcessManager manager = new ProcessManager(dir);
+            NodeProcessManager manager = new NodeProcessManager(dir);
             manager.kill(nodes);
             // Stop the program host (the process that runs a user's external programs). It remembers the state that
             // they reported after the checkpoint, and would flag their restored state as a safety violation.
             manager.stopProgramHost();
             List<DiscoveredNodeProcess> running = DiscoveredNodeProcess.findAll();
             for (String node : nodes) {
-                for (ProcessRef process : manager.findUnrecordedProcesses(node, running)) {
-                    ProcessManager.stopProcess(process, 0);
+                for (ProcessRef process : manager.findOrphanProcesses(node, running)) {
+                    NodeProcessManager.stopOrphanProcess(process, 0);
                 }
             }
             swap.commit();
@@ -160,10 +160,10 @@ final class CheckpointRestoreCommand implements Callable<Integer> {
     }
 
     /** Returns a topology that combines the checkpoint's members with the cluster's current addresses and settings. */
-    private static Topology restoredTopology(ClusterDir dir, Checkpoint checkpoint) {
+    private static Topology buildRestoredTopology(ClusterDir dir, Checkpoint checkpoint) {
         try {
-            Topology topology =
-                    ClusterStartPlan.mergeTopologies(checkpoint.topology(), ProcessCommand.readTopology(dir));
+            Topology topology = ClusterStartPlan.mergeStoredMembersWithSettings(
+                    checkpoint.topology(), NodeProcessCommand.readTopology(dir));
             // Validate the merged topology, because a node from the checkpoint and a current node may have the same
             // port.
             return Topology.parse("topology.yaml", topology.toYaml());

@@ -9,7 +9,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiPredicate;
 import java.util.stream.IntStream;
-import kvctl.cli.command.cluster.NodeStarter;
+import kvctl.cli.command.cluster.LocalNodeStarter;
 import kvctl.cli.command.cluster.StartupProgressPrinter;
 import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.shell.Shell;
@@ -20,8 +20,8 @@ import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.local.NodeRun.State;
 import kvctl.cluster.local.ProcessRef;
+import kvctl.cluster.process.NodeProcessManager;
 import kvctl.cluster.process.NodeStartupCoordinator;
-import kvctl.cluster.process.ProcessManager;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Fault;
 import kvctl.protocol.Request;
@@ -50,13 +50,13 @@ final class CheckpointRestorer {
 
     private final Shell shell;
     private final ClusterDir dir;
-    private final NodeStarter starter;
+    private final LocalNodeStarter starter;
     private final CheckpointManifest manifest;
     private final long waitMs;
     private final StartupProgressPrinter progress;
     private final List<Topology.Node> started = new ArrayList<>();
 
-    CheckpointRestorer(NodeStarter starter, CheckpointManifest manifest, long waitMs) {
+    CheckpointRestorer(LocalNodeStarter starter, CheckpointManifest manifest, long waitMs) {
         this.shell = starter.shell();
         this.dir = starter.dir();
         this.starter = starter;
@@ -70,18 +70,19 @@ final class CheckpointRestorer {
      *
      * @param revision the revision of the newest shard map that a client may have seen
      */
-    void run(long revision) throws IOException {
+    void restoreRuntimeState(long revision) throws IOException {
         for (Topology.Node node : starter.topology().present()) {
             State state = manifest.states().getOrDefault(node.name(), State.NEW);
             if (!state.alive()) {
-                recordNodeState(node.name(), state);
+                persistNodeState(node.name(), state);
             }
         }
         List<Request.InjectFault> partitions = manifest.faults().stream()
-                .map(CheckpointRestorer::toPartitionFault)
+                .map(CheckpointRestorer::extractPartitionRules)
                 .toList();
         for (List<Topology.Node> wave : groupIntoStartupBatches(
-                nodesInState(State.RUNNING), (a, b) -> isPartitioned(partitions, a.id(), b.id()))) {
+                nodesWithSavedState(State.RUNNING),
+                (a, b) -> arePartitionedFromEachOther(partitions, a.id(), b.id()))) {
             startNodes(wave);
             injectFaults(wave, partitions);
         }
@@ -94,18 +95,18 @@ final class CheckpointRestorer {
             }
             injectFaults(started, manifest.faults());
         }
-        for (Topology.Node node : nodesInState(State.PAUSED)) {
-            startAndPause(node);
+        for (Topology.Node node : nodesWithSavedState(State.PAUSED)) {
+            startIsolatedAndPause(node);
         }
     }
 
-    private List<Topology.Node> nodesInState(State state) {
+    private List<Topology.Node> nodesWithSavedState(State state) {
         return starter.topology().present().stream()
                 .filter(node -> manifest.states().get(node.name()) == state)
                 .toList();
     }
 
-    private void recordNodeState(String node, State state) throws IOException {
+    private void persistNodeState(String node, State state) throws IOException {
         if (state == State.NEW) {
             dir.forgetRun(node);
             return;
@@ -115,8 +116,8 @@ final class CheckpointRestorer {
     }
 
     private void startNodes(List<Topology.Node> nodes) throws IOException {
-        NodeStartupCoordinator boot = starter.launch(nodes, progress);
-        if (!boot.awaitResponses(progress.elapsedMs() + waitMs, shell::isCancelled)) {
+        NodeStartupCoordinator boot = starter.launchWithoutWaiting(nodes, progress);
+        if (!boot.awaitAllNodesResponding(progress.elapsedMs() + waitMs, shell::isCancelled)) {
             shell.sleep(0); // The command was cancelled, so sleep(0) throws the cancellation exception.
         }
         started.addAll(nodes);
@@ -128,14 +129,14 @@ final class CheckpointRestorer {
      * Returns a copy of a fault with only the rules that block a link completely, and without a time limit. The copy is
      * in force while the nodes start.
      */
-    private static Request.InjectFault toPartitionFault(Request.InjectFault fault) {
+    private static Request.InjectFault extractPartitionRules(Request.InjectFault fault) {
         List<Fault> rules = fault.rules().stream()
                 .filter(rule -> rule instanceof Fault.Cut || rule instanceof Fault.Clog)
                 .toList();
         return new Request.InjectFault(fault.id(), fault.description(), rules, 0, fault.seed());
     }
 
-    private static boolean isPartitioned(List<Request.InjectFault> partitions, int a, int b) {
+    private static boolean arePartitionedFromEachOther(List<Request.InjectFault> partitions, int a, int b) {
         return partitions.stream()
                 .flatMap(partition -> partition.rules().stream())
                 .anyMatch(rule -> rule.concerns(a) && rule.concerns(b));
@@ -193,7 +194,7 @@ final class CheckpointRestorer {
         }
     }
 
-    private void startAndPause(Topology.Node node) throws IOException {
+    private void startIsolatedAndPause(Topology.Node node) throws IOException {
         List<Topology.Node> others = List.copyOf(started);
         List<Fault> isolationRules = new ArrayList<>();
         for (Topology.Node other : others) {
@@ -207,7 +208,7 @@ final class CheckpointRestorer {
                         ISOLATION_FAULT_ID, description, isolationRules, ISOLATION_DURATION_MS, 0)));
         startNodes(List.of(node));
         injectFaults(List.of(node), manifest.faults());
-        new ProcessManager(dir).pause(node.name());
+        new NodeProcessManager(dir).pause(node.name());
         started.remove(node);
         sendFaultRequests(others.stream()
                 .map(other -> new Question(other.name(), new Request.HealFaults(ISOLATION_FAULT_ID)))
@@ -250,7 +251,7 @@ final class CheckpointRestorer {
         long reached = started.stream()
                 .map(Topology.Node::id)
                 .filter(id -> group.nodeIds().contains(id))
-                .filter(id -> id == leaderId || !isPartitioned(partitions, leaderId, id))
+                .filter(id -> id == leaderId || !arePartitionedFromEachOther(partitions, leaderId, id))
                 .count();
         return reached >= group.majority();
     }

@@ -12,7 +12,7 @@ import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
 import kvctl.cli.command.cluster.ClusterLock;
 import kvctl.cli.command.node.NodeAddCommand;
-import kvctl.cli.command.node.ProcessCommand;
+import kvctl.cli.command.node.NodeProcessCommand;
 import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
@@ -21,6 +21,7 @@ import kvctl.cluster.RunningFaults.Answer;
 import kvctl.cluster.RunningFaults.Question;
 import kvctl.cluster.local.Checkpoint;
 import kvctl.cluster.local.CheckpointManifest;
+import kvctl.cluster.local.CheckpointStagingDir;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
 import kvctl.cluster.local.KvctlHome;
@@ -28,10 +29,9 @@ import kvctl.cluster.local.Launch;
 import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.local.NodeRun.State;
 import kvctl.cluster.local.ProcessRef;
-import kvctl.cluster.local.StagingDirectory;
 import kvctl.cluster.process.DiscoveredNodeProcess;
+import kvctl.cluster.process.NodeProcessManager;
 import kvctl.cluster.process.ProcessFreezer;
-import kvctl.cluster.process.ProcessManager;
 import kvctl.cluster.view.Survey;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Fault;
@@ -77,14 +77,14 @@ final class CheckpointSaveCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         ClusterDir dir = ClusterDir.selected(
-                KvctlHome.resolve(shell.console().env()), shell.settings().cluster());
+                KvctlHome.locate(shell.console().env()), shell.settings().cluster());
         Checkpoint checkpoint = Checkpoint.forName(dir, name);
         return ClusterLock.withLock(shell, dir, () -> save(dir, checkpoint));
     }
 
     private int save(ClusterDir dir, Checkpoint checkpoint) throws IOException {
         long startNs = System.nanoTime();
-        Topology topology = ProcessCommand.readTopology(dir);
+        Topology topology = NodeProcessCommand.readTopology(dir);
         checkPreconditions(dir, checkpoint, topology);
         Map<String, State> states = new LinkedHashMap<>();
         topology.present().forEach(node -> states.put(node.name(), dir.state(node.name())));
@@ -96,22 +96,22 @@ final class CheckpointSaveCommand implements Callable<Integer> {
         requireAllNodesLocal(dir, survey.map());
         requireNoUntrackedProcesses(dir, nodes);
         warnAboutUnsavedState(states, survey);
-        Map<String, String> leaders = findMajorityLeaders(survey, topology);
+        Map<String, String> leaders = findLeadersWithMajority(survey, topology);
         List<Request.InjectFault> faults = survey.answers().isEmpty() ? List.of() : collectActiveFaults(running);
         Launch launch = dir.launch().orElse(Launch.PLAIN);
         CheckpointManifest manifest;
         long pausedMs;
-        try (StagingDirectory staging = new StagingDirectory(dir, () -> shell.sleep(0))) {
-            staging.copyNodes(nodes);
+        try (CheckpointStagingDir staging = new CheckpointStagingDir(dir, () -> shell.sleep(0))) {
+            staging.copyNodeFiles(nodes);
             long savedMs = System.currentTimeMillis();
             try (ProcessFreezer freezer = new ProcessFreezer(nodeProcesses(dir, running), topology.program() != null)) {
-                staging.copyNodes(nodes);
-                pausedMs = freezer.elapsedMs();
+                staging.copyNodeFiles(nodes);
+                pausedMs = freezer.frozenDurationMs();
             }
             manifest = new CheckpointManifest(savedMs, staging.sizeBytes(), launch, states, leaders, faults);
-            staging.commitAs(checkpoint, topology, manifest);
+            staging.commitAsCheckpoint(checkpoint, topology, manifest);
         }
-        try (RowWriter rows = shell.openConfirmationWriter(
+        try (RowWriter rows = shell.openConfirmationRowWriter(
                 "checkpoint-save",
                 Column.ofText("checkpoint"),
                 Column.ofText("saved"),
@@ -186,10 +186,10 @@ final class CheckpointSaveCommand implements Callable<Integer> {
      * would keep writing to the files while they are copied.
      */
     private static void requireNoUntrackedProcesses(ClusterDir dir, List<String> nodes) {
-        ProcessManager manager = new ProcessManager(dir);
+        NodeProcessManager manager = new NodeProcessManager(dir);
         List<DiscoveredNodeProcess> running = DiscoveredNodeProcess.findAll();
         for (String node : nodes) {
-            for (ProcessRef process : manager.findUnrecordedProcesses(node, running)) {
+            for (ProcessRef process : manager.findOrphanProcesses(node, running)) {
                 throw new UserException(
                         ExitCode.CONFLICT,
                         "Node " + node + " runs as process " + process.pid() + ", which kvctl did not record.",
@@ -219,7 +219,7 @@ final class CheckpointSaveCommand implements Callable<Integer> {
      * Returns the leader of each group, by group name, if a majority follows it. A node that only believes itself to be
      * the leader would not be followed after a restart.
      */
-    static Map<String, String> findMajorityLeaders(Survey survey, Topology topology) {
+    static Map<String, String> findLeadersWithMajority(Survey survey, Topology topology) {
         Map<String, String> leaders = new LinkedHashMap<>();
         ShardMap map = survey.mapOr(topology);
         for (ShardMap.Group group : map.groups()) {
@@ -227,7 +227,7 @@ final class CheckpointSaveCommand implements Callable<Integer> {
             long followers = group.nodeIds().stream()
                     .map(id -> survey.replica(map.nodeName(id), group.name()))
                     .filter(replica -> leader != null
-                            && followsLeader(replica, survey.answers().get(leader)))
+                            && isFollowerOf(replica, survey.answers().get(leader)))
                     .count();
             if (followers >= group.majority()) {
                 leaders.put(group.name(), leader);
@@ -236,7 +236,7 @@ final class CheckpointSaveCommand implements Callable<Integer> {
         return leaders;
     }
 
-    private static boolean followsLeader(NodeStatus.@Nullable Replica replica, NodeStatus leader) {
+    private static boolean isFollowerOf(NodeStatus.@Nullable Replica replica, NodeStatus leader) {
         return replica != null && replica.leaderId() == leader.nodeId();
     }
 

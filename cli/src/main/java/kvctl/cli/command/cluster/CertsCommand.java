@@ -130,12 +130,12 @@ final class CertsCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        RotationStep tokenStep = parseStep("--new-tokens", newTokens);
-        RotationStep caStep = parseStep("--new-authority", newAuthority);
+        RotationStep tokenStep = parseRotationStep("--new-tokens", newTokens);
+        RotationStep caStep = parseRotationStep("--new-authority", newAuthority);
         validateDays(caStep);
         Path topologyDir = file.toAbsolutePath().getParent();
         Topology topology = readTopology();
-        resolveDirectories(topology.service(), topologyDir.resolve("certs"));
+        resolveCertAndTokenDirs(topology.service(), topologyDir.resolve("certs"));
         Map<String, List<String>> hosts = hostNamesByNode(topology);
         hosts.put(Tls.CLIENT, List.of());
         CertificateGenerator certificates = new CertificateGenerator(
@@ -150,7 +150,9 @@ final class CertsCommand implements Callable<Integer> {
                 checkValidityWithinCaExpiry(certificates, 0);
                 ClusterDir.createDirectories(certsDir);
                 written.addAll(
-                        days == null ? certificates.createMissingCertificates(hosts) : certificates.renew(hosts));
+                        days == null
+                                ? certificates.createMissingCertificates(hosts)
+                                : certificates.renewCertificates(hosts));
             }
             // Renewing certificates must not create tokens: adding a data token where there was none would lock clients
             // out.
@@ -162,7 +164,7 @@ final class CertsCommand implements Callable<Integer> {
                     written.add(name);
                 }
             }
-            printResult(written, hosts, certificates.authorityExpiryTimesMs());
+            printResult(written, hosts, certificates.caExpiryTimesMs());
         } catch (CertificateGenerator.MissingCaKeyException e) {
             throw new UserException(
                     ExitCode.CONFIG,
@@ -174,13 +176,7 @@ final class CertsCommand implements Callable<Integer> {
                     ExitCode.CONFIG, "Can't write to " + certsDir + ": " + FileErrorMessages.reason(e) + ".", null, e);
         }
         if (isRotation) {
-            printNextRotationStep(
-                    "--new-tokens", tokenStep, "admin.token and data.token", "the first line of their token file");
-            printNextRotationStep(
-                    "--new-authority",
-                    caStep,
-                    "ca.pem and each node's own certificate and key",
-                    "ca.pem, client.pem and client-key.pem");
+            printNextRotationSteps(tokenStep, caStep);
         } else if (isFirstRun) {
             printSetupInstructions(topologyDir.relativize(certsDir).toString());
         } else if (!written.isEmpty()) {
@@ -190,12 +186,22 @@ final class CertsCommand implements Callable<Integer> {
         return 0;
     }
 
+    private void printNextRotationSteps(@Nullable RotationStep tokenStep, @Nullable RotationStep caStep) {
+        printNextRotationStep(
+                "--new-tokens", tokenStep, "admin.token and data.token", "the first line of their token file");
+        printNextRotationStep(
+                "--new-authority",
+                caStep,
+                "ca.pem and each node's own certificate and key",
+                "ca.pem, client.pem and client-key.pem");
+    }
+
     /**
      * Determines the certificate and token directories that the cluster uses. An exported topology names directories on
      * other machines, which hold only copies without the CA's private key, so a directory that has the key is
      * preferred.
      */
-    private void resolveDirectories(Topology.Service service, Path defaultDir) {
+    private void resolveCertAndTokenDirs(Topology.Service service, Path defaultDir) {
         if (out != null) {
             certsDir = out.toAbsolutePath().normalize();
             tokensDir = certsDir;
@@ -213,7 +219,7 @@ final class CertsCommand implements Callable<Integer> {
         return Stream.of(dirs).filter(each -> Files.exists(each.resolve(name))).findFirst();
     }
 
-    private static @Nullable RotationStep parseStep(String option, @Nullable String argument) {
+    private static @Nullable RotationStep parseRotationStep(String option, @Nullable String argument) {
         for (RotationStep step : RotationStep.values()) {
             if (step.argumentName().equals(argument)) {
                 return step;
@@ -244,7 +250,7 @@ final class CertsCommand implements Callable<Integer> {
      * @param index the position of that CA in {@code ca.pem}
      */
     private void checkValidityWithinCaExpiry(CertificateGenerator certificates, int index) throws IOException {
-        List<Long> expiries = certificates.authorityExpiryTimesMs();
+        List<Long> expiries = certificates.caExpiryTimesMs();
         if (days != null && !expiries.isEmpty()) {
             long remainingDays = TimeUnit.MILLISECONDS.toDays(expiries.get(index) - System.currentTimeMillis());
             if (days > remainingDays) {
@@ -253,7 +259,7 @@ final class CertsCommand implements Callable<Integer> {
                         "The authority is valid only until " + Tls.Ends.day(expiries.get(index))
                                 + ", so its certificates can't last " + days + " days.",
                         index == 0
-                                ? commandForStep("--new-authority", RotationStep.ADD)
+                                ? formatRotationCommand("--new-authority", RotationStep.ADD)
                                         + " starts rotating to a new authority"
                                 : "use a smaller value for --days");
             }
@@ -267,22 +273,22 @@ final class CertsCommand implements Callable<Integer> {
      */
     private List<String> rotateCa(RotationStep step, CertificateGenerator certificates, Map<String, List<String>> hosts)
             throws IOException {
-        int count = certificates.authorityExpiryTimesMs().size();
+        int count = certificates.caExpiryTimesMs().size();
         if (count == 0) {
             throw nothingToRotateError(CA_NAME + ".pem");
         }
-        if (!isRotationStepPending("--new-authority", step, certificates.hasPendingAuthority(), count)) {
+        if (!isRotationStepPending("--new-authority", step, certificates.hasPendingCa(), count)) {
             return List.of();
         }
         List<String> written = new ArrayList<>(List.of(CA_NAME));
         if (step == RotationStep.ADD) {
-            certificates.addPendingAuthority();
+            certificates.addPendingCa();
         } else if (step == RotationStep.SWITCH) {
             checkValidityWithinCaExpiry(certificates, count - 1);
-            certificates.activatePendingAuthority(hosts);
+            certificates.activatePendingCa(hosts);
             written.addAll(hosts.keySet());
         } else {
-            List<String> stillOnOldCa = certificates.listCertificatesFromOldCas();
+            List<String> stillOnOldCa = certificates.listCertificatesSignedByOldCa();
             if (!stillOnOldCa.isEmpty()) {
                 throw new UserException(
                         ExitCode.CONFLICT,
@@ -291,7 +297,7 @@ final class CertsCommand implements Callable<Integer> {
                         "add such nodes to " + file
                                 + " and renew with --days 365, or delete their files if they are gone");
             }
-            certificates.removeOldAuthorities();
+            certificates.removeOldCaCertificates();
         }
         return written;
     }
@@ -304,13 +310,14 @@ final class CertsCommand implements Callable<Integer> {
     private boolean rotateToken(RotationStep step, String name) throws IOException {
         Path tokens = tokensDir.resolve(name);
         Path markerFile = tokensDir.resolve("." + name + ".next");
-        List<String> old = Files.exists(tokens) ? AccessTokenParser.parseAll(TextDecoder.readFile(tokens)) : List.of();
+        List<String> old =
+                Files.exists(tokens) ? AccessTokenParser.parseAllTokens(TextDecoder.readFile(tokens)) : List.of();
         if (old.isEmpty() && name.equals(AccessPolicy.DATA_TOKEN_FILE)) {
             return false; // The cluster has no data token to rotate, and adding one would lock clients out.
         } else if (old.isEmpty()) {
             throw nothingToRotateError(name);
         }
-        String added = Files.exists(markerFile) ? AccessTokenParser.parseFirst(Files.readString(markerFile)) : "";
+        String added = Files.exists(markerFile) ? AccessTokenParser.parseFirstToken(Files.readString(markerFile)) : "";
         checkTokenCanRotate(step, name, old, added);
         boolean hasNext = !added.isEmpty() && !added.equals(old.get(0));
         if (!isRotationStepPending("--new-tokens", step, hasNext, old.size())) {
@@ -339,7 +346,7 @@ final class CertsCommand implements Callable<Integer> {
                     ExitCode.CONFLICT,
                     "Can't tell which token in " + name + " is the new one: it was not added in this directory.",
                     "reorder and delete its lines by hand, or start over with "
-                            + commandForStep("--new-tokens", RotationStep.ADD));
+                            + formatRotationCommand("--new-tokens", RotationStep.ADD));
         }
         if (AccessTokenParser.looksLikeComment(old.get(0))) {
             throw new UserException(
@@ -369,7 +376,7 @@ final class CertsCommand implements Callable<Integer> {
                     ExitCode.CONFLICT,
                     "The step " + step.argumentName() + " comes after " + previous.argumentName()
                             + " and a restart of all nodes.",
-                    commandForStep(option, previous));
+                    formatRotationCommand(option, previous));
         }
         return step == RotationStep.ADD || (step == RotationStep.SWITCH ? hasNext : accepted > 1);
     }
@@ -381,7 +388,7 @@ final class CertsCommand implements Callable<Integer> {
                 "use --out to name the directory with the cluster's certificates and tokens");
     }
 
-    private String commandForStep(String option, RotationStep step) {
+    private String formatRotationCommand(String option, RotationStep step) {
         return "kvctl cluster certs -f " + file + (out == null ? "" : " --out " + out) + " " + option + " "
                 + step.argumentName();
     }
@@ -458,7 +465,8 @@ final class CertsCommand implements Callable<Integer> {
         }
         if (done == RotationStep.ADD || done == RotationStep.SWITCH) {
             shell.printInfo("      only then: "
-                    + commandForStep(option, done == RotationStep.ADD ? RotationStep.SWITCH : RotationStep.DROP));
+                    + formatRotationCommand(
+                            option, done == RotationStep.ADD ? RotationStep.SWITCH : RotationStep.DROP));
         }
     }
 

@@ -12,7 +12,7 @@ import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
 import kvctl.cluster.local.KvctlHome;
 import kvctl.cluster.local.Launch;
-import kvctl.cluster.process.ProcessManager;
+import kvctl.cluster.process.NodeProcessManager;
 import kvctl.text.FileErrorMessages;
 import picocli.CommandLine.Command;
 
@@ -31,7 +31,7 @@ final class ClusterListCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        Path home = KvctlHome.resolve(shell.console().env());
+        Path home = KvctlHome.locate(shell.console().env());
         ClusterDir current = CurrentCluster.resolve(shell).orElse(null);
         try (RowWriter rows = shell.openRowWriter(
                 "cluster-list",
@@ -56,7 +56,7 @@ final class ClusterListCommand implements Callable<Integer> {
             Endpoints endpoints = dir.endpoints();
             List<String> names =
                     endpoints.nodes().stream().map(Endpoints.Node::name).toList();
-            int running = new ProcessManager(dir).filterAlive(names).size();
+            int running = new NodeProcessManager(dir).filterAlive(names).size();
             String mode = running == 0
                     ? "down"
                     : dir.launch().flatMap(Launch::launcher).isPresent() ? "foreground" : "detached";

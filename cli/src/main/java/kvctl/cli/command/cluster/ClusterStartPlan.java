@@ -14,7 +14,7 @@ import kvctl.cluster.local.Launch;
 import kvctl.cluster.local.ProgramHostDir;
 import kvctl.cluster.local.StoredTopology;
 import kvctl.cluster.process.DiscoveredNodeProcess;
-import kvctl.cluster.process.PortHolder;
+import kvctl.cluster.process.ListeningProcess;
 import kvctl.cluster.view.Poll;
 import kvctl.node.auth.BindSafetyCheck;
 import kvctl.node.topology.Program;
@@ -106,7 +106,8 @@ public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existi
             if (existing && !hasSameDataLayout(topology, stored) && !TopologyDiff.isAlreadyApplied(dir, topology)) {
                 throw new TopologyMismatch(home, dir, stored, topology).toException(request);
             }
-            return new ClusterStartPlan(dir, existing ? mergeTopologies(stored, topology) : topology, existing);
+            return new ClusterStartPlan(
+                    dir, existing ? mergeStoredMembersWithSettings(stored, topology) : topology, existing);
         } catch (TopologyException e) {
             throw toConfigError(e);
         }
@@ -183,7 +184,7 @@ public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existi
      * Combines the members of the stored topology with the addresses and settings of the requested one. A node that was
      * added later keeps its stored address, because the cluster itself has recorded that address.
      */
-    public static Topology mergeTopologies(Topology stored, Topology requested) {
+    public static Topology mergeStoredMembersWithSettings(Topology stored, Topology requested) {
         List<Topology.Node> nodes = new ArrayList<>();
         for (Topology.Node node : stored.nodes()) {
             Topology.Node configured = requested.nodes().stream()
@@ -228,13 +229,14 @@ public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existi
      *
      * @throws UserException if a node could not listen on its address or another process is using its data directory
      */
-    public void checkResourcesAvailable(Launch launch) {
+    public void checkPortsAndDataDirsAvailable(Launch launch) {
         for (Topology.Node node : topology.present()) {
-            checkResourcesAvailable(dir, topology, node, launch);
+            checkPortsAndDataDirsAvailable(dir, topology, node, launch);
         }
     }
 
-    public static void checkResourcesAvailable(ClusterDir dir, Topology topology, Topology.Node node, Launch launch) {
+    public static void checkPortsAndDataDirsAvailable(
+            ClusterDir dir, Topology topology, Topology.Node node, Launch launch) {
         String bindProblem = launch.insecure() ? null : BindSafetyCheck.findSecurityProblem(topology, node);
         if (bindProblem != null) {
             throw new UserException(ExitCode.CONFIG, bindProblem, null);
@@ -247,7 +249,7 @@ public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existi
                     data + " is in use by process " + owner.get().pid() + ".",
                     "kvctl cluster clean");
         }
-        if (!isProgramHostRunning(dir)) {
+        if (!isExternalProgramHostRunning(dir)) {
             checkPortAvailable(node);
         }
     }
@@ -257,9 +259,9 @@ public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existi
      * ports are not checked: the host closes a node's port shortly after the program exits, and reports the error
      * itself if it cannot bind the port again.
      */
-    private static boolean isProgramHostRunning(ClusterDir dir) {
+    private static boolean isExternalProgramHostRunning(ClusterDir dir) {
         try {
-            return ProgramHostDir.forCluster(dir).runningProcess().isPresent();
+            return ProgramHostDir.forCluster(dir).findRunningHostProcess().isPresent();
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
@@ -271,7 +273,9 @@ public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existi
             holder = Poll.until(
                     PORT_RELEASE_TIMEOUT_MS,
                     PORT_RELEASE_TIMEOUT_MS / 100,
-                    () -> PortHolder.isPortFree(node.host(), node.port()) ? null : describePortHolder(node.port()),
+                    () -> ListeningProcess.isPortFree(node.host(), node.port())
+                            ? null
+                            : describePortHolder(node.port()),
                     found -> found == null || !found.isEmpty());
         } catch (IOException e) {
             throw new UserException(
@@ -291,7 +295,7 @@ public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existi
     }
 
     private static String describePortHolder(int port) {
-        return PortHolder.findByPort(port)
+        return ListeningProcess.findByPort(port)
                 .map(process -> " by pid " + process.pid() + " (" + process.command() + ")")
                 .orElse("");
     }

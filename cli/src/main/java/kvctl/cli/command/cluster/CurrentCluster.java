@@ -16,7 +16,7 @@ final class CurrentCluster {
      * empty if it cannot be determined.
      */
     static Optional<ClusterDir> resolve(Shell shell) {
-        Path home = KvctlHome.resolve(shell.console().env());
+        Path home = KvctlHome.locate(shell.console().env());
         String selected = shell.baseSettings().cluster();
         try {
             return selected == null

@@ -8,7 +8,7 @@ import kvctl.cluster.RunningCluster;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.KvctlHome;
 import kvctl.cluster.local.StoredTopology;
-import kvctl.cluster.process.ProcessManager;
+import kvctl.cluster.process.NodeProcessManager;
 import kvctl.node.topology.Topology;
 
 /**
@@ -18,7 +18,7 @@ import kvctl.node.topology.Topology;
 public record LocalNodeProcessControl(Shell shell) implements RunningCluster.Processes {
     @Override
     public void kill(Collection<String> nodes) {
-        withClusterLock(dir -> new ProcessManager(dir).kill(List.copyOf(nodes)));
+        withClusterLock(dir -> new NodeProcessManager(dir).kill(List.copyOf(nodes)));
     }
 
     @Override
@@ -29,7 +29,7 @@ public record LocalNodeProcessControl(Shell shell) implements RunningCluster.Pro
                     .filter(node -> !dir.state(node).alive())
                     .map(topology::node)
                     .toList();
-            new NodeStarter(shell, dir, topology).start(down, 0);
+            new LocalNodeStarter(shell, dir, topology).start(down, 0);
         });
     }
 
@@ -40,7 +40,7 @@ public record LocalNodeProcessControl(Shell shell) implements RunningCluster.Pro
     private void withClusterLock(ClusterDirAction action) {
         try {
             ClusterDir dir = ClusterDir.selected(
-                    KvctlHome.resolve(shell.console().env()), shell.settings().cluster());
+                    KvctlHome.locate(shell.console().env()), shell.settings().cluster());
             ClusterLock.withLock(shell, dir, () -> {
                 action.run(dir);
                 return null;

@@ -20,7 +20,7 @@ final class ParentCommands {
                 "  Stop them:",
                 "    kvctl cluster down"
             })
-    static final class Cluster {}
+    static final class ClusterParentCommand {}
 
     @Command(
             name = "node",
@@ -35,7 +35,7 @@ final class ParentCommands {
                 "  Run a node as a service:",
                 "    kvctl node run --topology topology.yaml --node n1 --data /var/lib/kvctl"
             })
-    static final class Node {}
+    static final class NodeParentCommand {}
 
     @Command(
             name = "checkpoint",
@@ -48,5 +48,5 @@ final class ParentCommands {
                 "  List all checkpoints:",
                 "    kvctl checkpoint list"
             })
-    static final class Checkpoint {}
+    static final class CheckpointParentCommand {}
 }

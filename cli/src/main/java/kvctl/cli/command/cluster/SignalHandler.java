@@ -49,7 +49,7 @@ final class SignalHandler implements AutoCloseable {
      * Sets the action to run on the first signal, in the signal handler's thread. If a signal has already arrived, the
      * action runs immediately in the calling thread.
      */
-    void onFirstSignal(Runnable action) {
+    void setFirstSignalAction(Runnable action) {
         onFirstSignal = action;
         if (exitCode() != 0) {
             action.run();

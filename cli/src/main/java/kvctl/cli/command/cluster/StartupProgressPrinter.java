@@ -22,7 +22,8 @@ public final class StartupProgressPrinter implements NodeStartupCoordinator.Prog
 
     public StartupProgressPrinter(Shell shell) {
         this.console = shell.console();
-        this.redrawInPlace = console.errIsTty() && !"dumb".equals(console.env().get("TERM"));
+        this.redrawInPlace =
+                console.isStderrTty() && !"dumb".equals(console.env().get("TERM"));
         this.quiet = shell.settings().isQuiet();
     }
 

@@ -63,7 +63,7 @@ record TopologyDiff(ClusterDir dir, Path file, Topology desired, List<List<Strin
             }
             Topology stored = StoredTopology.read(dir);
             boolean isUnchanged = ClusterStartPlan.hasSameDataLayout(desired, stored) || isAlreadyApplied(dir, desired);
-            if (!isCompatible(desired, stored) || !force && isUnchanged) {
+            if (!hasSameShardCountAndStorage(desired, stored) || !force && isUnchanged) {
                 return null;
             }
             List<List<String>> commands = planCommands(dir, desired);
@@ -97,7 +97,7 @@ record TopologyDiff(ClusterDir dir, Path file, Topology desired, List<List<Strin
      * Returns whether the desired topology keeps the shard count and storage type. These are fixed when a cluster is
      * created; only its members can change.
      */
-    private static boolean isCompatible(Topology desired, Topology stored) {
+    private static boolean hasSameShardCountAndStorage(Topology desired, Topology stored) {
         return desired.shards() == stored.shards()
                 && desired.service().storage() == stored.service().storage();
     }
@@ -134,7 +134,8 @@ record TopologyDiff(ClusterDir dir, Path file, Topology desired, List<List<Strin
         if (!desired.controller().equals(Topology.firstNodes(desired.nodes().size()))) {
             List<String> before =
                     nodeNames(current, current.group(ShardMap.CONTROLLER).nodeIds());
-            planReplicaChanges(Topology.CONTROLLER, before, controllerNodes(desired, before, desiredNodes), commands);
+            planReplicaChanges(
+                    Topology.CONTROLLER, before, chooseControllerNodes(desired, before, desiredNodes), commands);
         }
         for (Topology.Group group : desired.groups()) {
             ShardMap.Group before = current.group(group.name());
@@ -164,7 +165,7 @@ record TopologyDiff(ClusterDir dir, Path file, Topology desired, List<List<Strin
      * Returns the nodes that should host the controller's replicas: those named in the file, with removed nodes
      * replaced by others, preferably ones that already have a controller replica.
      */
-    private static List<String> controllerNodes(Topology desired, List<String> before, List<String> present) {
+    private static List<String> chooseControllerNodes(Topology desired, List<String> before, List<String> present) {
         List<String> named = nodeNames(desired, desired.controller());
         int size = Math.min(named.size(), present.size());
         return concat(named, before, present).stream()
@@ -210,11 +211,12 @@ record TopologyDiff(ClusterDir dir, Path file, Topology desired, List<List<Strin
      */
     static Set<String> changedSettings(Topology current, Topology desired) {
         Set<String> differing = new TreeSet<>();
-        collectDifferences(settingsByName(current.service()), settingsByName(desired.service()), differing);
+        collectChangedSettingNames(settingsByName(current.service()), settingsByName(desired.service()), differing);
         for (Topology.Node existing : current.present()) {
             Topology.Node node = desired.present(existing.name());
             if (node != null) {
-                collectDifferences(settingsByName(existing.settings()), settingsByName(node.settings()), differing);
+                collectChangedSettingNames(
+                        settingsByName(existing.settings()), settingsByName(node.settings()), differing);
             }
             if (node != null && !existing.added() && !existing.address().equals(node.address())) {
                 differing.add("address of " + node.name());
@@ -227,7 +229,7 @@ record TopologyDiff(ClusterDir dir, Path file, Topology desired, List<List<Strin
      * Returns the correct topology line for each added node that has a different address in the file. The cluster
      * stores the address at which a node was added, and a restart does not change it.
      */
-    private static List<String> findAddressConflicts(Topology current, Topology desired) {
+    private static List<String> findChangedNodeAddresses(Topology current, Topology desired) {
         return current.present().stream()
                 .filter(Topology.Node::added)
                 .filter(existing -> desired.present(existing.name()) != null
@@ -236,7 +238,7 @@ record TopologyDiff(ClusterDir dir, Path file, Topology desired, List<List<Strin
                 .toList();
     }
 
-    private static void collectDifferences(
+    private static void collectChangedSettingNames(
             Map<String, Object> current, Map<String, Object> desired, Set<String> differing) {
         current.keySet().stream()
                 .filter(name -> !current.get(name).equals(desired.get(name)))
@@ -252,22 +254,22 @@ record TopologyDiff(ClusterDir dir, Path file, Topology desired, List<List<Strin
                 "faults", settings.faults());
     }
 
-    private static Map<String, Object> settingsByName(Topology.Service settings) {
+    private static Map<String, Object> settingsByName(Topology.Service service) {
         return Map.of(
                 "read",
-                settings.read(),
+                service.read(),
                 "ack",
-                settings.ack(),
+                service.ack(),
                 "redis",
-                settings.redis(),
+                service.redis(),
                 "answer_within",
-                settings.answerMs(),
+                service.answerMs(),
                 "tls",
-                settings.tls(),
+                service.tls(),
                 "tokens",
-                settings.tokens(),
+                service.tokens(),
                 "names",
-                settings.names());
+                service.names());
     }
 
     @SafeVarargs
@@ -281,14 +283,14 @@ record TopologyDiff(ClusterDir dir, Path file, Topology desired, List<List<Strin
 
     /** Formats a command as the user would type it in a shell. */
     private String formatCommand(List<String> command) {
-        return "kvctl -c " + dir.name() + " " + UpCommand.quoteForShell(command);
+        return "kvctl -c " + dir.name() + " " + ClusterUpCommand.quoteForShell(command);
     }
 
     int printCommands(Shell shell) {
         try (RowWriter rows = shell.openRowWriter("cluster-changes", Column.ofText("command"))) {
             commands.forEach(command -> rows.writeRow(formatCommand(command)));
         }
-        reportUnappliedChanges(shell);
+        reportChangesNotApplicableLive(shell);
         return 0;
     }
 
@@ -296,7 +298,7 @@ record TopologyDiff(ClusterDir dir, Path file, Topology desired, List<List<Strin
      * Returns the error for a changed topology file without {@code --apply}. Its hint lists the commands that would be
      * run.
      */
-    UserException notAppliedError() {
+    UserException applyOptionRequiredError() {
         List<String> hint =
                 new ArrayList<>(List.of("--apply makes the changes while the cluster runs, with these " + "commands:"));
         commands.forEach(command -> hint.add("  " + formatCommand(command)));
@@ -328,7 +330,7 @@ record TopologyDiff(ClusterDir dir, Path file, Topology desired, List<List<Strin
         }
         ClusterDir.writeAtomically(dir.appliedFile(), desired.toYaml().getBytes(StandardCharsets.UTF_8));
         boolean isComplete = next != null && next.isEmpty();
-        if (!reportUnappliedChanges(shell)) {
+        if (!reportChangesNotApplicableLive(shell)) {
             shell.printInfo(
                     isComplete
                             ? "Cluster '" + dir.name() + "' now matches " + file + "."
@@ -342,19 +344,19 @@ record TopologyDiff(ClusterDir dir, Path file, Topology desired, List<List<Strin
      *
      * @return whether there were any
      */
-    private boolean reportUnappliedChanges(Shell shell) {
+    private boolean reportChangesNotApplicableLive(Shell shell) {
         Topology current = StoredTopology.read(dir);
-        List<String> conflicts = findAddressConflicts(current, desired);
+        List<String> conflicts = findChangedNodeAddresses(current, desired);
         conflicts.forEach(node -> shell.printInfo("An added node keeps its address; in " + file + " write " + node));
-        Set<String> settings = changedSettings(current, desired);
-        if (!settings.isEmpty()) {
+        Set<String> changedSettingNames = changedSettings(current, desired);
+        if (!changedSettingNames.isEmpty()) {
             String name = desired.cluster().equals(dir.name()) ? "" : " --name " + dir.name();
-            shell.printInfo(
-                    "To match " + file + ", the cluster needs a restart for: " + String.join(", ", settings) + ".");
+            shell.printInfo("To match " + file + ", the cluster needs a restart for: "
+                    + String.join(", ", changedSettingNames) + ".");
             shell.printInfo("To restart it: kvctl cluster down " + dir.name() + ", then kvctl cluster up -f "
-                    + UpCommand.quoteForShell(List.of(file.toString())) + name
+                    + ClusterUpCommand.quoteForShell(List.of(file.toString())) + name
                     + (current.isInMemory() ? ". Its data is in memory, so save it first: kvctl backup FILE" : ""));
         }
-        return !conflicts.isEmpty() || !settings.isEmpty();
+        return !conflicts.isEmpty() || !changedSettingNames.isEmpty();
     }
 }

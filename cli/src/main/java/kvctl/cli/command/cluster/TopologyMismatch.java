@@ -46,7 +46,7 @@ record TopologyMismatch(Path home, ClusterDir dir, Topology stored, Topology des
         return request.file() == null || !onlyMembers || desired.program() != null
                 ? ""
                 : "; then kvctl cluster up -f "
-                        + UpCommand.quoteForShell(List.of(request.file().toString()))
+                        + ClusterUpCommand.quoteForShell(List.of(request.file().toString()))
                         + " --apply changes its nodes and groups to match the file";
     }
 
@@ -95,14 +95,15 @@ record TopologyMismatch(Path home, ClusterDir dir, Topology stored, Topology des
         StringBuilder command = new StringBuilder("kvctl cluster up --name " + dir.name() + number);
         if (request.file() != null) {
             command.append(" -f ")
-                    .append(UpCommand.quoteForShell(List.of(request.file().toString())));
+                    .append(ClusterUpCommand.quoteForShell(
+                            List.of(request.file().toString())));
         } else {
             command.append(" --nodes ").append(desired.nodes().size());
             command.append(
                     request.program() == null
                             ? " --groups " + desired.groups().size()
                             : " --program "
-                                    + UpCommand.quoteForShell(
+                                    + ClusterUpCommand.quoteForShell(
                                             List.of(request.program().command())));
             if (request.program() != null && request.program().hasPort()) {
                 command.append(" --speaks ").append(request.program().speaks().word());

@@ -2,7 +2,7 @@ package kvctl.cli.command.data;
 
 import java.util.concurrent.Callable;
 import kvctl.cli.core.options.AckOption;
-import kvctl.cli.core.output.KeyText;
+import kvctl.cli.core.output.KeyTextCodec;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.WriteRequest;
 import kvctl.protocol.Op;
@@ -40,7 +40,7 @@ public final class AppendCommand implements Callable<Integer> {
     private String value;
 
     @Mixin
-    private final ValueArgument valueSource = new ValueArgument();
+    private final ValueArgumentReader valueSource = new ValueArgumentReader();
 
     @Mixin
     private final RequestIdOption requestIdOption = new RequestIdOption();
@@ -54,9 +54,10 @@ public final class AppendCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        byte[] k = KeyText.parse(key);
-        ValueArgument.warnAboutInvisibleCharacters(shell, key, value);
+        byte[] k = KeyTextCodec.parse(key);
+        ValueArgumentReader.warnAboutInvisibleCharacters(shell, key, value);
         byte[] v = valueSource.read(shell, spec, value);
-        return new WriteRequest(Op.APPEND, k, 0, v, requestIdOption.id(), ack.resolve(shell)).run(shell);
+        return new WriteRequest(Op.APPEND, k, 0, v, requestIdOption.id(), ack.resolveAckMode(shell))
+                .executeAndPrint(shell);
     }
 }

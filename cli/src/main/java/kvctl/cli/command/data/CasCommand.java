@@ -3,7 +3,7 @@ package kvctl.cli.command.data;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.options.AckOption;
 import kvctl.cli.core.options.TtlOption;
-import kvctl.cli.core.output.KeyText;
+import kvctl.cli.core.output.KeyTextCodec;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.WriteRequest;
 import kvctl.client.Programs;
@@ -58,7 +58,7 @@ public final class CasCommand implements Callable<Integer> {
     private String value;
 
     @Mixin
-    private final ValueArgument valueSource = new ValueArgument();
+    private final ValueArgumentReader valueSource = new ValueArgumentReader();
 
     @Mixin
     private final TtlOption ttl = new TtlOption();
@@ -79,12 +79,12 @@ public final class CasCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        byte[] k = KeyText.parse(key);
-        ValueArgument.warnAboutInvisibleCharacters(shell, key, value);
+        byte[] k = KeyTextCodec.parse(key);
+        ValueArgumentReader.warnAboutInvisibleCharacters(shell, key, value);
         long ttlMs = ttl.ttlMs(shell);
         byte[] v = valueSource.read(shell, spec, value);
         if (shell.targetsExternalProgram()) {
-            return casByValue(k, v);
+            return compareAndSetByValue(k, v);
         }
         return sendAndReport(
                 shell,
@@ -106,25 +106,27 @@ public final class CasCommand implements Callable<Integer> {
             throw new UserException(
                     ExitCode.USAGE,
                     "'" + version + "' is not a valid VERSION: it must be a number.",
-                    "kvctl get " + KeyText.quoteForCommand(KeyText.parse(key)) + " -o json",
+                    "kvctl get " + KeyTextCodec.quoteForCommand(KeyTextCodec.parse(key)) + " -o json",
                     e);
         }
     }
 
-    private int casByValue(byte[] k, byte[] v) {
+    private int compareAndSetByValue(byte[] k, byte[] v) {
         if (requestIdOption.id() != null) {
             throw UserException.usage(
-                    "A cas by value can't be retried with --request-id.", "kvctl get " + KeyText.quoteForCommand(k));
+                    "A cas by value can't be retried with --request-id.",
+                    "kvctl get " + KeyTextCodec.quoteForCommand(k));
         }
-        byte[] expected = Bytes.of(version);
-        Result result = shell.keyValueConnection().write("cas", k, client -> Programs.cas(client, k, expected, v));
+        byte[] expectedValue = Bytes.fromText(version);
+        Result result = shell.keyValueConnection().write("cas", k, client -> Programs.cas(client, k, expectedValue, v));
         if (!result.done()) {
-            String state =
-                    result.version() == 0 ? " does not exist" : " does not hold " + KeyText.formatForMessage(expected);
+            String state = result.version() == 0
+                    ? " does not exist"
+                    : " does not hold " + KeyTextCodec.formatForMessage(expectedValue);
             throw new UserException(
                     ExitCode.CONFLICT,
-                    "Key " + KeyText.formatForMessage(k) + state + "; nothing was changed.",
-                    "kvctl get " + KeyText.quoteForCommand(k));
+                    "Key " + KeyTextCodec.formatForMessage(k) + state + "; nothing was changed.",
+                    "kvctl get " + KeyTextCodec.quoteForCommand(k));
         }
         return WriteRequest.printResult(shell, "cas", k, result);
     }
@@ -144,11 +146,11 @@ public final class CasCommand implements Callable<Integer> {
         return write.printResult(shell, commandName, result);
     }
 
-    private static UserException conflictError(byte[] key, long expected, long actual) {
-        String state = "Key " + KeyText.formatForMessage(key) + " " + describeMismatch(expected, actual);
+    private static UserException conflictError(byte[] key, long expectedVersion, long actual) {
+        String state = "Key " + KeyTextCodec.formatForMessage(key) + " " + describeMismatch(expectedVersion, actual);
         String hint = actual == 0
-                ? "kvctl cas " + KeyText.quoteForCommand(key) + " 0 VALUE"
-                : "kvctl get " + KeyText.quoteForCommand(key) + " -o json";
+                ? "kvctl cas " + KeyTextCodec.quoteForCommand(key) + " 0 VALUE"
+                : "kvctl get " + KeyTextCodec.quoteForCommand(key) + " -o json";
         return new UserException(ExitCode.CONFLICT, state + "; nothing was changed.", hint);
     }
 
@@ -156,10 +158,12 @@ public final class CasCommand implements Callable<Integer> {
      * Describes a version mismatch as the rest of a sentence that begins with the key, such as "has version 3, not 7".
      * Version 0 means that the key does not exist.
      */
-    static String describeMismatch(long expected, long actual) {
+    static String describeMismatch(long expectedVersion, long actual) {
         if (actual == 0) {
-            return "does not exist, so it does not have version " + expected;
+            return "does not exist, so it does not have version " + expectedVersion;
         }
-        return expected == 0 ? "already exists, with version " + actual : "has version " + actual + ", not " + expected;
+        return expectedVersion == 0
+                ? "already exists, with version " + actual
+                : "has version " + actual + ", not " + expectedVersion;
     }
 }

@@ -3,8 +3,8 @@ package kvctl.cli.command.data;
 import java.util.List;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.options.AckOption;
-import kvctl.cli.core.output.KeyText;
-import kvctl.cli.core.shell.Connection;
+import kvctl.cli.core.output.KeyTextCodec;
+import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.WriteRequest;
 import kvctl.client.RequestId;
@@ -66,7 +66,7 @@ public final class DeleteCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        Ack ackLevel = mustExist ? ack.requireQuorumAck("A delete with --must-exist") : ack.resolve(shell);
+        Ack ackLevel = mustExist ? ack.requireQuorumAck("A delete with --must-exist") : ack.resolveAckMode(shell);
         RequestId id = requestIdOption.id();
         if (isPrefix || keys.size() > 1) {
             if (id != null) {
@@ -79,16 +79,16 @@ public final class DeleteCommand implements Callable<Integer> {
                     multiDelete ->
                             isPrefix ? multiDelete.deletePrefix(keys, skipConfirmation) : multiDelete.deleteKeys(keys));
         }
-        byte[] k = KeyText.parse(keys.get(0));
+        byte[] k = KeyTextCodec.parse(keys.get(0));
         WriteRequest write = new WriteRequest(Op.DELETE, k, 0, null, id, ackLevel);
-        Connection connection = shell.keyValueConnection();
+        ClusterConnection connection = shell.keyValueConnection();
         Result result = connection.write(write);
         if (!result.done() && mustExist) {
             throw connection.keyNotFoundError(k, result);
         }
-        String keyWarning = result.done() || result.mayBeLost() ? null : KeyText.notFoundHint(k);
+        String keyWarning = result.done() || result.mayBeLost() ? null : KeyTextCodec.notFoundHint(k);
         if (keyWarning != null) {
-            shell.printInfo("Nothing was deleted because there is no key " + KeyText.formatForMessage(k) + ": "
+            shell.printInfo("Nothing was deleted because there is no key " + KeyTextCodec.formatForMessage(k) + ": "
                     + keyWarning + ".");
         }
         return write.printResult(shell, "delete", result);

@@ -7,11 +7,11 @@ import java.util.concurrent.Callable;
 import kvctl.cli.core.options.ReadOptions;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Console;
-import kvctl.cli.core.output.Format;
-import kvctl.cli.core.output.KeyText;
-import kvctl.cli.core.output.LargeText;
+import kvctl.cli.core.output.KeyTextCodec;
+import kvctl.cli.core.output.LargeValues;
+import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.RowWriter;
-import kvctl.cli.core.shell.Connection;
+import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.ConsistencyLevels;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.Reads;
@@ -70,23 +70,23 @@ public final class GetCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        Reads reads = readOptions == null ? shell.settings().reads() : readOptions.resolve(shell);
+        Reads reads = readOptions == null ? shell.settings().reads() : readOptions.resolveReadMode(shell);
         if (keys.size() > 1) {
             return MultiKeyGet.run(shell, keys, reads);
         }
-        byte[] bytes = KeyText.parse(keys.get(0));
-        Connection connection = shell.keyValueConnection();
+        byte[] bytes = KeyTextCodec.parse(keys.get(0));
+        ClusterConnection connection = shell.keyValueConnection();
         Result result = connection.get(bytes, reads);
         if (!result.done()) {
             reportStaleness(result);
             throw connection.keyNotFoundError(bytes, result);
         }
-        Format format = shell.settings().format();
+        OutputFormat format = shell.settings().outputFormat();
         Console console = shell.console();
-        if (format == Format.RAW || format == Format.AUTO && !console.outIsTty()) {
-            console.writeValue(result.value());
+        if (format == OutputFormat.RAW || format == OutputFormat.AUTO && !console.isStdoutTty()) {
+            console.writeRawValue(result.value());
             console.flush();
-        } else if (format == Format.AUTO) {
+        } else if (format == OutputFormat.AUTO) {
             printForTerminal(shell, result);
             reportStaleness(result);
         } else {
@@ -101,14 +101,14 @@ public final class GetCommand implements Callable<Integer> {
 
     private void reportStaleness(Result result) {
         if (result.relaxed() != null) {
-            ConsistencyLevels.printFreshness(shell, result);
+            ConsistencyLevels.printReadFreshness(shell, result);
         }
     }
 
     static void printForTerminal(Shell shell, Result result) {
         String displayText = "";
         boolean isEscaped = false;
-        for (byte[] slice : LargeText.slices(result.value())) {
+        for (byte[] slice : LargeValues.slices(result.value())) {
             shell.console().print(displayText);
             displayText = Bytes.toPrintable(slice, true);
             isEscaped = isEscaped || !displayText.equals(Bytes.decodeUtf8OrNull(slice));
@@ -130,8 +130,8 @@ public final class GetCommand implements Callable<Integer> {
      */
     static List<Object> buildRow(Shell shell, byte[] key, Result result, List<Column> columns) {
         columns.addAll(List.of(
-                Column.ofBytes("key"),
-                Column.ofBytes("value"),
+                Column.ofKeyOrValue("key"),
+                Column.ofKeyOrValue("value"),
                 Column.ofInteger("version"),
                 Column.ofInteger("shard"),
                 Column.ofText("group"),

@@ -2,8 +2,8 @@ package kvctl.cli.command.data;
 
 import java.util.concurrent.Callable;
 import kvctl.cli.core.output.Column;
-import kvctl.cli.core.output.Format;
-import kvctl.cli.core.output.KeyText;
+import kvctl.cli.core.output.KeyTextCodec;
+import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.Result;
@@ -48,19 +48,19 @@ public final class IncrCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        byte[] k = KeyText.parse(key);
-        ValueArgument.warnAboutInvisibleCharacters(shell, key, null);
+        byte[] k = KeyTextCodec.parse(key);
+        ValueArgumentReader.warnAboutInvisibleCharacters(shell, key, null);
         Result result =
                 shell.keyValueConnection().transact("incr", Txn.of(Txn.Write.incr(k, delta)), requestIdOption.id());
-        Format format = shell.settings().format();
-        if (format == Format.AUTO || format == Format.RAW) {
+        OutputFormat format = shell.settings().outputFormat();
+        if (format == OutputFormat.AUTO || format == OutputFormat.RAW) {
             shell.console().println(Long.toString(result.sum()));
             shell.console().flush();
             return 0;
         }
         try (RowWriter rows = shell.openSingleRowWriter(
                 "incr",
-                Column.ofBytes("key"),
+                Column.ofKeyOrValue("key"),
                 Column.ofInteger("sum"),
                 Column.ofInteger("version"),
                 Column.ofInteger("shard"),

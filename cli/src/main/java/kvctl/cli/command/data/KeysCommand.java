@@ -3,10 +3,10 @@ package kvctl.cli.command.data;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Console;
-import kvctl.cli.core.output.Format;
-import kvctl.cli.core.output.KeyText;
+import kvctl.cli.core.output.KeyTextCodec;
+import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.RowWriter;
-import kvctl.cli.core.shell.Connection;
+import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.ConsistencyLevels;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
@@ -56,22 +56,25 @@ public final class KeysCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        Connection connection = shell.keyValueConnection();
+        ClusterConnection connection = shell.keyValueConnection();
         Scan scan = connection.scan(
-                Bytes.of(prefix), new byte[0], Long.MAX_VALUE, shell.settings().reads());
-        Format format = shell.settings().format();
+                Bytes.fromText(prefix),
+                new byte[0],
+                Long.MAX_VALUE,
+                shell.settings().reads());
+        OutputFormat format = shell.settings().outputFormat();
         long keys = 0;
-        if (format == Format.AUTO || format == Format.RAW) {
+        if (format == OutputFormat.AUTO || format == OutputFormat.RAW) {
             keys = printKeys(
                     connection,
                     scan,
-                    format == Format.AUTO
+                    format == OutputFormat.AUTO
                             && !isNullTerminated
-                            && shell.console().outIsTty());
+                            && shell.console().isStdoutTty());
         } else {
             // The row writer is closed only after the last page of the scan, so that partial output does not look
             // complete.
-            RowWriter rows = shell.openRowWriter("keys", Column.ofBytes("key"));
+            RowWriter rows = shell.openRowWriter("keys", Column.ofKeyOrValue("key"));
             try {
                 for (var page = connection.await(scan.next()); !page.isEmpty(); page = connection.await(scan.next())) {
                     page.forEach(row -> rows.writeRow((Object) row.key()));
@@ -83,15 +86,15 @@ public final class KeysCommand implements Callable<Integer> {
             }
             rows.close();
         }
-        ConsistencyLevels.printFreshness(shell, scan.oldest());
-        connection.explainEmptyScan(keys, prefix);
+        ConsistencyLevels.printReadFreshness(shell, scan.oldest());
+        connection.printHintIfScanEmpty(keys, prefix);
         return 0;
     }
 
     /**
      * Prints one key per line and returns the number of keys that were scanned, including any that were not printed.
      */
-    private long printKeys(Connection connection, Scan scan, boolean isForTerminal) {
+    private long printKeys(ClusterConnection connection, Scan scan, boolean isForTerminal) {
         Console console = shell.console();
         byte terminator = (byte) (isNullTerminated ? 0 : '\n');
         long count = 0;
@@ -101,7 +104,7 @@ public final class KeysCommand implements Callable<Integer> {
                 count++;
                 if (isForTerminal && count > MAX_TERMINAL_KEYS) {
                     shell.printInfo("-- more: kvctl scan " + (prefix.isEmpty() ? "" : CliText.quote(prefix) + " ")
-                            + "--from " + KeyText.quoteForCommand(row.key()) + " --keys-only");
+                            + "--from " + KeyTextCodec.quoteForCommand(row.key()) + " --keys-only");
                     return count;
                 } else if (isForTerminal) {
                     console.println(Bytes.toPrintable(row.key(), false));

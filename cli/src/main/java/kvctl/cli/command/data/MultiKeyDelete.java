@@ -4,10 +4,10 @@ import java.util.List;
 import java.util.function.ToIntFunction;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.ConfirmPrompt;
-import kvctl.cli.core.output.Format;
-import kvctl.cli.core.output.KeyText;
+import kvctl.cli.core.output.KeyTextCodec;
+import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.RowWriter;
-import kvctl.cli.core.shell.Connection;
+import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.RequestPipeline;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.WriteRequest;
@@ -28,7 +28,7 @@ final class MultiKeyDelete {
     private final Shell shell;
     private final Ack ack;
     private final boolean mustExist;
-    private final Connection connection;
+    private final ClusterConnection connection;
     private final RequestPipeline<byte[]> pipeline;
     private long deleted;
     private long missing;
@@ -51,32 +51,32 @@ final class MultiKeyDelete {
         try {
             return action.applyAsInt(new MultiKeyDelete(shell, ack, mustExist));
         } catch (Shell.CancelledException e) {
-            throw Connection.cancelledWriteError(shell.inFlightWrite(), null, e);
+            throw ClusterConnection.cancelledWriteError(shell.inFlightWrite(), null, e);
         } finally {
             shell.setInFlightWrite(null);
         }
     }
 
     int deleteKeys(List<String> args) {
-        List<byte[]> keys = args.stream().map(KeyText::parse).toList();
+        List<byte[]> keys = args.stream().map(KeyTextCodec::parse).toList();
         keys.forEach(this::sendDelete);
-        return awaitDeletesAndReport(shell.console().outIsTty());
+        return awaitDeletesAndReport(shell.console().isStdoutTty());
     }
 
     int deletePrefix(List<String> args, boolean skipConfirmation) {
-        byte[] prefix = Bytes.of(args.get(0));
+        byte[] prefix = Bytes.fromText(args.get(0));
         if (args.size() > 1) {
             throw UserException.usage("--prefix takes one prefix, not " + args.size() + ".", null);
         }
         if (prefix.length == 0) {
             throw UserException.usage("An empty prefix would match every key.", "kvctl keys lists them all");
         }
-        String prefixClause = " that begin with " + KeyText.formatForMessage(prefix);
+        String prefixClause = " that begin with " + KeyTextCodec.formatForMessage(prefix);
         long count = connection.await(startScan(prefix).count());
         if (count == 0 && mustExist) {
             throw new UserException(ExitCode.NOT_FOUND, "There are no keys" + prefixClause + ".", null);
         }
-        connection.explainEmptyScan(count, args.get(0));
+        connection.printHintIfScanEmpty(count, args.get(0));
         boolean needsConfirmation =
                 count > 0 && !skipConfirmation && shell.console().isInteractive();
         if (needsConfirmation
@@ -126,8 +126,8 @@ final class MultiKeyDelete {
         } else if (pipeline.failure() != null) {
             throw pipeline.failure();
         }
-        Format format = shell.settings().format();
-        if (format != Format.AUTO && format != Format.RAW) {
+        OutputFormat format = shell.settings().outputFormat();
+        if (format != OutputFormat.AUTO && format != OutputFormat.RAW) {
             try (RowWriter rows =
                     shell.openSingleRowWriter("deleted", Column.ofInteger("deleted"), Column.ofInteger("missing"))) {
                 rows.writeRow(deleted, missing);

@@ -5,10 +5,10 @@ import java.util.Arrays;
 import java.util.List;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Console;
-import kvctl.cli.core.output.Format;
-import kvctl.cli.core.output.KeyText;
+import kvctl.cli.core.output.KeyTextCodec;
+import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.RowWriter;
-import kvctl.cli.core.shell.Connection;
+import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.ConsistencyLevels;
 import kvctl.cli.core.shell.RequestPipeline;
 import kvctl.cli.core.shell.Shell;
@@ -30,8 +30,8 @@ final class MultiKeyGet {
     private static final int ASSUMED_RESPONSE_BYTES = Limits.MAX_VALUE_BYTES / 4;
 
     private final Shell shell;
-    private final Connection connection;
-    private final Format format;
+    private final ClusterConnection connection;
+    private final OutputFormat format;
     private final List<Column> columns = new ArrayList<>();
     private @Nullable RowWriter rows;
     private int exitCode;
@@ -39,11 +39,11 @@ final class MultiKeyGet {
     private MultiKeyGet(Shell shell) {
         this.shell = shell;
         this.connection = shell.keyValueConnection();
-        this.format = shell.settings().format();
+        this.format = shell.settings().outputFormat();
     }
 
     static int run(Shell shell, List<String> args, Reads reads) {
-        List<byte[]> keys = args.stream().map(KeyText::parse).toList();
+        List<byte[]> keys = args.stream().map(KeyTextCodec::parse).toList();
         return new MultiKeyGet(shell).readAll(keys, reads);
     }
 
@@ -70,15 +70,15 @@ final class MultiKeyGet {
             exitCode = shell.errorReporter().report(connection.keyNotFoundError(key, result));
         }
         Console console = shell.console();
-        if (format != Format.AUTO && format != Format.RAW) {
+        if (format != OutputFormat.AUTO && format != OutputFormat.RAW) {
             printRow(key, result);
-        } else if (format == Format.RAW) {
+        } else if (format == OutputFormat.RAW) {
             console.write(result.done() ? result.value() : new byte[0]);
-        } else if (!console.outIsTty()) {
-            printLine(result.done() ? result.value() : new byte[0]);
+        } else if (!console.isStdoutTty()) {
+            printValueLine(result.done() ? result.value() : new byte[0]);
         } else if (result.done()) {
             GetCommand.printForTerminal(shell, result);
-            ConsistencyLevels.printFreshness(shell, result);
+            ConsistencyLevels.printReadFreshness(shell, result);
         }
     }
 
@@ -93,7 +93,7 @@ final class MultiKeyGet {
     }
 
     /** Prints a value, followed by a line feed unless the value already ends with one. */
-    private void printLine(byte[] value) {
+    private void printValueLine(byte[] value) {
         shell.console().write(value);
         if (value.length == 0 || value[value.length - 1] != '\n') {
             shell.console().print("\n");

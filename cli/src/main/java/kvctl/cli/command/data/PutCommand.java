@@ -3,7 +3,7 @@ package kvctl.cli.command.data;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.options.AckOption;
 import kvctl.cli.core.options.TtlOption;
-import kvctl.cli.core.output.KeyText;
+import kvctl.cli.core.output.KeyTextCodec;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.WriteRequest;
 import kvctl.protocol.Ack;
@@ -59,7 +59,7 @@ public final class PutCommand implements Callable<Integer> {
     private String value;
 
     @Mixin
-    private final ValueArgument valueSource = new ValueArgument();
+    private final ValueArgumentReader valueSource = new ValueArgumentReader();
 
     @Option(
             names = "--if-version",
@@ -82,8 +82,8 @@ public final class PutCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        byte[] k = KeyText.parse(key);
-        ValueArgument.warnAboutInvisibleCharacters(shell, key, value);
+        byte[] k = KeyTextCodec.parse(key);
+        ValueArgumentReader.warnAboutInvisibleCharacters(shell, key, value);
         long ttlMs = ttl.ttlMs(shell);
         byte[] v = valueSource.read(shell, spec, value);
         if (ifVersion != null) {
@@ -91,7 +91,7 @@ public final class PutCommand implements Callable<Integer> {
             return CasCommand.sendAndReport(
                     shell, "put", new WriteRequest(Op.CAS, k, ifVersion, v, requestIdOption.id(), ackLevel, ttlMs));
         }
-        Ack ackLevel = ttlMs == 0 ? ack.resolve(shell) : ack.requireQuorumAck("A write with --ttl");
-        return new WriteRequest(Op.PUT, k, 0, v, requestIdOption.id(), ackLevel, ttlMs).run(shell);
+        Ack ackLevel = ttlMs == 0 ? ack.resolveAckMode(shell) : ack.requireQuorumAck("A write with --ttl");
+        return new WriteRequest(Op.PUT, k, 0, v, requestIdOption.id(), ackLevel, ttlMs).executeAndPrint(shell);
     }
 }

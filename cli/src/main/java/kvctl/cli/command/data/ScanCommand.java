@@ -5,10 +5,10 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.options.ReadOptions;
 import kvctl.cli.core.output.Column;
-import kvctl.cli.core.output.Format;
-import kvctl.cli.core.output.KeyText;
+import kvctl.cli.core.output.KeyTextCodec;
+import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.RowWriter;
-import kvctl.cli.core.shell.Connection;
+import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.ConsistencyLevels;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
@@ -79,14 +79,17 @@ public final class ScanCommand implements Callable<Integer> {
         if (countOnly) {
             return printCount();
         }
-        long maxKeys = limit != null ? limit : shell.console().outIsTty() ? DEFAULT_TERMINAL_LIMIT : Long.MAX_VALUE;
+        long maxKeys = limit != null ? limit : shell.console().isStdoutTty() ? DEFAULT_TERMINAL_LIMIT : Long.MAX_VALUE;
         byte[] nextKey = null;
-        Column[] columns = selectFields(
-                        Column.ofBytes("key"), Column.ofInteger("version"), Column.TTL, Column.ofBytes("value"))
+        Column[] columns = selectOutputFields(
+                        Column.ofKeyOrValue("key"),
+                        Column.ofInteger("version"),
+                        Column.TTL,
+                        Column.ofKeyOrValue("value"))
                 .toArray(Column[]::new);
         // The row writer is closed only after the last page of the scan, so that partial output does not look complete.
         RowWriter rows = shell.openRowWriter("scan", columns);
-        Connection connection = shell.keyValueConnection();
+        ClusterConnection connection = shell.keyValueConnection();
         // Request one extra key to find out whether more keys follow the limit.
         long requestLimit = maxKeys == Long.MAX_VALUE ? maxKeys : maxKeys + 1;
         kvctl.client.Scan scan = startScan(connection, requestLimit);
@@ -97,9 +100,9 @@ public final class ScanCommand implements Callable<Integer> {
                     if (remaining-- == 0) {
                         nextKey = row.key();
                     } else {
-                        rows.writeRow(
-                                selectFields(row.key(), row.version(), Column.ttlCellValue(row.ttlMs()), row.value())
-                                        .toArray());
+                        rows.writeRow(selectOutputFields(
+                                        row.key(), row.version(), Column.ttlCellValue(row.ttlMs()), row.value())
+                                .toArray());
                     }
                 }
             }
@@ -113,10 +116,10 @@ public final class ScanCommand implements Callable<Integer> {
         }
         reportStaleness(scan.oldest(), rows);
         rows.close();
-        connection.explainEmptyScan(maxKeys - remaining, prefix);
-        if (nextKey != null && shell.console().errIsTty()) {
+        connection.printHintIfScanEmpty(maxKeys - remaining, prefix);
+        if (nextKey != null && shell.console().isStderrTty()) {
             shell.printInfo("-- more: kvctl scan " + (prefix.isEmpty() ? "" : CliText.quote(prefix) + " ") + "--from "
-                    + KeyText.quoteForCommand(nextKey) + (keysOnly ? " --keys-only" : ""));
+                    + KeyTextCodec.quoteForCommand(nextKey) + (keysOnly ? " --keys-only" : ""));
         }
         return 0;
     }
@@ -125,7 +128,7 @@ public final class ScanCommand implements Callable<Integer> {
      * Returns the column definitions or the cells that this scan prints. The TTL is included only in some output
      * formats, and the value is omitted with {@code --keys-only}.
      */
-    private <T> List<T> selectFields(T key, T version, T ttl, T value) {
+    private <T> List<T> selectOutputFields(T key, T version, T ttl, T value) {
         List<T> fields = new ArrayList<>(List.of(key, version));
         if (TtlCommand.showsTtlColumn(shell)) {
             fields.add(ttl);
@@ -137,21 +140,22 @@ public final class ScanCommand implements Callable<Integer> {
     }
 
     private int printCount() {
-        Format format = shell.settings().format();
-        RowWriter rows = format == Format.AUTO ? null : shell.openSingleRowWriter("count", Column.ofInteger("keys"));
-        Connection connection = shell.keyValueConnection();
+        OutputFormat format = shell.settings().outputFormat();
+        RowWriter rows =
+                format == OutputFormat.AUTO ? null : shell.openSingleRowWriter("count", Column.ofInteger("keys"));
+        ClusterConnection connection = shell.keyValueConnection();
         kvctl.client.Scan scan = startScan(connection, limit == null ? Long.MAX_VALUE : limit);
         long keys = connection.await(scan.count());
         if (rows == null) {
             shell.console().println("" + keys);
             shell.console().flush();
-            ConsistencyLevels.printFreshness(shell, scan.oldest());
+            ConsistencyLevels.printReadFreshness(shell, scan.oldest());
         } else {
             rows.writeRow(keys);
             reportStaleness(scan.oldest(), rows);
             rows.close();
         }
-        connection.explainEmptyScan(keys, prefix);
+        connection.printHintIfScanEmpty(keys, prefix);
         return 0;
     }
 
@@ -166,12 +170,12 @@ public final class ScanCommand implements Callable<Integer> {
             rows.writeTrailingField(
                     "heard_ms",
                     oldest.relaxed().heardMs() < 0 ? null : oldest.relaxed().heardMs());
-            ConsistencyLevels.printFreshness(shell, oldest);
+            ConsistencyLevels.printReadFreshness(shell, oldest);
         }
     }
 
-    private kvctl.client.Scan startScan(Connection connection, long maxKeys) {
-        byte[] first = from == null ? new byte[0] : Bytes.of(from);
-        return connection.scan(Bytes.of(prefix), first, maxKeys, ReadOptions.resolve(shell, level, node));
+    private kvctl.client.Scan startScan(ClusterConnection connection, long maxKeys) {
+        byte[] first = from == null ? new byte[0] : Bytes.fromText(from);
+        return connection.scan(Bytes.fromText(prefix), first, maxKeys, ReadOptions.resolveReadMode(shell, level, node));
     }
 }

@@ -3,8 +3,8 @@ package kvctl.cli.command.data;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.options.TtlOption;
 import kvctl.cli.core.output.Column;
-import kvctl.cli.core.output.Format;
-import kvctl.cli.core.output.KeyText;
+import kvctl.cli.core.output.KeyTextCodec;
+import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.ConsistencyLevels;
 import kvctl.cli.core.shell.Shell;
@@ -53,7 +53,7 @@ public final class TtlCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        byte[] k = KeyText.parse(key);
+        byte[] k = KeyTextCodec.parse(key);
         if (time != null) {
             Txn txn = Txn.when(Txn.Condition.exists(k)).then(Txn.Write.expire(k, TtlOption.parseMs(time)));
             return updateTtl(shell, "expire", txn, requestIdOption);
@@ -66,21 +66,22 @@ public final class TtlCommand implements Callable<Integer> {
             throw shell.keyValueConnection().keyNotFoundError(k, result);
         }
         printTtl(k, result);
-        ConsistencyLevels.printFreshness(shell, result);
+        ConsistencyLevels.printReadFreshness(shell, result);
         return 0;
     }
 
     private void printTtl(byte[] k, Result found) {
         long ms = found.ttlMs();
-        Format format = shell.settings().format();
-        if (format == Format.AUTO || format == Format.RAW) {
-            boolean isHumanReadable = format == Format.AUTO && shell.console().outIsTty();
+        OutputFormat format = shell.settings().outputFormat();
+        if (format == OutputFormat.AUTO || format == OutputFormat.RAW) {
+            boolean isHumanReadable =
+                    format == OutputFormat.AUTO && shell.console().isStdoutTty();
             shell.console().println(ms == 0 ? "none" : isHumanReadable ? Durations.format(ms) : "" + (ms + 999) / 1000);
             shell.console().flush();
             return;
         }
         try (RowWriter rows =
-                shell.openSingleRowWriter("ttl", Column.ofBytes("key"), Column.TTL, Column.ofInteger("version"))) {
+                shell.openSingleRowWriter("ttl", Column.ofKeyOrValue("key"), Column.TTL, Column.ofInteger("version"))) {
             rows.writeRow(k, Column.ttlCellValue(ms), found.version());
         }
     }
@@ -90,7 +91,7 @@ public final class TtlCommand implements Callable<Integer> {
      * because scripts rely on CSV and TSV keeping the columns of earlier releases.
      */
     static boolean showsTtlColumn(Shell shell) {
-        return shell.isTableOutput() || shell.settings().format().isJson();
+        return shell.isTableOutput() || shell.settings().outputFormat().isJson();
     }
 
     private static int updateTtl(Shell shell, String commandName, Txn txn, RequestIdOption requestIdOption) {
@@ -107,7 +108,7 @@ public final class TtlCommand implements Callable<Integer> {
             header = "Remove a key's TTL, so it never expires.",
             description = "%nA key without a TTL is not changed. If the key does not exist, the exit code is 3.",
             footer = {"  Keep a key that was stored with --ttl:", "    kvctl persist session:ann"})
-    static final class PersistCommand implements Callable<Integer> {
+    static final class RemoveTtlCommand implements Callable<Integer> {
         private final Shell shell;
 
         @Parameters(paramLabel = "KEY", description = "The key, 1 to 1024 bytes.")
@@ -116,13 +117,13 @@ public final class TtlCommand implements Callable<Integer> {
         @Mixin
         private final RequestIdOption requestIdOption = new RequestIdOption();
 
-        PersistCommand(Shell shell) {
+        RemoveTtlCommand(Shell shell) {
             this.shell = shell;
         }
 
         @Override
         public Integer call() {
-            byte[] k = KeyText.parse(key);
+            byte[] k = KeyTextCodec.parse(key);
             return updateTtl(
                     shell, "persist", Txn.when(Txn.Condition.hasTtl(k)).then(Txn.Write.persist(k)), requestIdOption);
         }

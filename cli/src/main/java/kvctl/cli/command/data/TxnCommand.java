@@ -4,8 +4,8 @@ import java.util.List;
 import java.util.Stack;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.output.Column;
-import kvctl.cli.core.output.Format;
-import kvctl.cli.core.output.KeyText;
+import kvctl.cli.core.output.KeyTextCodec;
+import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.WriteRequest;
@@ -54,12 +54,12 @@ public final class TxnCommand implements Callable<Integer> {
                             + "value begins with -, write -- before the first step.")
     private List<String> steps;
 
-    // Never set. Picocli needs a field for the {@code --ttl} option, but {@link InlineTtlConsumer} adds its arguments
+    // Never set. Picocli needs a field for the {@code --ttl} option, but {@link TtlOptionConsumer} adds its arguments
     // to {@code steps}.
     @Option(
             names = TxnParser.TTL_OPTION,
             paramLabel = "TIME",
-            parameterConsumer = InlineTtlConsumer.class,
+            parameterConsumer = TtlOptionConsumer.class,
             description = "Expire the key of the preceding put after this time.")
     List<String> ttls;
 
@@ -78,8 +78,8 @@ public final class TxnCommand implements Callable<Integer> {
             throw unmetConditionError(txn.conditions().get(unmet.condition()), unmet.version());
         }
         boolean hasIncrement = txn.writes().stream().anyMatch(write -> write.action() == Txn.Action.INCR);
-        Format format = shell.settings().format();
-        if (format == Format.AUTO || format == Format.RAW) {
+        OutputFormat format = shell.settings().outputFormat();
+        if (format == OutputFormat.AUTO || format == OutputFormat.RAW) {
             WriteRequest.printOk(
                     shell,
                     txn.writes().isEmpty()
@@ -114,19 +114,19 @@ public final class TxnCommand implements Callable<Integer> {
             state = "does not exist";
         } else {
             state = (condition.test() == Txn.Test.VALUE_IS ? "does not hold " : "holds ")
-                    + KeyText.formatForMessage(condition.value());
+                    + KeyTextCodec.formatForMessage(condition.value());
         }
         return new UserException(
                 ExitCode.CONFLICT,
-                "Key " + KeyText.formatForMessage(condition.key()) + " " + state + "; nothing was changed.",
-                version == 0 ? null : "kvctl get " + KeyText.quoteForCommand(condition.key()) + " -o json");
+                "Key " + KeyTextCodec.formatForMessage(condition.key()) + " " + state + "; nothing was changed.",
+                version == 0 ? null : "kvctl get " + KeyTextCodec.quoteForCommand(condition.key()) + " -o json");
     }
 
     /**
      * Keeps {@code --ttl TIME} in the list of transaction steps, because its position determines which put it applies
      * to.
      */
-    static final class InlineTtlConsumer implements IParameterConsumer {
+    static final class TtlOptionConsumer implements IParameterConsumer {
         @Override
         public void consumeParameters(Stack<String> remainingArgs, ArgSpec option, CommandSpec command) {
             List<String> stepsSoFar = ((TxnCommand) command.userObject()).steps;

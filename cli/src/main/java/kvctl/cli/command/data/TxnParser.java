@@ -4,7 +4,7 @@ import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
 import kvctl.cli.core.options.TtlOption;
-import kvctl.cli.core.output.KeyText;
+import kvctl.cli.core.output.KeyTextCodec;
 import kvctl.protocol.Txn;
 import kvctl.text.Bytes;
 import kvctl.text.UserException;
@@ -81,11 +81,11 @@ final class TxnParser {
     }
 
     private byte[] parseKey() {
-        return KeyText.parse(nextToken("a KEY"));
+        return KeyTextCodec.parse(nextToken("a KEY"));
     }
 
     private byte[] parseValue() {
-        return Bytes.of(nextToken("a VALUE"));
+        return Bytes.fromText(nextToken("a VALUE"));
     }
 
     private long parseTtlMs() {
@@ -129,7 +129,7 @@ final class TxnParser {
     }
 
     private String quoteToken(int index) {
-        return KeyText.formatForMessage(Bytes.of(tokens.get(index)));
+        return KeyTextCodec.formatForMessage(Bytes.fromText(tokens.get(index)));
     }
 
     static UserException misplacedTtlError() {

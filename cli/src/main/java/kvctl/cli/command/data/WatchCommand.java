@@ -8,12 +8,12 @@ import kvctl.cli.core.options.DurationConverter;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Console;
-import kvctl.cli.core.output.Format;
-import kvctl.cli.core.output.KeyText;
-import kvctl.cli.core.output.LargeText;
+import kvctl.cli.core.output.KeyTextCodec;
+import kvctl.cli.core.output.LargeValues;
+import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.output.TextWidth;
-import kvctl.cli.core.shell.Connection;
+import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.StopSignalHandler;
 import kvctl.cli.core.syntax.CommandTable;
@@ -90,35 +90,36 @@ public final class WatchCommand implements Callable<Integer> {
         if (count != null && count < 1) {
             throw UserException.usage("--count must be 1 or more, not " + count + ".", null);
         }
-        if (shell.settings().format() == Format.JSON && count == null && durationMs == null) {
+        if (shell.settings().outputFormat() == OutputFormat.JSON && count == null && durationMs == null) {
             throw UserException.usage(
                     "'watch' without --count or --for never stops, so its output can't be one JSON" + " document.",
                     "-o ndjson");
         }
-        byte[] watched = isPrefix && key.isEmpty() ? new byte[0] : KeyText.parse(key);
+        byte[] watched = isPrefix && key.isEmpty() ? new byte[0] : KeyTextCodec.parse(key);
         RowWriter rows = shell.isTableOutput()
                 ? null // A table would buffer all rows until the end, so events are printed as plain lines instead.
                 : shell.openRowWriter(
                         "watch",
                         Column.ofInteger("version"),
                         Column.ofText("event"),
-                        Column.ofBytes("key"),
-                        Column.ofBytes("value"),
+                        Column.ofKeyOrValue("key"),
+                        Column.ofKeyOrValue("value"),
                         Column.ofText("position"));
-        Connection connection = shell.keyValueConnection();
+        ClusterConnection connection = shell.keyValueConnection();
         KeyEvent.Scope scope = isPrefix ? KeyEvent.Scope.PREFIX : KeyEvent.Scope.KEY;
         try (Watch watch = connection.watch(scope, watched, from)) {
             connection.await(watch.begun());
             try (StopSignalHandler stop = new StopSignalHandler(shell)) {
-                printStartNote(watched);
+                printWatchStartedMessage(watched);
                 boolean reachedCount = streamEvents(connection, watch, stop, rows);
                 if (rows != null) {
                     rows.writeTrailingField("position", watch.position());
                     rows.close();
                 }
-                shell.printInfo("To resume from here: " + shell.commandPrefix() + " watch --from " + watch.position()
-                        + (isPrefix ? " --prefix" : "") + (key.startsWith("-") ? " -- " : " ")
-                        + KeyText.quoteForCommand(watched));
+                shell.printInfo(
+                        "To resume from here: " + shell.suggestedCommandPrefix() + " watch --from " + watch.position()
+                                + (isPrefix ? " --prefix" : "") + (key.startsWith("-") ? " -- " : " ")
+                                + KeyTextCodec.quoteForCommand(watched));
                 if (!reachedCount && !stop.isStopRequested()) {
                     requireWatchedShardsAvailable(connection, scope, watched);
                 }
@@ -131,18 +132,19 @@ public final class WatchCommand implements Callable<Integer> {
      * Fails unless all watched shards respond now, because otherwise the absence of events does not prove that nothing
      * changed. The watch itself detects an outage only after a request timeout.
      */
-    private static void requireWatchedShardsAvailable(Connection connection, KeyEvent.Scope scope, byte[] watched) {
+    private static void requireWatchedShardsAvailable(
+            ClusterConnection connection, KeyEvent.Scope scope, byte[] watched) {
         try (Watch probe = connection.watch(scope, watched, null)) {
             connection.await(probe.begun());
         }
     }
 
-    private void printStartNote(byte[] watched) {
+    private void printWatchStartedMessage(byte[] watched) {
         String target = !isPrefix
-                ? "the key " + KeyText.formatForMessage(watched)
-                : key.isEmpty() ? "all keys" : "the keys that begin with " + KeyText.formatForMessage(watched);
+                ? "the key " + KeyTextCodec.formatForMessage(watched)
+                : key.isEmpty() ? "all keys" : "the keys that begin with " + KeyTextCodec.formatForMessage(watched);
         String hint = "";
-        if (KeyText.prefixBeforeWildcard(key) != null) {
+        if (KeyTextCodec.prefixBeforeWildcard(key) != null) {
             hint = " Patterns are not supported; use --prefix to watch all keys with a prefix.";
         } else if (shell.isRepl() && CommandTable.isTopLevelCommand(key)) {
             hint = " \\watch " + key + " would repeat the command.";
@@ -151,7 +153,7 @@ public final class WatchCommand implements Callable<Integer> {
     }
 
     /** Prints events until the watch stops, and returns whether it stopped because {@code --count} was reached. */
-    private boolean streamEvents(Connection connection, Watch watch, StopSignalHandler stop, RowWriter rows) {
+    private boolean streamEvents(ClusterConnection connection, Watch watch, StopSignalHandler stop, RowWriter rows) {
         long startNs = shell.clock().nowNs();
         outageReported = false;
         long remaining = count == null ? Long.MAX_VALUE : count;
@@ -182,8 +184,8 @@ public final class WatchCommand implements Callable<Integer> {
             long remainingMs = durationMs == null
                     ? Long.MAX_VALUE
                     : durationMs - (shell.clock().nowNs() - startNs) / 1_000_000;
-            boolean isDone = stop.awaitCompletion(next, Math.min(remainingMs, OUTAGE_CHECK_INTERVAL_MS));
-            reportOutage(watch.outage());
+            boolean isDone = stop.awaitFutureOrStop(next, Math.min(remainingMs, OUTAGE_CHECK_INTERVAL_MS));
+            reportOutage(watch.currentOutageError());
             if (isDone
                     || remainingMs <= OUTAGE_CHECK_INTERVAL_MS
                     || stop.isStopRequested()
@@ -233,7 +235,7 @@ public final class WatchCommand implements Callable<Integer> {
         String head = "version " + event.version() + "  ";
         String kind = "%-6s  ".formatted(event.kind().word());
         String rest = Bytes.toPrintable(event.key(), false)
-                + (value == null ? "" : "  " + Bytes.toPrintable(LargeText.firstSlice(value), false));
+                + (value == null ? "" : "  " + Bytes.toPrintable(LargeValues.firstSlice(value), false));
         int availableWidth =
                 Math.max(console.widthOrDefault() / 2, console.widthOrDefault() - head.length() - kind.length());
         console.println(console.colorize(Color.DIM, head)

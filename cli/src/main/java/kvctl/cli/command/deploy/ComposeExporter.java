@@ -80,7 +80,7 @@ final class ComposeExporter {
                 new TreeSet<>(source.nodes().stream().map(Topology.Node::port).toList()).size()
                         == source.nodes().size();
         int firstPort = source.nodes().get(0).port();
-        Topology topology = DeploymentBundle.relocateNodes(
+        Topology topology = DeploymentBundle.toDeploymentTopology(
                 source,
                 node -> new Topology.Node(
                         node.id(),

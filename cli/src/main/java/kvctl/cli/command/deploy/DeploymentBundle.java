@@ -50,7 +50,7 @@ record DeploymentBundle(Map<String, String> files, boolean hasImage, List<String
      * token paths are cleared, because the platform's configuration supplies them. Fault injection, which a local
      * cluster allows by default, is disabled.
      */
-    static Topology relocateNodes(Topology topology, UnaryOperator<Topology.Node> relocation) {
+    static Topology toDeploymentTopology(Topology topology, UnaryOperator<Topology.Node> relocation) {
         return new Topology(
                 topology.cluster(),
                 topology.shards(),

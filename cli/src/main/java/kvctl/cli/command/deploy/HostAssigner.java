@@ -32,7 +32,8 @@ final class HostAssigner {
                 throw UserException.usage("--hosts names " + node.name() + " twice.", null);
             }
         }
-        Topology placed = DeploymentBundle.relocateNodes(topology, node -> assigned.getOrDefault(node.name(), node));
+        Topology placed =
+                DeploymentBundle.toDeploymentTopology(topology, node -> assigned.getOrDefault(node.name(), node));
         List<Topology.Node> local =
                 placed.nodes().stream().filter(Topology.Node::isOnLoopback).toList();
         boolean isOneMachine =

@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
 import kvctl.node.topology.Topology;
-import kvctl.protocol.Build;
+import kvctl.protocol.BuildInfo;
 
 /**
  * Exports a cluster as a Kubernetes StatefulSet. Its pods have ordinal names, so the exported topology uses these as
@@ -16,7 +16,7 @@ final class KubernetesExporter {
      * The image tag, derived from the release number. The tag "latest" is avoided because Kubernetes would pull it on
      * every start, which fails if the image was loaded by hand and is in no registry.
      */
-    private static final String IMAGE_TAG = Build.CURRENT.version().replaceAll("[^A-Za-z0-9_.-]+", "-");
+    private static final String IMAGE_TAG = BuildInfo.CURRENT.version().replaceAll("[^A-Za-z0-9_.-]+", "-");
 
     private static final String MANIFEST_TEMPLATE = """
             # Cluster '%1$s', written by 'kvctl topology export --format k8s'. kustomization.yaml adds the topology and the secrets.
@@ -145,7 +145,7 @@ final class KubernetesExporter {
     static DeploymentBundle export(Topology source) {
         String name = DeploymentBundle.dnsLabel(source.cluster(), "kvctl");
         Topology.Node first = source.nodes().get(0);
-        Topology topology = DeploymentBundle.relocateNodes(source, node -> {
+        Topology topology = DeploymentBundle.toDeploymentTopology(source, node -> {
             String pod = name + "-" + (node.id() - 1);
             return new Topology.Node(node.id(), pod, pod + "." + name, first.port(), first.settings());
         });

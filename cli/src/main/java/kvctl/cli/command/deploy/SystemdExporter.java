@@ -76,7 +76,7 @@ final class SystemdExporter {
     private SystemdExporter() {}
 
     static DeploymentBundle export(Topology source) {
-        Topology topology = DeploymentBundle.relocateNodes(source, node -> node);
+        Topology topology = DeploymentBundle.toDeploymentTopology(source, node -> node);
         Topology.Node first = topology.nodes().get(0);
         Map<String, String> files = new LinkedHashMap<>();
         files.put(DeploymentBundle.TOPOLOGY_FILE, topology.toYaml());

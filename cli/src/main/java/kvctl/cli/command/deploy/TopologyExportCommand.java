@@ -16,7 +16,7 @@ import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.cluster.local.ClusterDir;
-import kvctl.cluster.local.InitialTopology;
+import kvctl.cluster.local.InitialTopologyFactory;
 import kvctl.cluster.local.KvctlHome;
 import kvctl.cluster.local.StoredTopology;
 import kvctl.cluster.view.Survey;
@@ -107,7 +107,7 @@ public final class TopologyExportCommand implements Callable<Integer> {
             name = "topology",
             header = "Deploy a cluster with the same topology elsewhere.",
             footer = {"  Write the files for Docker Compose:", "    kvctl topology export --format compose"})
-    static final class ParentCommand {}
+    static final class TopologyParentCommand {}
 
     @Override
     public Integer call() throws IOException {
@@ -160,22 +160,22 @@ public final class TopologyExportCommand implements Callable<Integer> {
     private Topology loadTopology() {
         try {
             if (file != null) {
-                return InitialTopology.fromTopology(Topology.read(file));
+                return InitialTopologyFactory.fromTopology(Topology.read(file));
             }
             ClusterDir dir = ClusterDir.selected(
-                    KvctlHome.resolve(shell.console().env()), shell.settings().cluster());
+                    KvctlHome.locate(shell.console().env()), shell.settings().cluster());
             Topology stored = StoredTopology.read(dir);
             ShardMap currentMap = dir.running()
                     ? Survey.of(dir, dir.endpoints().nodes(), shell.settings().requestTimeoutMs())
                             .map()
                     : null;
             if (currentMap != null) {
-                return InitialTopology.fromShardMap(stored, currentMap);
+                return InitialTopologyFactory.fromShardMap(stored, currentMap);
             }
             shell.printInfo(
                     "Cluster '" + dir.name() + "' does not respond, so the files contain its original groups, on "
                             + "its current nodes. While the cluster runs, its current groups are exported.");
-            return InitialTopology.fromTopology(stored);
+            return InitialTopologyFactory.fromTopology(stored);
         } catch (TopologyException e) {
             throw new UserException(ExitCode.CONFIG, e.getMessage(), null, e);
         }

@@ -59,7 +59,7 @@ record ActiveFaults(List<Entry> entries, List<String> unresponsive, List<String>
     }
 
     /** Creates the error reported when nodes timed out, so that it is unknown which faults they still enforce. */
-    static UserException unresponsiveNodesError(List<String> unresponsive, String retryCommand) {
+    static UserException nodesTimedOutError(List<String> unresponsive, String retryCommand) {
         boolean singular = unresponsive.size() == 1;
         return new UserException(
                 ExitCode.UNREACHABLE,

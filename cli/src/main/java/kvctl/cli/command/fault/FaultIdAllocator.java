@@ -67,7 +67,7 @@ final class FaultIdAllocator {
         ClusterDir dir = target.dir() != null
                 ? target.dir()
                 : ClusterDir.running(
-                        KvctlHome.resolve(shell.console().env()),
+                        KvctlHome.locate(shell.console().env()),
                         target.addresses().get(0));
         return dir == null ? null : dir.root().resolve("last-fault");
     }

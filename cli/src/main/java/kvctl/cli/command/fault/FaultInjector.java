@@ -42,7 +42,7 @@ final class FaultInjector {
      */
     int inject(Function<LinkSelector, FaultSpec> faultFactory) {
         long durationMs = options.durationMs();
-        FaultSpec spec = resolveFault(faultFactory);
+        FaultSpec spec = createFaultWithResolvedNodes(faultFactory);
         String id = FaultIdAllocator.allocate(shell, ActiveFaults.fetch(resolver));
         long injectedNs = shell.clock().nowNs();
         Set<String> unresponsive = sendToNodes(id, spec, durationMs);
@@ -61,8 +61,8 @@ final class FaultInjector {
                             + " cut links still let messages through.",
                     "kvctl faults; kvctl heal " + id);
         }
-        if (options.shouldFollowRoles()) {
-            followRoleChanges(id, spec, faultFactory, durationMs);
+        if (options.shouldMoveFaultOnRoleChange()) {
+            moveFaultOnRoleChanges(id, spec, faultFactory, durationMs);
         }
         return 0;
     }
@@ -71,7 +71,7 @@ final class FaultInjector {
      * Creates the fault with its node selectors resolved to concrete nodes. The random source is reseeded on each call,
      * so the same seed always selects the same nodes.
      */
-    private FaultSpec resolveFault(Function<LinkSelector, FaultSpec> faultFactory) {
+    private FaultSpec createFaultWithResolvedNodes(Function<LinkSelector, FaultSpec> faultFactory) {
         RandomGenerator random = new SplittableRandom(options.seed());
         return faultFactory.apply(new LinkSelector(resolver.nodeNames(), new NodeSelector(resolver, random)));
     }
@@ -105,14 +105,14 @@ final class FaultInjector {
         for (String node : unresponsive) {
             shell.printInfo(node + " does not respond; the fault works only at the other ends of its links.");
         }
-        if (!options.shouldFollowRoles()) {
+        if (!options.shouldMoveFaultOnRoleChange()) {
             shell.printInfo("undo: kvctl heal " + id);
         }
     }
 
     // --- Moving the fault to another node when leadership changes (--follow) ---
 
-    private void followRoleChanges(
+    private void moveFaultOnRoleChanges(
             String id, FaultSpec initial, Function<LinkSelector, FaultSpec> faultFactory, long durationMs) {
         FaultSpec current = initial;
         long deadlineNs = shell.clock().nowNs() + durationMs * 1_000_000;
@@ -120,7 +120,7 @@ final class FaultInjector {
             while (durationMs == 0 || shell.clock().nowNs() < deadlineNs) {
                 shell.sleep(ROLE_POLL_INTERVAL_MS);
                 resolver.invalidateClusterView();
-                FaultSpec next = resolveFaultOrKeepCurrent(faultFactory, current);
+                FaultSpec next = reresolveNodesOrKeepFault(faultFactory, current);
                 if (!next.rules().equals(current.rules())) {
                     Set<String> noLongerAffected = faults.concerned(current);
                     noLongerAffected.removeAll(faults.concerned(next));
@@ -141,9 +141,9 @@ final class FaultInjector {
      * Recreates the fault with role selectors such as {@code leader:g1} resolved to the nodes that now have those
      * roles. Returns {@code current} if that is not possible, for example while the group has no leader.
      */
-    private FaultSpec resolveFaultOrKeepCurrent(Function<LinkSelector, FaultSpec> faultFactory, FaultSpec current) {
+    private FaultSpec reresolveNodesOrKeepFault(Function<LinkSelector, FaultSpec> faultFactory, FaultSpec current) {
         try {
-            return resolveFault(faultFactory);
+            return createFaultWithResolvedNodes(faultFactory);
         } catch (UserException e) {
             return current;
         }

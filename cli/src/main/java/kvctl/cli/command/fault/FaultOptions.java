@@ -37,7 +37,7 @@ final class FaultOptions {
         return seed;
     }
 
-    boolean shouldFollowRoles() {
+    boolean shouldMoveFaultOnRoleChange() {
         return follow;
     }
 

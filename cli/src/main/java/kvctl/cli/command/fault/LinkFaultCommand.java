@@ -53,7 +53,8 @@ final class LinkFaultCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         LiveClusterInfo resolver = new LiveClusterInfo(shell);
-        String amount = faultType.takesProbability() ? requireAmountArgument(faultType.commandName(), args, "10%") : "";
+        String amount =
+                faultType.takesProbability() ? requireFaultMagnitudeArgument(faultType.commandName(), args, "10%") : "";
         int probability = faultType.takesProbability() ? parsePercentage(amount) : 0;
         List<String> links = faultType.takesProbability() ? args.subList(0, args.size() - 1) : args;
         return new FaultInjector(shell, resolver, options)
@@ -69,7 +70,7 @@ final class LinkFaultCommand implements Callable<Integer> {
      * Returns the last argument of a fault command, which is the percentage, rate or duration that follows the network
      * links.
      */
-    static String requireAmountArgument(String commandName, List<String> args, String example) {
+    static String requireFaultMagnitudeArgument(String commandName, List<String> args, String example) {
         String last = args.get(args.size() - 1);
         if (args.size() < 2 || !Character.isDigit(last.charAt(0))) {
             String expected = example.endsWith("%") ? "a percentage." : example.endsWith("/s") ? "a rate." : "a time.";

@@ -136,13 +136,13 @@ final class LinkSelector {
         remaining.forEach(link ->
                 oneWay.computeIfAbsent(link.from(), from -> new ArrayList<>()).add(link.to()));
         List<String> expressions = new ArrayList<>();
-        expressions.addAll(formatGroupedByTargets(bothWays, "-", ""));
-        expressions.addAll(formatGroupedByTargets(oneWay, ">", "'"));
+        expressions.addAll(formatLinksGroupedByTargets(bothWays, "-", ""));
+        expressions.addAll(formatLinksGroupedByTargets(oneWay, ">", "'"));
         return String.join(" ", expressions);
     }
 
     /** Formats one link expression for each set of source nodes that have the same targets. */
-    private static List<String> formatGroupedByTargets(
+    private static List<String> formatLinksGroupedByTargets(
             Map<String, List<String>> targets, String separator, String quote) {
         Map<String, List<String>> sources = new LinkedHashMap<>();
         targets.forEach((from, to) -> sources.computeIfAbsent(String.join(",", to), all -> new ArrayList<>())

@@ -38,7 +38,7 @@ final class ConfigFormatDetector {
     /** Returns a reader for the input if it is a {@code .env} or {@code .properties} file, and null otherwise. */
     static @Nullable EntryReader openReader(
             ImportLexer text, FormatDetector.FormatOptions options, Set<String> warnings) throws IOException {
-        if (options.hasFormat("env")) {
+        if (options.isFormatNamed("env")) {
             return new EnvEntryReader(text, false, warnings);
         } else if (options.isPropertiesFormat()) {
             if (options.format() == null && options.separator() != null) {
@@ -49,7 +49,7 @@ final class ConfigFormatDetector {
             boolean isTable = options.isAutoDetect()
                     && TABLE_HEADER.matcher(text.peekRestOfLine()).matches();
             return isTable ? null : new PropertiesEntryReader(text);
-        } else if (!options.isAutoDetect() && !options.isEqualsSeparatorOnly()) {
+        } else if (!options.isAutoDetect() && !options.hasOnlyEqualsSeparatorOption()) {
             return null;
         }
         List<String> lines = text.peekLines(ConfigFormatDetector::isCommentOrEmpty);
@@ -138,12 +138,12 @@ final class ConfigFormatDetector {
      * Wraps the reader of a table whose separator is {@code =}, so that it rejects configuration file syntax, which
      * would otherwise be stored as literal text.
      */
-    static EntryReader rejectConfigSyntax(ImportLexer text, boolean isPadded, EntryReader table) {
+    static EntryReader withConfigSyntaxCheck(ImportLexer text, boolean isPadded, EntryReader table) {
         return () -> {
-            text.skipLineEnds();
+            text.skipEmptyLinesAndCodeFences();
             while (text.peek() != SourceReader.EOF && text.peekRestOfLine().isBlank()) {
                 text.readRestOfLine();
-                text.skipLineEnds();
+                text.skipEmptyLinesAndCodeFences();
             }
             rejectRowWithConfigSyntax(text, isPadded);
             return table.next();

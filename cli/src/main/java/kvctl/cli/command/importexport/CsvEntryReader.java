@@ -32,11 +32,7 @@ final class CsvEntryReader implements EntryReader {
      *     rejected
      */
     record Dialect(
-            char separatorName,
-            boolean usesBackslashEscapes,
-            boolean isPadded,
-            boolean hasBorders,
-            boolean isExplicit) {}
+            char separator, boolean usesBackslashEscapes, boolean isPadded, boolean hasBorders, boolean isExplicit) {}
 
     /**
      * The zero-based indexes of the key, value and TTL columns of a table, and its number of columns.
@@ -55,7 +51,7 @@ final class CsvEntryReader implements EntryReader {
     @Override
     public @Nullable ImportEntry next() throws IOException {
         while (true) {
-            text.skipLineEnds();
+            text.skipEmptyLinesAndCodeFences();
             if (text.peek() == SourceReader.EOF) {
                 return null;
             }
@@ -119,13 +115,13 @@ final class CsvEntryReader implements EntryReader {
     }
 
     private String separatorName() {
-        return ImportLexer.describeChar(dialect.separatorName()).replaceFirst("^a ", "");
+        return ImportLexer.describeChar(dialect.separator()).replaceFirst("^a ", "");
     }
 
     private List<String> readRow() throws IOException {
         List<String> cells = new ArrayList<>();
         cells.add(readCell(columns.key() == 0));
-        while (text.peek() == dialect.separatorName()) {
+        while (text.peek() == dialect.separator()) {
             text.next();
             cells.add(readCell(columns.key() == cells.size()));
         }
@@ -142,7 +138,7 @@ final class CsvEntryReader implements EntryReader {
             return escapes.unescape(start, readQuotedCell(), true);
         }
         StringBuilder cell = new StringBuilder();
-        while (!text.isAtLineEnd() && text.peek() != dialect.separatorName()) {
+        while (!text.isAtLineEnd() && text.peek() != dialect.separator()) {
             int c = text.next();
             text.appendToCell(cell, dialect.hasBorders() && c == '\\' && text.peek() == '|' ? text.next() : c, start);
         }
@@ -153,13 +149,13 @@ final class CsvEntryReader implements EntryReader {
         plain = escapes.unescape(start, plain, false);
         if (!dialect.isExplicit()) {
             rejectAmbiguousCell(start, plain);
-            text.rejectInvisibleCharacters(start, plain, isKey, separatorOption() + " reads it as it is");
+            text.rejectInvisibleCharacters(start, plain, isKey, formatSeparatorOptionHint() + " reads it as it is");
         }
         return plain;
     }
 
     private void skipPadding() throws IOException {
-        while (dialect.isPadded() && ImportLexer.isSpace(text.peek()) && text.peek() != dialect.separatorName()) {
+        while (dialect.isPadded() && ImportLexer.isSpace(text.peek()) && text.peek() != dialect.separator()) {
             text.next();
         }
     }
@@ -170,13 +166,15 @@ final class CsvEntryReader implements EntryReader {
                     start,
                     "Does " + ImportLexer.describeChar(cell.charAt(0)) + " belong to the text?"
                             + (dialect.hasBorders() ? "" : " Only \" can enclose a cell."),
-                    separatorOption() + " reads it as it is");
+                    formatSeparatorOptionHint() + " reads it as it is");
         }
         if (cell.startsWith("# ")) {
             throw text.syntaxError(
-                    start, "Is this a comment? Tables can't have any.", separatorOption() + " reads it as a key");
+                    start,
+                    "Is this a comment? Tables can't have any.",
+                    formatSeparatorOptionHint() + " reads it as a key");
         }
-        if (dialect.separatorName() == '\t' && cell.indexOf('\\') >= 0) {
+        if (dialect.separator() == '\t' && cell.indexOf('\\') >= 0) {
             throw text.syntaxError(
                     start,
                     "Is this backslash a plain character, or does it begin an escape such as \\t?",
@@ -186,8 +184,8 @@ final class CsvEntryReader implements EntryReader {
     }
 
     /** Returns the {@code --separator} option that would confirm the guessed separator, for use in hints. */
-    private String separatorOption() {
-        return "--separator " + (dialect.separatorName() == '\t' ? "tab" : "'" + dialect.separatorName() + "'");
+    private String formatSeparatorOptionHint() {
+        return "--separator " + (dialect.separator() == '\t' ? "tab" : "'" + dialect.separator() + "'");
     }
 
     private String readQuotedCell() throws IOException {
@@ -209,18 +207,18 @@ final class CsvEntryReader implements EntryReader {
                 }
                 text.next();
             }
-            needsQuotes |= c == '"' || c == dialect.separatorName() || c == '\n' || c == '\r';
+            needsQuotes |= c == '"' || c == dialect.separator() || c == '\n' || c == '\r';
             text.appendToCell(cell, c, start);
         }
         skipPadding();
-        if (!text.isAtLineEnd() && text.peek() != dialect.separatorName()) {
+        if (!text.isAtLineEnd() && text.peek() != dialect.separator()) {
             throw text.syntaxError(
                     text.position(),
                     "The quote that closes the one in line " + start.line() + " is followed by "
                             + ImportLexer.describeChar(text.peek()) + ".",
                     "to put a quote inside the text, write it twice: \"5\"\" pipe\"");
         }
-        if (dialect.separatorName() == '\t' && !dialect.isExplicit() && !needsQuotes) {
+        if (dialect.separator() == '\t' && !dialect.isExplicit() && !needsQuotes) {
             throw text.syntaxError(
                     start,
                     "Are the quotes part of the text?",
@@ -232,7 +230,7 @@ final class CsvEntryReader implements EntryReader {
     private String readEscapedCell() throws IOException {
         SourceReader.Position start = text.position();
         StringBuilder cell = new StringBuilder();
-        while (!text.isAtLineEnd() && text.peek() != dialect.separatorName()) {
+        while (!text.isAtLineEnd() && text.peek() != dialect.separator()) {
             SourceReader.Position position = text.position();
             int c = text.next();
             if (c == '\\') {
@@ -280,7 +278,7 @@ final class CsvEntryReader implements EntryReader {
     }
 
     static byte[] toBytes(String cell) {
-        return Bytes.of(cell);
+        return Bytes.fromText(cell);
     }
 
     static byte[] decodeBase64(ImportLexer text, SourceReader.Position start, String digits) {

@@ -20,7 +20,7 @@ final class EnvEntryReader implements EntryReader {
     private static final Pattern SECOND_ASSIGNMENT = Pattern.compile("\\s\\w+=");
 
     /**
-     * Matches the start of a new assignment: a name that {@link #readName} accepts, followed by {@code =}. A name that
+     * Matches the start of a new assignment: a name that {@link #readVariableName} accepts, followed by {@code =}. A name that
      * begins with a dash is excluded, because it is an option that continues the previous line.
      */
     private static final Pattern NEW_ASSIGNMENT = Pattern.compile("\\h*+(export\\h++)?(?!-)[^\\h=#'\"\\\\]++\\h*+=");
@@ -41,7 +41,7 @@ final class EnvEntryReader implements EntryReader {
     @Override
     public @Nullable ImportEntry next() throws IOException {
         while (true) {
-            text.skipLineEnds();
+            text.skipEmptyLinesAndCodeFences();
             skipSpaces();
             if (text.peek() == SourceReader.EOF) {
                 return null;
@@ -64,11 +64,11 @@ final class EnvEntryReader implements EntryReader {
 
     private ImportEntry readAssignment() throws IOException {
         SourceReader.Position start = text.position();
-        String name = readName();
+        String name = readVariableName();
         boolean isSpaced = skipSpaces();
         boolean isExported = name.equals("export") && text.peek() != '=';
         if (isExported) {
-            name = readName();
+            name = readVariableName();
             skipSpaces();
         }
         if (text.peek() != '=') {
@@ -86,15 +86,15 @@ final class EnvEntryReader implements EntryReader {
             boolean isShellStyle = !isSpaced && CONVENTIONAL_NAME.matcher(name).matches();
             checkGuessedFormat(isExported, isShellStyle, isQuoted, followsSpace);
         }
-        String value = isQuoted ? readQuoted() : readUnquoted(followsSpace);
+        String value = isQuoted ? readQuotedValue() : readUnquotedValue(followsSpace);
         if (isExported && !isQuoted && SECOND_ASSIGNMENT.matcher(value).find()) {
             throw text.syntaxError(
                     valueStart, "Does this line set several variables?", "write one per line, or " + QUOTE_HINT);
         }
-        return ImportEntry.createValidated(text, start, Bytes.of(name), Bytes.of(value));
+        return ImportEntry.createValidated(text, start, Bytes.fromText(name), Bytes.fromText(value));
     }
 
-    private String readName() throws IOException {
+    private String readVariableName() throws IOException {
         SourceReader.Position start = text.position();
         StringBuilder name = new StringBuilder();
         while (!text.isAtLineEnd() && !ImportLexer.isSpace(text.peek()) && "=#'\"\\".indexOf(text.peek()) < 0) {
@@ -132,7 +132,7 @@ final class EnvEntryReader implements EntryReader {
         return line.length();
     }
 
-    private String readUnquoted(boolean followsSpace) throws IOException {
+    private String readUnquotedValue(boolean followsSpace) throws IOException {
         SourceReader.Position start = text.position();
         StringBuilder joined = new StringBuilder();
         boolean isContinued = true;
@@ -167,7 +167,7 @@ final class EnvEntryReader implements EntryReader {
         return false;
     }
 
-    private String readQuoted() throws IOException {
+    private String readQuotedValue() throws IOException {
         SourceReader.Position start = text.position();
         int quote = text.next();
         StringBuilder value = new StringBuilder();

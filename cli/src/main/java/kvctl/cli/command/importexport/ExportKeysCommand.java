@@ -11,10 +11,10 @@ import kvctl.cli.core.options.ReadOptions;
 import kvctl.cli.core.output.AtomicOutputStream;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Console;
-import kvctl.cli.core.output.Format;
+import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.OutputOptions;
 import kvctl.cli.core.output.RowWriter;
-import kvctl.cli.core.shell.Connection;
+import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.client.Scan;
@@ -92,10 +92,10 @@ public final class ExportKeysCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         out = "-".equals(out) ? null : out;
-        Format format = shell.settings().format();
-        if (format == Format.AUTO) {
+        OutputFormat format = shell.settings().outputFormat();
+        if (format == OutputFormat.AUTO) {
             shell.applySettings(shell.settings().withFormat(defaultFormat()));
-        } else if (format == Format.TABLE) {
+        } else if (format == OutputFormat.TABLE) {
             throw UserException.usage(
                     "'import' can't read tables.", "choose -o tsv, csv, json or ndjson; kvctl scan shows a table");
         }
@@ -112,20 +112,20 @@ public final class ExportKeysCommand implements Callable<Integer> {
             shell.printInfo(String.format("%,d %s written to %s.", keys, keys == 1 ? "key" : "keys", out));
         }
         if (keys == 0 && prefix.matches(FILE_NAME_REGEX)) {
-            shell.printInfo("No key begins with '" + prefix + "'. To write a file: " + shell.commandPrefix()
+            shell.printInfo("No key begins with '" + prefix + "'. To write a file: " + shell.suggestedCommandPrefix()
                     + " export --out " + (prefix.equals("-") ? "FILE" : CliText.quote(prefix)));
         }
         return 0;
     }
 
     /** Returns the format that the output file's extension implies, or else TSV, which is the fastest to parse. */
-    private Format defaultFormat() {
-        for (Format each : List.of(Format.CSV, Format.NDJSON, Format.JSON)) {
+    private OutputFormat defaultFormat() {
+        for (OutputFormat each : List.of(OutputFormat.CSV, OutputFormat.NDJSON, OutputFormat.JSON)) {
             if (out != null && out.toLowerCase(Locale.ROOT).endsWith("." + each.optionValue())) {
                 return each;
             }
         }
-        return Format.TSV;
+        return OutputFormat.TSV;
     }
 
     private long exportToFile(TtlOutputMode ttlMode) {
@@ -155,11 +155,13 @@ public final class ExportKeysCommand implements Callable<Integer> {
      * page, so that a partial result does not look complete.
      */
     private long writeRows(TtlOutputMode ttlMode) {
-        Connection connection = shell.keyValueConnection();
-        Scan scan =
-                connection.scan(Bytes.of(prefix), new byte[0], Long.MAX_VALUE, ReadOptions.resolve(shell, level, node));
+        ClusterConnection connection = shell.keyValueConnection();
+        Scan scan = connection.scan(
+                Bytes.fromText(prefix), new byte[0], Long.MAX_VALUE, ReadOptions.resolveReadMode(shell, level, node));
         List<Response.Row> page = connection.await(scan.next());
-        Column[] columns = {Column.ofBytes("key"), Column.ofInteger("version"), Column.ofBytes("value"), Column.TTL};
+        Column[] columns = {
+            Column.ofKeyOrValue("key"), Column.ofInteger("version"), Column.ofKeyOrValue("value"), Column.TTL
+        };
         RowWriter rows = shell.openRowWriter("scan", Arrays.copyOf(columns, ttlMode == TtlOutputMode.COLUMN ? 4 : 3));
         long keys = 0;
         while (!page.isEmpty()) {
@@ -180,7 +182,7 @@ public final class ExportKeysCommand implements Callable<Integer> {
             page = connection.await(scan.next());
         }
         rows.close();
-        connection.explainEmptyScan(keys, prefix);
+        connection.printHintIfScanEmpty(keys, prefix);
         return keys;
     }
 }

@@ -66,7 +66,7 @@ final class FormatDetector {
             return format == null && separator == null;
         }
 
-        boolean hasFormat(String formatName) {
+        boolean isFormatNamed(String formatName) {
             return formatName.equals(format);
         }
 
@@ -76,13 +76,13 @@ final class FormatDetector {
         }
 
         /** Returns whether the only option is {@code --separator =}, which is commonly given for configuration files. */
-        boolean isEqualsSeparatorOnly() {
+        boolean hasOnlyEqualsSeparatorOption() {
             return format == null && separator != null && separator == '=';
         }
 
         /** Returns whether the options or the file's name select the properties format. */
         boolean isPropertiesFormat() {
-            return hasFormat("properties")
+            return isFormatNamed("properties")
                     || format == null
                             && (separator == null || separator == '=' || separator == ':')
                             && fileNameMatches(".*[.]properties");
@@ -93,10 +93,10 @@ final class FormatDetector {
             String name = file.toLowerCase(Locale.ROOT);
             if (separator != null) {
                 return separator.toString();
-            } else if (hasFormat("tsv") || isAutoDetect() && (name.endsWith(".tsv") || name.endsWith(".tab"))) {
+            } else if (isFormatNamed("tsv") || isAutoDetect() && (name.endsWith(".tsv") || name.endsWith(".tab"))) {
                 return "\t";
             }
-            return hasFormat("csv") ? CSV_SEPARATORS : "\t" + CSV_SEPARATORS + (name.endsWith(".csv") ? "" : " ");
+            return isFormatNamed("csv") ? CSV_SEPARATORS : "\t" + CSV_SEPARATORS + (name.endsWith(".csv") ? "" : " ");
         }
     }
 
@@ -119,14 +119,14 @@ final class FormatDetector {
         if (options.format() == null) {
             text.skipCodeFences();
         }
-        text.skipLineEnds();
+        text.skipEmptyLinesAndCodeFences();
         if (text.peek() == SourceReader.EOF) {
             return () -> null;
         }
-        if (options.hasFormat("json") || options.isAutoDetect() && looksLikeJson()) {
+        if (options.isFormatNamed("json") || options.isAutoDetect() && looksLikeJson()) {
             return new JsonEntryReader(text, warnings);
         }
-        if (options.hasFormat("lines")) {
+        if (options.isFormatNamed("lines")) {
             return new LineEntryReader(text, true, warnings);
         }
         EntryReader config = ConfigFormatDetector.openReader(text, options, warnings);
@@ -140,12 +140,12 @@ final class FormatDetector {
             // Spreadsheets may declare the separator in a first line such as {@code sep=;}.
             separators = options.separator() == null ? first.substring(4) : separators;
             text.readRestOfLine();
-            text.skipLineEnds();
+            text.skipEmptyLinesAndCodeFences();
             first = normalizeSpaces(text.peekRestOfLine());
         }
         if (options.format() == null && first.startsWith("+-") && CsvEntryReader.isBorderLine(first)) {
             text.readRestOfLine();
-            text.skipLineEnds();
+            text.skipEmptyLinesAndCodeFences();
         }
         TitleRowSkipper.skipToHeader(text, options, separators, warnings);
         first = normalizeSpaces(text.peekRestOfLine());
@@ -164,10 +164,10 @@ final class FormatDetector {
         EntryReader entries = separator == ' ' && options.isAutoDetect()
                 ? new LineEntryReader(text, false, warnings)
                 : openTableWithoutHeader(first, separator);
-        if (options.isEqualsSeparatorOnly()) {
-            return ConfigFormatDetector.rejectConfigSyntax(text, detectCellPadding(first, separator), entries);
+        if (options.hasOnlyEqualsSeparatorOption()) {
+            return ConfigFormatDetector.withConfigSyntaxCheck(text, detectCellPadding(first, separator), entries);
         }
-        return options.isAutoDetect() ? TitleRowSkipper.rejectLateHeader(text, entries) : entries;
+        return options.isAutoDetect() ? TitleRowSkipper.withLateHeaderCheck(text, entries) : entries;
     }
 
     static boolean isHeader(List<String> names) {
@@ -222,7 +222,7 @@ final class FormatDetector {
             }
             return new LineEntryReader(text, false, warnings);
         }
-        text.skipLineEnds();
+        text.skipEmptyLinesAndCodeFences();
         boolean hasBorders =
                 separator == '|' && options.format() == null && CsvEntryReader.isBorderLine(text.peekRestOfLine());
         for (String name : names) {
@@ -239,7 +239,7 @@ final class FormatDetector {
         boolean isExplicit = !options.isAutoDetect() || isExportHeader && !isResaved || first.indexOf('"') >= 0;
         var dialect = new CsvEntryReader.Dialect(
                 separator,
-                options.hasFormat("tsv") || options.isAutoDetect() && isExportHeader && separator == '\t',
+                options.isFormatNamed("tsv") || options.isAutoDetect() && isExportHeader && separator == '\t',
                 hasBorders || detectCellPadding(first, separator),
                 hasBorders,
                 isExplicit);
@@ -307,7 +307,7 @@ final class FormatDetector {
         }
         var dialect = new CsvEntryReader.Dialect(
                 separator,
-                options.hasFormat("tsv"),
+                options.isFormatNamed("tsv"),
                 detectCellPadding(first, separator),
                 false,
                 !options.isAutoDetect());

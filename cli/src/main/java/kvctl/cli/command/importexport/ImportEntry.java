@@ -1,7 +1,7 @@
 package kvctl.cli.command.importexport;
 
 import kvctl.cli.core.output.Column;
-import kvctl.cli.core.output.KeyText;
+import kvctl.cli.core.output.KeyTextCodec;
 import kvctl.protocol.Limits;
 import kvctl.text.Bytes;
 import kvctl.text.SourceReader;
@@ -39,7 +39,7 @@ record ImportEntry(byte[] key, byte[] value, long ttlMs, int line) {
         if (!ttl.isEmpty() && !ttl.matches("[0-9]+")) {
             throw text.syntaxError(
                     start,
-                    TTL_FIELD + " is " + KeyText.formatForMessage(Bytes.of(ttl))
+                    TTL_FIELD + " is " + KeyTextCodec.formatForMessage(Bytes.fromText(ttl))
                             + ", which is not a number of milliseconds.",
                     "for a key that never expires, leave out " + TTL_FIELD + " or use 0");
         }
@@ -57,7 +57,7 @@ record ImportEntry(byte[] key, byte[] value, long ttlMs, int line) {
         }
         throw text.syntaxError(
                 start,
-                TTL_FIELD + " is " + KeyText.formatForMessage(Bytes.of(digits)) + ", but the limit is "
+                TTL_FIELD + " is " + KeyTextCodec.formatForMessage(Bytes.fromText(digits)) + ", but the limit is "
                         + Limits.MAX_TTL_MS + ".",
                 "use 0 for a key that never expires");
     }

@@ -14,10 +14,10 @@ import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.function.Predicate;
 import kvctl.cli.core.output.Column;
-import kvctl.cli.core.output.Format;
-import kvctl.cli.core.output.KeyText;
+import kvctl.cli.core.output.KeyTextCodec;
+import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.RowWriter;
-import kvctl.cli.core.shell.Connection;
+import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.RequestPipeline;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.WriteRequest;
@@ -101,12 +101,12 @@ public final class ImportKeysCommand implements Callable<Integer> {
         written = 0;
         isTtlSupportChecked = false;
         boolean isStdin = file == null || file.equals("-");
-        if (isStdin && shell.isStdinReserved()) {
+        if (isStdin && shell.isStdinReservedForCommands()) {
             throw UserException.usage(
                     "Standard input is already used for the commands, so it can't supply the data, too.",
                     "import FILE");
         }
-        if (file == null && shell.console().inIsTty()) {
+        if (file == null && shell.console().isStdinTty()) {
             throw UserException.usage("'import' needs FILE; - is standard input.", "kvctl help import");
         }
         FormatDetector.FormatOptions options =
@@ -125,7 +125,7 @@ public final class ImportKeysCommand implements Callable<Integer> {
 
     private void printSummary(long keys) {
         warnings.forEach(shell::printInfo);
-        if (shell.settings().format() != Format.AUTO) {
+        if (shell.settings().outputFormat() != OutputFormat.AUTO) {
             try (RowWriter rows =
                     shell.openSingleRowWriter("import", Column.ofInteger("keys"), Column.ofBoolean("written"))) {
                 rows.writeRow(keys, !dryRun);
@@ -145,7 +145,7 @@ public final class ImportKeysCommand implements Callable<Integer> {
     private void writeEntries(FormatDetector.FormatOptions options, boolean isValidated) throws IOException {
         shell.applySettings(
                 shell.settings().withTimeout(shell.settings().timeoutOrDefault(DEFAULT_REQUEST_TIMEOUT_MS)));
-        Connection connection = shell.keyValueConnection();
+        ClusterConnection connection = shell.keyValueConnection();
         RequestPipeline<Integer> pipeline = new RequestPipeline<>(connection, (line, result) -> written++);
         Ack ack = shell.settings().ack();
         shell.setInFlightWrite("import of " + options.file());
@@ -160,19 +160,20 @@ public final class ImportKeysCommand implements Callable<Integer> {
             pipeline.awaitAll();
             throw isValidated
                     ? e
-                    : new UserException(e.code(), e.getMessage(), addProgressToHint(e.hint()), e)
+                    : new UserException(e.code(), e.getMessage(), appendPartialImportHint(e.hint()), e)
                             .partlyDone(written > 0);
         } catch (Shell.CancelledException e) {
-            throw Connection.cancelledWriteError("import of " + options.file(), null, e);
+            throw ClusterConnection.cancelledWriteError("import of " + options.file(), null, e);
         } finally {
             shell.setInFlightWrite(null);
         }
         if (pipeline.failure() != null) {
-            throw toImportError(options, pipeline.failedRequestLabel(), pipeline.failure());
+            throw addImportProgressToError(options, pipeline.failedRequestLabel(), pipeline.failure());
         }
     }
 
-    private RuntimeException toImportError(FormatDetector.FormatOptions options, int line, RuntimeException failure) {
+    private RuntimeException addImportProgressToError(
+            FormatDetector.FormatOptions options, int line, RuntimeException failure) {
         if (written == 0) {
             return failure;
         }
@@ -180,12 +181,12 @@ public final class ImportKeysCommand implements Callable<Integer> {
         return new UserException(
                         error.code(),
                         options.file() + ":" + line + ": " + error.getMessage(),
-                        addProgressToHint(error.hint()),
+                        appendPartialImportHint(error.hint()),
                         failure)
                 .partlyDone(true);
     }
 
-    private String addProgressToHint(@Nullable String hint) {
+    private String appendPartialImportHint(@Nullable String hint) {
         String done = "everything before that line was written; it is safe to import the file again";
         return written == 0 ? hint : hint == null ? done : hint + "\n" + done;
     }
@@ -213,7 +214,7 @@ public final class ImportKeysCommand implements Callable<Integer> {
                 if (previousLine != null) {
                     warnOnce(
                             "Key ",
-                            KeyText.formatForMessage(entry.key()) + " is in line " + previousLine
+                            KeyTextCodec.formatForMessage(entry.key()) + " is in line " + previousLine
                                     + " and again in line " + entry.line()
                                     + ": if a key occurs several times, its last value wins.");
                 }

@@ -39,7 +39,7 @@ final class ImportLexer extends SourceReader {
     }
 
     /** Skips line terminators and empty lines, and also Markdown code fences if the input started with one. */
-    void skipLineEnds() throws IOException {
+    void skipEmptyLinesAndCodeFences() throws IOException {
         while (isInCodeFence && isAtCodeFence() ? !readRestOfLine().isEmpty() : isAtLineEnd() && next() != EOF) {
             // The loop condition consumes both characters of a CRLF, empty lines and fence lines.
         }
@@ -47,9 +47,9 @@ final class ImportLexer extends SourceReader {
 
     /** Skips a Markdown code fence at the current position. If there is one, later fence lines are skipped, too. */
     void skipCodeFences() throws IOException {
-        skipLineEnds();
+        skipEmptyLinesAndCodeFences();
         isInCodeFence = isAtCodeFence();
-        skipLineEnds();
+        skipEmptyLinesAndCodeFences();
     }
 
     /** Returns whether the character is a tab or any kind of Unicode space. */
@@ -114,7 +114,7 @@ final class ImportLexer extends SourceReader {
             lines.add(line.toString());
             offset += peek(offset) == '\r' && peek(offset + 1) == '\n' ? 2 : 1;
         } while (offset < MAX_LOOKAHEAD_CHARS
-                && (isBuffered(offset) || needsNext.test(lines.get(lines.size() - 1)))
+                && (isLookaheadBuffered(offset) || needsNext.test(lines.get(lines.size() - 1)))
                 && peek(offset) != EOF);
         return lines;
     }
@@ -174,7 +174,7 @@ final class ImportLexer extends SourceReader {
      * and unusual line separators anywhere, because another key may follow them.
      */
     void rejectInvisibleCharacters(Position start, String cell, boolean isKey, String literalHint) {
-        for (int i = indexOfInvisible(cell, 0); i >= 0; i = indexOfInvisible(cell, i + 1)) {
+        for (int i = indexOfInvisibleCharacter(cell, 0); i >= 0; i = indexOfInvisibleCharacter(cell, i + 1)) {
             char c = cell.charAt(i);
             boolean isInside =
                     !isKey && i > 0 && i < cell.length() - 1 && !"\n".equals(Confusables.asciiReplacement(c));
@@ -192,7 +192,7 @@ final class ImportLexer extends SourceReader {
      * Returns the index of the next character that is invisible or looks like an ordinary space, or -1 if there is
      * none.
      */
-    static int indexOfInvisible(String cell, int from) {
+    static int indexOfInvisibleCharacter(String cell, int from) {
         for (int i = from; i < cell.length(); i++) {
             if (Confusables.isConfusableAt(cell, i)
                     && Confusables.asciiReplacement(cell.charAt(i)).isBlank()) {

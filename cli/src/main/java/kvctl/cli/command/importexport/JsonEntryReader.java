@@ -74,7 +74,7 @@ final class JsonEntryReader implements EntryReader {
     @Override
     public @Nullable ImportEntry next() throws IOException {
         while (true) {
-            text.skipLineEnds();
+            text.skipEmptyLinesAndCodeFences();
             int c = skipWhitespace();
             SourceReader.Position start = text.position();
             if (c == SourceReader.EOF) {
@@ -258,7 +258,7 @@ final class JsonEntryReader implements EntryReader {
 
     private byte[] readValue(SourceReader.Position start) throws IOException {
         if (text.peek() == '"') {
-            return Bytes.of(readString());
+            return Bytes.fromText(readString());
         }
         String raw = readRawValue();
         if (raw.equals("null")) {
@@ -267,7 +267,7 @@ final class JsonEntryReader implements EntryReader {
                     "The value is null, which can't be stored.",
                     "use \"\" for an empty value, or leave the key out");
         }
-        return Bytes.of(raw);
+        return Bytes.fromText(raw);
     }
 
     private String readString() throws IOException {

@@ -19,11 +19,11 @@ final class Latin1Detector {
             unicode.transferTo(Writer.nullWriter());
             return false;
         } catch (TextDecoder.UnreadableTextException e) {
-            return isPrintable(file);
+            return hasOnlyPrintableBytes(file);
         }
     }
 
-    private static boolean isPrintable(Path file) throws IOException {
+    private static boolean hasOnlyPrintableBytes(Path file) throws IOException {
         try (InputStream in = new BufferedInputStream(Files.newInputStream(file))) {
             for (int b = in.read(); b >= 0; b = in.read()) {
                 if (Character.isISOControl(b) && !Character.isWhitespace(b)) {

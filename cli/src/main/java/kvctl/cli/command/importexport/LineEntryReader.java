@@ -41,7 +41,7 @@ final class LineEntryReader implements EntryReader {
     @Override
     public @Nullable ImportEntry next() throws IOException {
         while (true) {
-            text.skipLineEnds();
+            text.skipEmptyLinesAndCodeFences();
             skipSpaces();
             if (text.peek() == SourceReader.EOF) {
                 return null;
@@ -104,7 +104,7 @@ final class LineEntryReader implements EntryReader {
      * @param rest the remainder of the line
      */
     static void rejectPromptOrListMarker(ImportLexer text, SourceReader.Position start, String first, String rest) {
-        if (isCommand(rest.split("[ \t]", 2)[0]) && first.matches(".*[$%>]|.+#")) {
+        if (isKeyValueCommandName(rest.split("[ \t]", 2)[0]) && first.matches(".*[$%>]|.+#")) {
             throw text.syntaxError(
                     start, "Is '" + first + "' a shell prompt or a key?", RUN_SCRIPT_HINT + FORMAT_LINES_HINT);
         } else if (LINE_MARKER.matcher(first).matches()) {
@@ -119,7 +119,7 @@ final class LineEntryReader implements EntryReader {
      * Returns whether the token names a command that reads or writes keys, which suggests that the file is a script and
      * not data.
      */
-    private static boolean isCommand(String token) {
+    private static boolean isKeyValueCommandName(String token) {
         String name = token.toLowerCase(Locale.ROOT);
         CommandTable.CommandInfo row = CommandTable.lookup(name);
         return SCRIPT_COMMANDS.contains(name)
@@ -131,7 +131,7 @@ final class LineEntryReader implements EntryReader {
      * but the user could not otherwise discover it.
      */
     private void warnAboutInvisibleCharacter(SourceReader.Position start, String value) {
-        int index = hasWarnedOfInvisible ? -1 : ImportLexer.indexOfInvisible(value, 0);
+        int index = hasWarnedOfInvisible ? -1 : ImportLexer.indexOfInvisibleCharacter(value, 0);
         if (index >= 0) {
             hasWarnedOfInvisible = true;
             warnings.add("The value in line " + start.line() + " contains "
@@ -145,7 +145,7 @@ final class LineEntryReader implements EntryReader {
                 || key.endsWith("\\") && value.contains("=")
                 || value.matches("(?s)[=:]\\h.*")) {
             throw ConfigFormatDetector.unexpectedConfigLineError(text, start, FORMAT_LINES_HINT);
-        } else if (isCommand(key)) {
+        } else if (isKeyValueCommandName(key)) {
             throw text.syntaxError(start, "Is '" + key + "' a command or a key?", RUN_SCRIPT_HINT + FORMAT_LINES_HINT);
         } else if (key.equals("|")) {
             String hint = "name the columns in the first line of the file: | key | value |; " + FORMAT_LINES_HINT;

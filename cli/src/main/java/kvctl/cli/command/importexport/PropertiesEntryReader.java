@@ -22,7 +22,7 @@ final class PropertiesEntryReader implements EntryReader {
     @Override
     public @Nullable ImportEntry next() throws IOException {
         while (true) {
-            text.skipLineEnds();
+            text.skipEmptyLinesAndCodeFences();
             skipWhitespace();
             if (text.peek() == SourceReader.EOF) {
                 return null;
@@ -30,7 +30,7 @@ final class PropertiesEntryReader implements EntryReader {
             SourceReader.Position start = text.position();
             String line = text.readRestOfLine();
             if (!line.isEmpty() && !line.equals("\\") && !line.startsWith("#") && !line.startsWith("!")) {
-                return parse(start, joinContinuationLines(start, line));
+                return parseLogicalLine(start, joinContinuationLines(start, line));
             }
         }
     }
@@ -44,7 +44,7 @@ final class PropertiesEntryReader implements EntryReader {
     private String joinContinuationLines(SourceReader.Position start, String first) throws IOException {
         StringBuilder joined = new StringBuilder(first);
         String line = first;
-        while (isContinued(line)) {
+        while (endsWithLineContinuation(line)) {
             joined.setLength(joined.length() - 1);
             text.skipLineEnd();
             skipWhitespace();
@@ -55,7 +55,7 @@ final class PropertiesEntryReader implements EntryReader {
     }
 
     /** Returns whether the line ends with an odd number of backslashes. */
-    private static boolean isContinued(String line) {
+    private static boolean endsWithLineContinuation(String line) {
         int backslashes = 0;
         while (backslashes < line.length() && line.charAt(line.length() - 1 - backslashes) == '\\') {
             backslashes++;
@@ -63,7 +63,7 @@ final class PropertiesEntryReader implements EntryReader {
         return backslashes % 2 == 1;
     }
 
-    private ImportEntry parse(SourceReader.Position start, String line) throws IOException {
+    private ImportEntry parseLogicalLine(SourceReader.Position start, String line) throws IOException {
         Properties parsed = new Properties();
         try {
             parsed.load(new StringReader(line));
@@ -76,6 +76,6 @@ final class PropertiesEntryReader implements EntryReader {
             throw text.syntaxError(
                     start, "The line has an unpaired surrogate: \\ud800 to \\udfff must come in pairs.", null);
         }
-        return ImportEntry.createValidated(text, start, Bytes.of(key), Bytes.of(value));
+        return ImportEntry.createValidated(text, start, Bytes.fromText(key), Bytes.fromText(value));
     }
 }

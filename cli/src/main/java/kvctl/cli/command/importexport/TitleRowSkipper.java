@@ -34,7 +34,7 @@ final class TitleRowSkipper {
                 List<String> cells = FormatDetector.parseColumnNames(lines.get(i), separator);
                 if (i == 0 && FormatDetector.isHeader(cells)) {
                     return;
-                } else if (separator != '=' && isLaterHeader(cells, separator)) {
+                } else if (separator != '=' && isHeaderBelowFirstLine(cells, separator)) {
                     skipRowsAboveHeader(
                             text, options, lines.subList(0, i), separators.replace(" ", "") + separator, warnings);
                     return;
@@ -51,7 +51,7 @@ final class TitleRowSkipper {
      * Returns whether a row below the first line is a header. The test is stricter than for the first line, because a
      * value may contain the words "key" and "value", and an exported row has a version number.
      */
-    private static boolean isLaterHeader(List<String> cells, char separator) {
+    private static boolean isHeaderBelowFirstLine(List<String> cells, char separator) {
         return FormatDetector.isHeader(cells)
                 && cells.get(0).matches("[-#\\p{L}\\p{N}_]*")
                 && cells.stream().noneMatch(cell -> cell.matches("[0-9]+"))
@@ -97,7 +97,7 @@ final class TitleRowSkipper {
      * Wraps the reader of a table that seems to have no header, so that it fails if a header row appears later. That
      * happens if the input is a pipe and the header had not yet arrived when {@link #skipToHeader} ran.
      */
-    static EntryReader rejectLateHeader(ImportLexer text, EntryReader entries) {
+    static EntryReader withLateHeaderCheck(ImportLexer text, EntryReader entries) {
         SourceReader.Position start = text.position();
         return () -> {
             ImportEntry entry = entries.next();

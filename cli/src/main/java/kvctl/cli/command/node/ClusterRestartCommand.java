@@ -2,7 +2,7 @@ package kvctl.cli.command.node;
 
 import java.io.IOException;
 import java.util.concurrent.Callable;
-import kvctl.cli.command.cluster.NodeStarter;
+import kvctl.cli.command.cluster.LocalNodeStarter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CommandTable;
 import kvctl.cluster.local.ClusterDir;
@@ -49,9 +49,9 @@ final class ClusterRestartCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         ClusterDir dir = ClusterDir.selected(
-                KvctlHome.resolve(shell.console().env()),
+                KvctlHome.locate(shell.console().env()),
                 name != null ? name : shell.settings().cluster());
-        return new ProcessCommand(shell, CommandTable.lookup("restart"))
-                .applyActionToAllNodes(dir, restartOptions, NodeStarter.startTimeoutMs(shell, wait));
+        return new NodeProcessCommand(shell, CommandTable.lookup("restart"))
+                .applyActionToAllNodes(dir, restartOptions, LocalNodeStarter.startTimeoutMs(shell, wait));
     }
 }

@@ -13,7 +13,7 @@ import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
 import kvctl.cluster.local.KvctlHome;
 import kvctl.cluster.local.NodeRun.State;
-import kvctl.cluster.process.ProcessManager;
+import kvctl.cluster.process.NodeProcessManager;
 import kvctl.cluster.view.Survey;
 import kvctl.cluster.view.WipedNodeDetector;
 import kvctl.node.NodeMain;
@@ -66,7 +66,7 @@ final class ClusterStatusCommand implements Callable<Integer> {
         if (all && name != null) {
             throw UserException.usage("Give either a cluster's name or --all, not both.", null);
         }
-        Path home = KvctlHome.resolve(shell.console().env());
+        Path home = KvctlHome.locate(shell.console().env());
         List<ClusterDir> dirs = all
                 ? ClusterDir.all(home).stream().filter(ClusterDir::exists).toList()
                 : List.of(ClusterDir.selected(
@@ -93,7 +93,7 @@ final class ClusterStatusCommand implements Callable<Integer> {
 
     private void printCluster(ClusterDir dir, RowWriter rows) {
         Endpoints endpoints = dir.endpoints();
-        ProcessManager manager = new ProcessManager(dir);
+        NodeProcessManager manager = new NodeProcessManager(dir);
         List<Endpoints.Node> running = endpoints.nodes().stream()
                 .filter(node -> manager.state(node.name()) == State.RUNNING)
                 .toList();
@@ -122,7 +122,7 @@ final class ClusterStatusCommand implements Callable<Integer> {
                     status == null ? null : (Object) status.dataBytes(),
                     status == null ? List.of() : survey.apart(node.name()));
             if (status == null && NodeMain.hasLostData(dir.dataDir(node.name()))) {
-                shell.printInfo(WipedNodeDetector.messageWithHint(node.name()));
+                shell.printInfo(WipedNodeDetector.dataLossMessageWithHint(node.name()));
             }
         }
     }

@@ -4,16 +4,16 @@ import java.io.IOException;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
+import kvctl.cli.command.cluster.ClusterDownCommand;
 import kvctl.cli.command.cluster.ClusterLock;
 import kvctl.cli.command.cluster.ClusterStartPlan;
-import kvctl.cli.command.cluster.DownCommand;
-import kvctl.cli.command.cluster.NodeStarter;
+import kvctl.cli.command.cluster.LocalNodeStarter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.KvException;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.KvctlHome;
 import kvctl.cluster.local.StoredTopology;
-import kvctl.cluster.process.ProcessManager;
+import kvctl.cluster.process.NodeProcessManager;
 import kvctl.cluster.view.ClusterView;
 import kvctl.cluster.view.Time;
 import kvctl.node.topology.Topology;
@@ -44,7 +44,7 @@ final class LocalMembershipManager {
         this.dir = byAddress != null
                 ? byAddress
                 : ClusterDir.selected(
-                        KvctlHome.resolve(shell.console().env()),
+                        KvctlHome.locate(shell.console().env()),
                         shell.settings().cluster());
         this.restoredMs = dir.restoredMs();
         this.topology = StoredTopology.read(dir);
@@ -65,7 +65,7 @@ final class LocalMembershipManager {
         String[] addresses = cluster == null || cluster.indexOf(':') < 0 ? new String[0] : cluster.split(",");
         return Arrays.stream(addresses)
                 .map(address ->
-                        ClusterDir.running(KvctlHome.resolve(shell.console().env()), address))
+                        ClusterDir.running(KvctlHome.locate(shell.console().env()), address))
                 .filter(Objects::nonNull)
                 .findFirst()
                 .orElse(null);
@@ -127,7 +127,7 @@ final class LocalMembershipManager {
      * Returns whether this machine still has a topology entry or data for a node that is not a cluster member, which
      * happens when its removal was interrupted.
      */
-    boolean hasLeftoverNode(String name) {
+    boolean hasLeftoversOfRemovedNode(String name) {
         String[] nodeDirs = dir.root().resolve("nodes").toFile().list();
         boolean existsLocally = findNode(name) != null
                 || nodeDirs != null && Arrays.asList(nodeDirs).contains(name);
@@ -138,15 +138,15 @@ final class LocalMembershipManager {
      * Completes the local removal of a node that is no longer a member: stops its process, deletes its data and marks
      * its id as removed so that it is never reused.
      */
-    void removeLeftoverNode(String name) throws IOException {
-        if (!hasLeftoverNode(name)) {
+    void cleanUpRemovedNode(String name) throws IOException {
+        if (!hasLeftoversOfRemovedNode(name)) {
             return;
         }
         Topology.Node node = findNode(name);
         if (node != null) {
             saveTopology(topology.removing(node.id()));
         }
-        new ProcessManager(dir).stop(List.of(name), DownCommand.STOP_TIMEOUT_MS);
+        new NodeProcessManager(dir).stop(List.of(name), ClusterDownCommand.STOP_TIMEOUT_MS);
         dir.forgetNode(name);
     }
 
@@ -159,7 +159,7 @@ final class LocalMembershipManager {
         int maxNodeId = members.stream().mapToInt(ShardMap.Node::nodeId).max().orElse(0);
         Topology next = topology;
         for (int id = next.nodes().size() + 1; id <= maxNodeId; id++) {
-            next = appendNode(next, id, members);
+            next = appendNodeOrPlaceholder(next, id, members);
         }
         if (!next.equals(topology)) {
             saveTopology(validateTopology(next));
@@ -179,7 +179,7 @@ final class LocalMembershipManager {
         }
     }
 
-    private static Topology appendNode(Topology topology, int id, List<ShardMap.Node> members) {
+    private static Topology appendNodeOrPlaceholder(Topology topology, int id, List<ShardMap.Node> members) {
         for (ShardMap.Node node : members) {
             if (node.nodeId() == id) {
                 return topology.adding(id, node.name(), node.host(), node.port());
@@ -201,7 +201,7 @@ final class LocalMembershipManager {
 
     /** Starts a node and waits until it has found the leaders of its groups. */
     void startNode(Topology.Node node, long waitMs) throws IOException {
-        new NodeStarter(shell, dir, topology).startAndJoin(List.of(node), waitMs);
+        new LocalNodeStarter(shell, dir, topology).startAndRequireLeaders(List.of(node), waitMs);
     }
 
     /** Rebalances the replicas across all nodes except the excluded ones, and waits until they are in place. */
@@ -211,7 +211,7 @@ final class LocalMembershipManager {
         shell.printInfo(response.why());
         boolean reported = false;
         while (shell.connection()
-                        .awaitReplicas(
+                        .awaitMigrations(
                                 reported ? Time.FOREVER_MS : PLACEMENT_CHECK_INTERVAL_MS, remaining -> remaining == 0)
                 > 0) {
             reported = reportUnresponsiveNodes(shell);

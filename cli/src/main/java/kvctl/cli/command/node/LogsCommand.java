@@ -9,7 +9,7 @@ import java.util.Map;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.output.Column;
-import kvctl.cli.core.output.Format;
+import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
@@ -67,11 +67,11 @@ final class LogsCommand implements Callable<Integer> {
             throw UserException.usage("-n must be 0 or more, not " + count + ".", null);
         }
         ClusterDir dir = ClusterDir.selected(
-                KvctlHome.resolve(shell.console().env()), shell.settings().cluster());
+                KvctlHome.locate(shell.console().env()), shell.settings().cluster());
         List<String> names =
                 dir.endpoints().nodes().stream().map(Endpoints.Node::name).toList();
         if (node != null && NodeSelector.isRoleSelector(node)) {
-            node = ProcessCommand.selectNodes(shell, dir, List.of(node))
+            node = NodeProcessCommand.selectNodes(shell, dir, List.of(node))
                     .nodes()
                     .get(0)
                     .name();
@@ -98,7 +98,7 @@ final class LogsCommand implements Callable<Integer> {
     }
 
     private void printLines(List<String[]> lines) {
-        if (isPlainText()) {
+        if (isPlainTextOutput()) {
             lines.forEach(this::printPlainLine);
             return;
         }
@@ -108,8 +108,8 @@ final class LogsCommand implements Callable<Integer> {
     }
 
     private int followLogs(Map<LogTail, String> tails, List<String[]> initialLines) throws IOException {
-        Format format = shell.settings().format();
-        if (!isPlainText() && format != Format.NDJSON) {
+        OutputFormat format = shell.settings().outputFormat();
+        if (!isPlainTextOutput() && format != OutputFormat.NDJSON) {
             throw UserException.usage(
                     "'logs --follow' never stops, so it can't be written as " + format.optionValue() + ".",
                     "-o ndjson");
@@ -130,9 +130,9 @@ final class LogsCommand implements Callable<Integer> {
      * Returns whether log lines are printed as plain text. This is the default; tables and other structured formats are
      * used only on request.
      */
-    private boolean isPlainText() {
-        Format format = shell.settings().format();
-        return format == Format.AUTO || format == Format.RAW;
+    private boolean isPlainTextOutput() {
+        OutputFormat format = shell.settings().outputFormat();
+        return format == OutputFormat.AUTO || format == OutputFormat.RAW;
     }
 
     private void printPlainLine(String[] line) {

@@ -6,14 +6,14 @@ import java.net.UnknownHostException;
 import java.util.List;
 import java.util.concurrent.Callable;
 import kvctl.cli.command.cluster.ClusterStartPlan;
-import kvctl.cli.command.cluster.NodeStarter;
+import kvctl.cli.command.cluster.LocalNodeStarter;
 import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.KvException;
 import kvctl.cluster.local.Launch;
-import kvctl.cluster.process.ProcessManager;
+import kvctl.cluster.process.NodeProcessManager;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Change;
 import kvctl.protocol.ShardMap;
@@ -77,7 +77,7 @@ public final class NodeAddCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        long waitMs = NodeStarter.startTimeoutMs(shell, wait);
+        long waitMs = LocalNodeStarter.startTimeoutMs(shell, wait);
         if (host != null) {
             return addRemoteNode();
         }
@@ -97,12 +97,12 @@ public final class NodeAddCommand implements Callable<Integer> {
 
     /** Registers and starts a local node. Returns false if the node is already running. */
     private boolean addLocalNode(LocalMembershipManager cluster, long waitMs) throws IOException {
-        cluster.removeLeftoverNode(name); // An earlier removal of a node with this name may have been interrupted.
-        if (!wasStarted(cluster)) {
+        cluster.cleanUpRemovedNode(name); // An earlier removal of a node with this name may have been interrupted.
+        if (!isInitialOrStartedNode(cluster)) {
             cluster.addMissingNodesToTopology(); // An interrupted "node add" may have left a node unrecorded.
         }
         Topology.Node node = cluster.findNode(name);
-        if (wasStarted(cluster)) {
+        if (isInitialOrStartedNode(cluster)) {
             if (port != null && port != node.port()
                     || !cluster.dir().state(name).alive()) {
                 throw alreadyExistsError();
@@ -125,7 +125,7 @@ public final class NodeAddCommand implements Callable<Integer> {
      * Returns whether the node is an initial member or has been started on this machine, as opposed to only being
      * registered with the controller.
      */
-    private boolean wasStarted(LocalMembershipManager cluster) {
+    private boolean isInitialOrStartedNode(LocalMembershipManager cluster) {
         Topology.Node node = cluster.findNode(name);
         return node != null && (!node.added() || cluster.dir().run(name).isPresent());
     }
@@ -150,7 +150,7 @@ public final class NodeAddCommand implements Callable<Integer> {
         Topology next = LocalMembershipManager.validateTopology(
                 before.adding(before.nodes().size() + 1, name, Topology.DEFAULT_HOST, nodePort));
         Launch launch = cluster.dir().launch().map(Launch::now).orElse(Launch.PLAIN);
-        ClusterStartPlan.checkResourcesAvailable(cluster.dir(), next, next.node(name), launch);
+        ClusterStartPlan.checkPortsAndDataDirsAvailable(cluster.dir(), next, next.node(name), launch);
         registerWithController(Topology.DEFAULT_HOST, nodePort);
         cluster.addMissingNodesToTopology();
         return cluster.topology().node(name);
@@ -218,7 +218,7 @@ public final class NodeAddCommand implements Callable<Integer> {
         Topology.Node node = cluster.topology().node(name);
         try (RowWriter rows = shell.openSingleRowWriter(
                 "node-add", Column.ofText("node"), Column.ofText("addr"), Column.ofInteger("pid"))) {
-            rows.writeRow(name, node.address(), new ProcessManager(cluster.dir()).pid(name));
+            rows.writeRow(name, node.address(), new NodeProcessManager(cluster.dir()).pid(name));
         }
     }
 }

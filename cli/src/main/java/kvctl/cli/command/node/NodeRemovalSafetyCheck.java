@@ -84,7 +84,7 @@ record NodeRemovalSafetyCheck(ClusterView before, ClusterView now) {
      * @throws UserException if one of the node's groups has data that only this node holds, or could not make progress
      *     without it
      */
-    static void requireRemovable(Shell shell, ClusterDir dir, ShardMap.Node node) {
+    static void requireNodeDataDiscardable(Shell shell, ClusterDir dir, ShardMap.Node node) {
         NodeRemovalSafetyCheck check = awaitRemovable(shell, dir, createPoller(shell), node.nodeId());
         ShardMap.Group group = check.findGroupDependingOnNode(node.nodeId());
         if (group == null) {
@@ -96,8 +96,8 @@ record NodeRemovalSafetyCheck(ClusterView before, ClusterView now) {
                         + ".")
                 .findFirst()
                 .orElse("");
-        QuorumLoss lost = check.now.lostQuorums();
-        if (!lost.isEmpty()) {
+        QuorumLoss lost = check.now.detectQuorumLoss();
+        if (!lost.hasNoAffectedGroups()) {
             throw new UserException(
                     ExitCode.UNSAFE,
                     node.name() + " is still needed: " + lost.describe(),
@@ -216,7 +216,7 @@ record NodeRemovalSafetyCheck(ClusterView before, ClusterView now) {
     private @Nullable String notReadyReason(ShardMap.Group group, int nodeId) {
         ClusterView.Node leader = now.leader(group.groupId());
         if (leader == null) {
-            return now.upCount() == 0 ? "no node responds" : group.name() + " has no leader";
+            return now.upNodeCount() == 0 ? "no node responds" : group.name() + " has no leader";
         }
         ClusterView.Node node = now.node(nodeId);
         if (node == null || !node.isUp()) {

@@ -3,7 +3,7 @@ package kvctl.cli.command.node;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.Callable;
-import kvctl.cli.command.cluster.NodeStarter;
+import kvctl.cli.command.cluster.LocalNodeStarter;
 import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
@@ -55,9 +55,9 @@ final class NodeRemoveCommand implements Callable<Integer> {
     public Integer call() throws IOException {
         LocalMembershipManager cluster =
                 LocalMembershipManager.isRemoteCluster(shell) ? null : new LocalMembershipManager(shell);
-        if (cluster != null && !cluster.hasLeftoverNode(name) && wasRemoved(cluster)) {
+        if (cluster != null && !cluster.hasLeftoversOfRemovedNode(name) && wasRemoved(cluster)) {
             shell.printInfo("Node '" + name + "' was already removed.");
-        } else if (cluster == null || !cluster.hasLeftoverNode(name)) {
+        } else if (cluster == null || !cluster.hasLeftoversOfRemovedNode(name)) {
             ShardMap.Node node = removeFromCluster();
             if (cluster == null) {
                 shell.printInfo(
@@ -68,12 +68,12 @@ final class NodeRemoveCommand implements Callable<Integer> {
             }
         }
         if (cluster != null) {
-            cluster.withLock(NodeStarter.startTimeoutMs(shell, null), () -> {
-                cluster.removeLeftoverNode(name);
+            cluster.withLock(LocalNodeStarter.startTimeoutMs(shell, null), () -> {
+                cluster.cleanUpRemovedNode(name);
                 return 0;
             });
         }
-        try (RowWriter rows = shell.openConfirmationWriter("node-remove", Column.ofText("node"))) {
+        try (RowWriter rows = shell.openConfirmationRowWriter("node-remove", Column.ofText("node"))) {
             rows.writeRow(name);
         }
         return 0;

@@ -4,14 +4,14 @@ import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
-import kvctl.cli.command.cluster.DownCommand;
-import kvctl.cli.command.cluster.NodeStarter;
+import kvctl.cli.command.cluster.ClusterDownCommand;
+import kvctl.cli.command.cluster.LocalNodeStarter;
 import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.ConfirmPrompt;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cluster.process.ProcessManager;
+import kvctl.cluster.process.NodeProcessManager;
 import kvctl.node.NodeMain;
 import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
@@ -57,7 +57,7 @@ final class NodeReplaceCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        long waitMs = NodeStarter.startTimeoutMs(shell, wait);
+        long waitMs = LocalNodeStarter.startTimeoutMs(shell, wait);
         LocalMembershipManager cluster = new LocalMembershipManager(shell);
         ShardMap.Node node = NodeSelector.requireNode(shell.connection().fetchShardMap(), name);
         boolean needsConfirmation = !yes
@@ -70,8 +70,8 @@ final class NodeReplaceCommand implements Callable<Integer> {
         cluster.withLock(() -> {
             // Check under the cluster lock that the node's data can be deleted: if two nodes were replaced
             // concurrently, each check would rely on the other node's data.
-            NodeRemovalSafetyCheck.requireRemovable(shell, cluster.dir(), node);
-            new ProcessManager(cluster.dir()).stop(List.of(name), DownCommand.STOP_TIMEOUT_MS);
+            NodeRemovalSafetyCheck.requireNodeDataDiscardable(shell, cluster.dir(), node);
+            new NodeProcessManager(cluster.dir()).stop(List.of(name), ClusterDownCommand.STOP_TIMEOUT_MS);
             cluster.dir().forgetNode(name);
             cluster.startNode(cluster.topology().node(node.nodeId()), waitMs);
             return 0;
@@ -83,7 +83,7 @@ final class NodeReplaceCommand implements Callable<Integer> {
                 check -> check.isCaughtUpInAllGroups(node.nodeId()));
         try (RowWriter rows =
                 shell.openSingleRowWriter("node-replace", Column.ofText("node"), Column.ofInteger("pid"))) {
-            rows.writeRow(name, new ProcessManager(cluster.dir()).pid(name));
+            rows.writeRow(name, new NodeProcessManager(cluster.dir()).pid(name));
         }
         return 0;
     }

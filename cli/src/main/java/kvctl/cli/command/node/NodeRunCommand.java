@@ -88,7 +88,7 @@ public final class NodeRunCommand implements Callable<Integer> {
      * @param args the complete command line
      * @return the command, or null if the arguments need the full parser
      */
-    public static @Nullable Callable<Integer> tryFastParse(Shell shell, String[] args) {
+    public static @Nullable Callable<Integer> tryParseWithoutPicocli(Shell shell, String[] args) {
         NodeRunCommand run = new NodeRunCommand(shell);
         for (int i = 2; i < args.length; i += 2) {
             String value = i + 1 < args.length && args[i + 1].matches("[\\w/][ -~]*") ? args[i + 1] : null;

@@ -48,7 +48,7 @@ enum ProcessAction {
     }
 
     /** Returns whether this action would change a node that is in the given state. */
-    boolean appliesTo(NodeRun.State state) {
+    boolean wouldChangeState(NodeRun.State state) {
         return switch (this) {
             case KILL, STOP -> state.alive();
             case START -> !state.alive();
@@ -59,7 +59,7 @@ enum ProcessAction {
     }
 
     /** Returns whether a node in the given state is already in the state that this action produces. */
-    boolean isSatisfiedBy(NodeRun.State state) {
+    boolean isTargetState(NodeRun.State state) {
         return switch (this) {
             case KILL, STOP -> !state.alive();
             case START, RESUME -> state == NodeRun.State.RUNNING;

@@ -7,7 +7,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
-import kvctl.cli.command.cluster.NodeStarter;
+import kvctl.cli.command.cluster.LocalNodeStarter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
@@ -43,12 +43,12 @@ final class RollingRestart implements AutoCloseable {
      */
     private static final long LEADER_TRANSFER_TIMEOUT_MS = 2_000;
 
-    private final NodeStarter starter;
+    private final LocalNodeStarter starter;
     private final Shell shell;
     private final KvClient client;
     private final Set<Integer> restarted = new HashSet<>();
 
-    RollingRestart(NodeStarter starter) {
+    RollingRestart(LocalNodeStarter starter) {
         this.starter = starter;
         this.shell = starter.shell();
         Endpoints endpoints = starter.dir().endpoints();
@@ -98,7 +98,7 @@ final class RollingRestart implements AutoCloseable {
      * @throws UserException if one of the node's groups would have no majority or no replica to copy from, and this
      *     does not resolve quickly; nothing has been changed in that case
      */
-    void restartForRepair(Topology.Node node, NodeStarter.WhileStoppedAction whileStopped, long waitMs)
+    void restartForRepair(Topology.Node node, LocalNodeStarter.WhileStoppedAction whileStopped, long waitMs)
             throws IOException {
         ShardMap.Group group = NodeRemovalSafetyCheck.awaitRemovable(shell, starter.dir(), this::pollCluster, node.id())
                 .findGroupDependingOnNode(node.id());
@@ -170,7 +170,7 @@ final class RollingRestart implements AutoCloseable {
         if (down.contains(blocker.nodeId())) {
             throw new UserException(ExitCode.UNSAFE, name + " is not running" + suffix, "kvctl start " + name);
         }
-        if (check.now().upCount() == 0) {
+        if (check.now().upNodeCount() == 0) {
             throw new UserException(
                     ExitCode.NO_QUORUM,
                     "No node responds. " + next.name() + " was not restarted.",

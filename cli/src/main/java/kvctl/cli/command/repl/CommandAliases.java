@@ -24,7 +24,7 @@ final class CommandAliases {
      */
     static String canonicalize(CommandLine root, String text) {
         List<Tokenizer.Token> tokens = Tokenizer.tokenize(text).tokens();
-        int first = PastedPromptDetector.countPrefixTokens(
+        int first = PastedPromptDetector.countPastedPrefixTokens(
                 tokens.stream().map(Tokenizer.Token::text).toArray(String[]::new));
         StringBuilder result = new StringBuilder(text);
         int offset = 0;

@@ -11,8 +11,8 @@ import org.jline.reader.impl.history.DefaultHistory;
 final class CommandHistory extends DefaultHistory {
     @Override
     public void add(Instant time, String text) {
-        for (CommandReader.Command each : CommandReader.readAll(text)) {
-            if (!each.text().isBlank() && !isPrivate(text, each)) {
+        for (CommandReader.ParsedCommand each : CommandReader.readAll(text)) {
+            if (!each.text().isBlank() && !isExcludedFromHistory(text, each)) {
                 super.add(time, each.text().stripLeading());
             }
         }
@@ -22,7 +22,7 @@ final class CommandHistory extends DefaultHistory {
      * Returns whether a command must stay out of the REPL history and of session recordings, which is the case if the
      * command or the entered text that contains it is indented.
      */
-    static boolean isPrivate(String entered, CommandReader.Command command) {
+    static boolean isExcludedFromHistory(String entered, CommandReader.ParsedCommand command) {
         return isIndented(entered) || isIndented(command.text());
     }
 

@@ -27,7 +27,7 @@ final class HistorySearch {
      * Handles the Up key: moves the cursor up within a multi-line command, or else shows the previous matching history
      * entry.
      */
-    boolean moveUp() {
+    boolean handleUpKey() {
         return reader.getBuffer().up() || showNextMatch(-1);
     }
 
@@ -35,7 +35,7 @@ final class HistorySearch {
      * Handles the Down key: moves the cursor down within a multi-line command, or else shows the next matching history
      * entry. After the newest match, restores the text that the user typed.
      */
-    boolean moveDown() {
+    boolean handleDownKey() {
         return reader.getBuffer().down() || showNextMatch(1);
     }
 
@@ -51,14 +51,14 @@ final class HistorySearch {
                 historyIndex += step) {
             String line = history.get(historyIndex);
             if (line.startsWith(prefix) && !line.equals(text)) {
-                return replaceBuffer(line);
+                return replaceInputLine(line);
             }
         }
         historyIndex = step < 0 ? history.first() : history.last() + 1;
-        return step < 0 || replaceBuffer(prefix);
+        return step < 0 || replaceInputLine(prefix);
     }
 
-    private boolean replaceBuffer(String line) {
+    private boolean replaceInputLine(String line) {
         reader.getBuffer().clear();
         reader.getBuffer().write(line);
         shownEntry = line;

@@ -66,12 +66,12 @@ public final class MetaCommands {
         this.commands = commands;
     }
 
-    static String describeCommand(String name) {
+    static String helpSummaryFor(String name) {
         return HELP_TEXTS.get(name).replaceFirst("^.*  ", "");
     }
 
     /** Runs a backslash command and reports any error. Returns the exit code, which is 0 on success. */
-    int run(String text, Tokenizer.Line line) {
+    int run(String text, Tokenizer.TokenizedLine line) {
         exitCode = 0;
         try {
             dispatch(text, line);
@@ -81,7 +81,7 @@ public final class MetaCommands {
         return exitCode;
     }
 
-    private void dispatch(String text, Tokenizer.Line line) {
+    private void dispatch(String text, Tokenizer.TokenizedLine line) {
         String[] args = line.args();
         String name = args[0];
         String argument = args.length > 1 ? args[1] : null;
@@ -89,14 +89,14 @@ public final class MetaCommands {
             exitCode = runShellCommand(text.strip().substring(2).strip());
             return;
         }
-        if (line.state() == Tokenizer.State.INVALID) {
+        if (line.state() == Tokenizer.LineState.INVALID) {
             throw UserException.usage(line.error() + ".", null);
         }
         switch (name) {
             case "\\?" -> printHelp();
             case "\\timing" -> toggleSetting("timing", argument);
             case "\\x" -> toggleSetting("vertical", argument);
-            case "\\watch" -> repeatCommand(text, line);
+            case "\\watch" -> runWatchLoop(text, line);
             case "\\o" -> redirectOutput(argument);
             case "\\i" -> runScriptFile(argument);
             case "\\e" -> editLastCommand();
@@ -243,7 +243,7 @@ public final class MetaCommands {
         exitCode = commands.runFile(TildeExpansion.expandPath(shell, file));
     }
 
-    private void repeatCommand(String text, Tokenizer.Line line) {
+    private void runWatchLoop(String text, Tokenizer.TokenizedLine line) {
         List<Tokenizer.Token> tokens = line.tokens();
         boolean hasInterval = tokens.size() > 2 && tokens.get(1).text().matches("[0-9.]+(ms|s|m|h)?");
         if (tokens.size() < 2) {
@@ -253,16 +253,16 @@ public final class MetaCommands {
                 Math.max(100, hasInterval ? Durations.parseMs(tokens.get(1).text()) : 1_000);
         String command = repl.expandAliases(
                 text.substring(tokens.get(hasInterval ? 2 : 1).start()));
-        Tokenizer.Line watched = Tokenizer.tokenize(command);
+        Tokenizer.TokenizedLine watched = Tokenizer.tokenize(command);
         Console console = shell.console();
         while (!shell.isCancelled()) {
-            if (!repl.isDumbTerminal() && console.outIsTty()) {
+            if (!repl.isDumbTerminal() && console.isStdoutTty()) {
                 clearScreen();
             }
             LocalTime now = LocalTime.now().truncatedTo(ChronoUnit.SECONDS);
             shell.printInfo(
                     "every " + Durations.format(intervalMs) + ": " + command + "   " + now + "   Ctrl-C to stop");
-            exitCode = repl.runCommand(command, watched);
+            exitCode = repl.runRegularCommand(command, watched);
             if (exitCode == ExitCode.USAGE.code()) {
                 // Only a usage error stops the \watch loop. Any other error may be the condition that the user is
                 // watching.
@@ -306,7 +306,7 @@ public final class MetaCommands {
         try {
             Path file = Files.createTempFile("kvctl-", ".kv");
             try {
-                Files.write(file, Bytes.of(last + "\n"));
+                Files.write(file, Bytes.fromText(last + "\n"));
                 if (runShellCommand(editor + " '" + file + "'") != 0) {
                     return;
                 }

@@ -16,8 +16,8 @@ import java.util.function.Consumer;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.TerminalSettings;
+import kvctl.cli.core.shell.CommandLineExecutor;
 import kvctl.cli.core.shell.CommandRunner;
-import kvctl.cli.core.shell.LineExecutor;
 import kvctl.cli.core.shell.ReplListener;
 import kvctl.cli.core.shell.ScriptPosition;
 import kvctl.cli.core.shell.Shell;
@@ -27,7 +27,7 @@ import kvctl.cli.core.syntax.PastedPromptDetector;
 import kvctl.cli.core.syntax.Tokenizer;
 import kvctl.client.Result;
 import kvctl.cluster.local.KvctlHome;
-import kvctl.protocol.Build;
+import kvctl.protocol.BuildInfo;
 import kvctl.text.ExitCode;
 import kvctl.text.FileErrorMessages;
 import kvctl.text.UserException;
@@ -82,11 +82,11 @@ public final class Repl {
         this.settings = new ReplSettings(shell.baseSettings());
         this.terminal = terminal;
         this.dumb = terminal.getType().startsWith(Terminal.TYPE_DUMB);
-        this.poller = new ReplClusterPoller(shell.console().env(), shell.baseSettings(), this::onPollCompleted);
+        this.poller = new ReplClusterPoller(shell.console().env(), shell.baseSettings(), this::onClusterStatusPolled);
         this.root = commands.commandTree();
         this.reader = createLineReader();
         this.metaCommands = new MetaCommands(shell, this, commands);
-        shell.enterRepl();
+        shell.enterReplMode();
         shell.console().setTerminal(terminal);
     }
 
@@ -108,7 +108,7 @@ public final class Repl {
     public static int run(Shell shell, CommandRunner commands, Consumer<Runnable> onStart) {
         TerminalSettings modes = new TerminalSettings();
         try (Terminal terminal =
-                TerminalSettings.openTerminal(KvctlHome.resolve(shell.console().env()))) {
+                TerminalSettings.openTerminal(KvctlHome.locate(shell.console().env()))) {
             Repl repl = new Repl(shell, commands, terminal);
             onStart.accept(repl::requestStop);
             return repl.runLoop();
@@ -145,7 +145,7 @@ public final class Repl {
                 .variable(LineReader.SECONDARY_PROMPT_PATTERN, "   ...> ")
                 .variable(LineReader.HISTORY_SIZE, MAX_HISTORY_LINES)
                 .variable(LineReader.BELL_STYLE, "none");
-        if (!dumb && shell.console().usesColorOnOut()) {
+        if (!dumb && shell.console().usesColorOnStdout()) {
             builder.highlighter(new ReplHighlighter(root));
         }
         Path history = createHistoryFile();
@@ -163,11 +163,16 @@ public final class Repl {
 
     private void bindHistoryKeys(LineReader lineReader) {
         historySearch = new HistorySearch(lineReader);
-        bindKeys(lineReader, "kvctl-up", historySearch::moveUp, KeyMap.key(terminal, Capability.key_up), "\u001b[A");
+        bindKeys(
+                lineReader,
+                "kvctl-up",
+                historySearch::handleUpKey,
+                KeyMap.key(terminal, Capability.key_up),
+                "\u001b[A");
         bindKeys(
                 lineReader,
                 "kvctl-down",
-                historySearch::moveDown,
+                historySearch::handleDownKey,
                 KeyMap.key(terminal, Capability.key_down),
                 "\u001b[B");
     }
@@ -203,7 +208,7 @@ public final class Repl {
      * Returns null if that fails, in which case the history is not saved.
      */
     private @Nullable Path createHistoryFile() {
-        Path home = KvctlHome.resolve(shell.console().env());
+        Path home = KvctlHome.locate(shell.console().env());
         Path file = home.resolve("history");
         try {
             KvctlHome.createPrivateDirectory(home);
@@ -258,7 +263,7 @@ public final class Repl {
             if (shell.replListener() != null) {
                 shell.replListener().onReplExit();
             }
-            shell.leaveRepl();
+            shell.leaveReplMode();
             shell.console().setTerminal(null);
         }
         return ExitCode.OK.code();
@@ -320,7 +325,7 @@ public final class Repl {
         }
         ReplClusterPoller.PollResult result = poller.latest();
         Console console = shell.console();
-        boolean isReachable = result.view() != null && result.view().upCount() > 0;
+        boolean isReachable = result.view() != null && result.view().upNodeCount() > 0;
         String cluster = result.name() == null
                 ? "no cluster is running; 'cluster up --detach' starts one"
                 : !isReachable
@@ -328,18 +333,18 @@ public final class Repl {
                                 + (poller.isLocalClusterStopped()
                                         ? "; 'cluster up " + result.name() + "' starts it"
                                         : "")
-                        : "cluster " + result.name() + ", " + result.view().upCount() + " of "
+                        : "cluster " + result.name() + ", " + result.view().upNodeCount() + " of "
                                 + result.view().nodes().size() + " nodes up, "
                                 + CliText.formatCount(
                                         result.view().map().dataGroups().size(), "group");
-        console.println(console.colorize(Color.BOLD, "kvctl " + Build.CURRENT.version()) + "  " + cluster);
+        console.println(console.colorize(Color.BOLD, "kvctl " + BuildInfo.CURRENT.version()) + "  " + cluster);
         console.println(console.colorize(
                 Color.DIM, "Type ? for help, 'help prompt' to explain the prompt, TAB completes, \\q quits."));
     }
 
     private String renderPrompt() {
         String pattern = settings.get("prompt");
-        boolean colors = !dumb && shell.console().usesColorOnOut();
+        boolean colors = !dumb && shell.console().usesColorOnStdout();
         String text = colors
                 ? ReplPrompt.renderColored(poller.latest(), pattern)
                 : ReplPrompt.renderPlain(poller.latest(), pattern);
@@ -348,7 +353,7 @@ public final class Repl {
 
     private void updateConsoleSize() {
         if (!dumb) {
-            shell.console().setSize(terminal.getWidth(), terminal.getHeight());
+            shell.console().setTerminalSize(terminal.getWidth(), terminal.getHeight());
         }
     }
 
@@ -360,9 +365,9 @@ public final class Repl {
      * @return false if the REPL should exit
      */
     boolean runInput(String text) {
-        List<CommandReader.Command> all = CommandReader.readAll(text).stream()
+        List<CommandReader.ParsedCommand> all = CommandReader.readAll(text).stream()
                 .filter(each -> !each.parsed().tokens().isEmpty()
-                        || each.parsed().state() == Tokenizer.State.INVALID
+                        || each.parsed().state() == Tokenizer.LineState.INVALID
                         || each.parsed().commentOffset() >= 0)
                 .toList();
         shell.clearCancellation();
@@ -376,7 +381,7 @@ public final class Repl {
                 }
                 boolean isExit = isExitCommand(all.get(i).parsed());
                 proceed = !isExit
-                        && runEnteredCommand(all.get(i), CommandHistory.isPrivate(text, all.get(i))) == 0
+                        && runAndRecordCommand(all.get(i), CommandHistory.isExcludedFromHistory(text, all.get(i))) == 0
                         && !shell.isCancelled()
                         && !shell.isOutputClosed();
                 if (!proceed) {
@@ -396,21 +401,22 @@ public final class Repl {
         return true;
     }
 
-    private void reportSkippedCommands(String entered, List<CommandReader.Command> skipped) {
+    private void reportSkippedCommands(String entered, List<CommandReader.ParsedCommand> skipped) {
         int commands = (int) skipped.stream()
                 .filter(each -> !each.parsed().tokens().isEmpty())
                 .count();
         if (commands > 0) {
             String verb = commands == 1 ? " was" : " were";
-            boolean areInHistory = skipped.stream().noneMatch(each -> CommandHistory.isPrivate(entered, each));
+            boolean areInHistory =
+                    skipped.stream().noneMatch(each -> CommandHistory.isExcludedFromHistory(entered, each));
             shell.console()
                     .printErr("Stopped: " + CliText.formatCount(commands, "more line") + verb + " not run."
                             + (areInHistory ? " All of them are in the history." : ""));
         }
     }
 
-    private static boolean isExitCommand(Tokenizer.Line line) {
-        String first = line.tokens().isEmpty() ? "" : LineExecutor.stripPastePrefix(line.args())[0];
+    private static boolean isExitCommand(Tokenizer.TokenizedLine line) {
+        String first = line.tokens().isEmpty() ? "" : CommandLineExecutor.stripPastedPrompt(line.args())[0];
         return first.equalsIgnoreCase("exit") || first.equalsIgnoreCase("quit") || first.equals("\\q");
     }
 
@@ -420,12 +426,12 @@ public final class Repl {
      * @param isPrivate whether the command is excluded from the recording
      * @return the exit code of the command
      */
-    private int runEnteredCommand(CommandReader.Command typed, boolean isPrivate) {
+    private int runAndRecordCommand(CommandReader.ParsedCommand typed, boolean isPrivate) {
         String text = expandAliases(typed.text());
-        Tokenizer.Line line = Tokenizer.tokenize(text);
+        Tokenizer.TokenizedLine line = Tokenizer.tokenize(text);
         ReplListener listener = shell.replListener();
-        boolean isComment = line.tokens().isEmpty() && line.state() != Tokenizer.State.INVALID;
-        int prefixTokens = PastedPromptDetector.countPrefixTokens(line.args());
+        boolean isComment = line.tokens().isEmpty() && line.state() != Tokenizer.LineState.INVALID;
+        int prefixTokens = PastedPromptDetector.countPastedPrefixTokens(line.args());
         boolean isMeta = !isComment
                 && !line.tokens().isEmpty()
                 && line.tokens().get(prefixTokens).text().startsWith("\\");
@@ -439,7 +445,7 @@ public final class Repl {
                 listener.onCommandStart();
             }
         }
-        int code = isComment ? 0 : isMeta ? metaCommands.run(text, line) : runCommand(text, line);
+        int code = isComment ? 0 : isMeta ? metaCommands.run(text, line) : runRegularCommand(text, line);
         if (listener != null && !isPrivate && listener == shell.replListener()) {
             listener.onCommandFinish(text, line, isMeta ? 0 : code);
         }
@@ -452,8 +458,8 @@ public final class Repl {
     }
 
     /** Runs a regular (non-backslash) command, prints its timing if that is enabled, and returns its exit code. */
-    int runCommand(String text, Tokenizer.Line line) {
-        if (line.state() == Tokenizer.State.INVALID) {
+    int runRegularCommand(String text, Tokenizer.TokenizedLine line) {
+        if (line.state() == Tokenizer.LineState.INVALID) {
             String caret = " ".repeat(Math.max(0, line.errorOffset())) + "^";
             return shell.errorReporter()
                     .report(UserException.usage(
@@ -463,23 +469,23 @@ public final class Repl {
                                     ? "here\n" + text + "\n" + caret
                                     : null));
         }
-        if (line.state() == Tokenizer.State.OPEN_QUOTE) {
+        if (line.state() == Tokenizer.LineState.OPEN_QUOTE) {
             // An unclosed quote can only come from the external editor, because the line reader waits for the closing
             // quote.
             return shell.errorReporter().report(UserException.usage("A quote is opened and never closed.", null));
         }
         shell.takeLastResult();
         shell.console().markCommandBoundary();
-        int code = LineExecutor.run(shell, commands, line);
-        Shell.TimedResult response = shell.takeLastResult();
+        int code = CommandLineExecutor.run(shell, commands, line);
+        Shell.ResultWithLatency response = shell.takeLastResult();
         if (response != null && line.pipe() == null && settings.isOn("timing")) {
-            shell.printInfo(formatTiming(response));
+            shell.printInfo(formatLatencyAndShard(response));
         }
         syncPollerWithSelectedCluster();
         return code;
     }
 
-    private static String formatTiming(Shell.TimedResult response) {
+    private static String formatLatencyAndShard(Shell.ResultWithLatency response) {
         Result result = response.result();
         String shard = result.shardId() < 0 ? "" : "  shard " + result.shardId() + " @ " + result.node();
         String index = result.index() == 0 ? "" : "  index " + result.index();
@@ -521,7 +527,7 @@ public final class Repl {
      * REPL is reading a line, and otherwise before the next prompt. A visible prompt is redrawn to show the current
      * state of the cluster.
      */
-    private void onPollCompleted(List<String> notices) {
+    private void onClusterStatusPolled(List<String> notices) {
         if (stopRequested) {
             return;
         }
@@ -531,7 +537,7 @@ public final class Repl {
         if (dumb || !reader.isReading()) {
             return;
         }
-        for (String notice : takeNotices()) {
+        for (String notice : drainPendingNotices()) {
             setPrompt(renderPrompt());
             reader.printAbove(shell.console().colorize(Color.YELLOW, notice));
         }
@@ -565,7 +571,7 @@ public final class Repl {
      * Removes and returns the pending notices, rate-limited to {@value #MAX_NOTICES_PER_WINDOW} in two seconds. Excess notices
      * are dropped, and one additional line reports their number.
      */
-    private List<String> takeNotices() {
+    private List<String> drainPendingNotices() {
         synchronized (pendingNotices) {
             List<String> taken = new ArrayList<>();
             long now = System.nanoTime();
@@ -589,8 +595,8 @@ public final class Repl {
     }
 
     private void printPendingNotices() {
-        for (String notice : takeNotices()) {
-            shell.console().printErr(shell.console().colorizeErr(Color.YELLOW, notice));
+        for (String notice : drainPendingNotices()) {
+            shell.console().printErr(shell.console().colorizeForStderr(Color.YELLOW, notice));
         }
     }
 

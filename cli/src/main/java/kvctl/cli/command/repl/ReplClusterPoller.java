@@ -11,7 +11,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
 import kvctl.cli.core.monitor.PollingConnection;
 import kvctl.cli.core.monitor.PollingLoop;
-import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Target;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.client.KvClient;
@@ -36,9 +36,10 @@ final class ReplClusterPoller implements AutoCloseable {
 
     private final Map<String, String> env;
     private final Consumer<List<String>> changeListener;
-    private final PollingLoop loop = PollingLoop.withFixedDelay("kvctl-poll", POLL_INTERVAL_MS, this::pollAndNotify);
+    private final PollingLoop loop =
+            PollingLoop.withFixedDelay("kvctl-poll", POLL_INTERVAL_MS, this::pollAndWakeWaiters);
     private final PollingConnection connection = new PollingConnection(REQUEST_TIMEOUT_MS);
-    private volatile Settings settings;
+    private volatile GlobalSettings settings;
     private volatile PollResult latest = new PollResult(null, null, 0);
     private volatile CachedKeys cachedKeys;
     private boolean connectionLost;
@@ -64,7 +65,7 @@ final class ReplClusterPoller implements AutoCloseable {
      * @param changeListener called on the polling thread after each poll with a description of each change, often an
      *     empty list
      */
-    ReplClusterPoller(Map<String, String> env, Settings settings, Consumer<List<String>> changeListener) {
+    ReplClusterPoller(Map<String, String> env, GlobalSettings settings, Consumer<List<String>> changeListener) {
         this.env = env;
         this.settings = settings;
         this.changeListener = changeListener;
@@ -82,7 +83,7 @@ final class ReplClusterPoller implements AutoCloseable {
     }
 
     /** Switches to the cluster that the given settings select, starting with the next poll. */
-    void switchCluster(Settings newSettings) {
+    void switchCluster(GlobalSettings newSettings) {
         settings = newSettings;
     }
 
@@ -90,7 +91,7 @@ final class ReplClusterPoller implements AutoCloseable {
      * Returns up to {@code limit} keys that start with the prefix, for tab completion. Returns an empty list if the
      * scan fails or takes longer than {@code waitMs}. The last result is cached briefly.
      */
-    List<byte[]> findKeys(String prefix, int limit, long waitMs) {
+    List<byte[]> findKeysByPrefix(String prefix, int limit, long waitMs) {
         CachedKeys cached = cachedKeys;
         if (cached != null
                 && cached.prefix().equals(prefix)
@@ -103,7 +104,7 @@ final class ReplClusterPoller implements AutoCloseable {
         }
         try {
             List<byte[]> found = new ArrayList<>();
-            Scan scan = currentClient.scan(Bytes.of(prefix), new byte[0], limit);
+            Scan scan = currentClient.scan(Bytes.fromText(prefix), new byte[0], limit);
             long deadlineNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(waitMs);
             List<Response.Row> page;
             do { // Fetch one page of the scan at a time, because the values may be large.
@@ -120,7 +121,7 @@ final class ReplClusterPoller implements AutoCloseable {
         }
     }
 
-    private void pollAndNotify() {
+    private void pollAndWakeWaiters() {
         try {
             pollOnce();
         } catch (RuntimeException e) {
@@ -182,16 +183,16 @@ final class ReplClusterPoller implements AutoCloseable {
 
     private List<String> describeChanges(@Nullable ClusterView before, @Nullable ClusterView now) {
         List<String> notices = new ArrayList<>();
-        boolean isReachable = now != null && now.upCount() > 0;
-        if (before != null && before.upCount() > 0 && !isReachable && !connectionLost) {
+        boolean isReachable = now != null && now.upNodeCount() > 0;
+        if (before != null && before.upNodeCount() > 0 && !isReachable && !connectionLost) {
             connectionLost = true;
             notices.add("connection lost: no node responds; retrying");
             return notices;
         }
         if (connectionLost && isReachable) {
             connectionLost = false;
-            notices.add(
-                    "connected again: " + now.upCount() + " of " + now.nodes().size() + " nodes respond");
+            notices.add("connected again: " + now.upNodeCount() + " of "
+                    + now.nodes().size() + " nodes respond");
             return notices;
         }
         if (before == null

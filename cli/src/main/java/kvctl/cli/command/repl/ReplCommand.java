@@ -30,7 +30,7 @@ public final class ReplCommand implements Callable<Integer> {
         if (shell.isRepl()) {
             throw UserException.usage("You are already in the REPL.", "? lists its commands");
         }
-        if (!shell.console().inIsTty() || !shell.console().outIsTty()) {
+        if (!shell.console().isStdinTty() || !shell.console().isStdoutTty()) {
             throw UserException.usage(
                     "The REPL needs a terminal.", "kvctl -e 'COMMAND', kvctl -f FILE, or commands on stdin");
         }

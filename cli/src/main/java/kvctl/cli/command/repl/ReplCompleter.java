@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.Locale;
 import kvctl.cli.core.monitor.NodeState;
 import kvctl.cli.core.options.TildeExpansion;
-import kvctl.cli.core.output.Format;
+import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.shell.ConsistencyLevels;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
@@ -58,7 +58,10 @@ final class ReplCompleter implements Completer {
             completeMetaCommand(tokens, partial, candidates);
         } else {
             completeCommand(
-                    tokens, PastedPromptDetector.countPrefixTokens(tokens.toArray(String[]::new)), partial, candidates);
+                    tokens,
+                    PastedPromptDetector.countPastedPrefixTokens(tokens.toArray(String[]::new)),
+                    partial,
+                    candidates);
         }
     }
 
@@ -66,7 +69,7 @@ final class ReplCompleter implements Completer {
         String name = tokens.get(0);
         if (tokens.size() == 1) {
             MetaCommands.NAMES.forEach(
-                    each -> candidates.add(createCandidate(each, "repl", MetaCommands.describeCommand(each))));
+                    each -> candidates.add(createCandidate(each, "repl", MetaCommands.helpSummaryFor(each))));
         } else if (name.equals("\\watch")) {
             int first = tokens.size() > 2 && tokens.get(1).matches("[0-9.]+(ms|s|m)?") ? 2 : 1;
             completeCommand(tokens, first, partial, candidates);
@@ -114,7 +117,7 @@ final class ReplCompleter implements Completer {
         } else if (partial.startsWith("--") && partial.contains("=")) {
             OptionSpec option = spec.optionsMap().get(partial.substring(0, partial.indexOf('=')));
             if (option != null && option.paramLabel().equals("FORMAT")) {
-                for (Format format : Format.values()) {
+                for (OutputFormat format : OutputFormat.values()) {
                     candidates.add(createCandidate(option.longestName() + "=" + format.optionValue(), null, null));
                 }
             }
@@ -141,10 +144,11 @@ final class ReplCompleter implements Completer {
     private void addOptionCandidates(CommandSpec spec, List<Candidate> candidates) {
         for (OptionSpec option : spec.options()) {
             if (!option.hidden()) {
-                String[] text = option.description();
+                String[] descriptionLines = option.description();
                 String group =
                         option.inherited() || spec == root.getCommandSpec() ? "options of all commands" : "options";
-                candidates.add(createCandidate(option.longestName(), group, text.length == 0 ? null : text[0]));
+                candidates.add(createCandidate(
+                        option.longestName(), group, descriptionLines.length == 0 ? null : descriptionLines[0]));
             }
         }
     }
@@ -175,13 +179,13 @@ final class ReplCompleter implements Completer {
     private void addValueCandidates(String label, String partial, List<Candidate> candidates) {
         switch (label) {
             case "KEY", "PREFIX" -> {
-                for (byte[] key : poller.findKeys(partial, MAX_KEY_CANDIDATES, KEY_LOOKUP_TIMEOUT_MS)) {
+                for (byte[] key : poller.findKeysByPrefix(partial, MAX_KEY_CANDIDATES, KEY_LOOKUP_TIMEOUT_MS)) {
                     candidates.add(createKeyCandidate(key));
                 }
             }
             case "NODE" -> {
                 addNodeCandidates(candidates);
-                addLeaderCandidates("", partial, candidates);
+                addLeaderSelectorCandidates("", partial, candidates);
             }
             case "GROUP NODE" -> addNodeCandidates(candidates);
             case "SIDE", "LINK", "LINK TIME", "LINK PERCENT" -> addLinkEndpointCandidates(partial, candidates);
@@ -200,14 +204,14 @@ final class ReplCompleter implements Completer {
             case "SHELL" -> addLiteralCandidates(candidates, "bash", "zsh", "fish");
             case "STATE" -> {
                 addLiteralCandidates(candidates, "healthy", "migrated");
-                addLeaderCandidates("", partial, candidates);
+                addLeaderSelectorCandidates("", partial, candidates);
             }
             case "NAME" ->
-                ClusterDir.all(KvctlHome.resolve(shell.console().env())).stream()
+                ClusterDir.all(KvctlHome.locate(shell.console().env())).stream()
                         .filter(ClusterDir::exists)
                         .forEach(dir -> candidates.add(createCandidate(dir.name(), "clusters", null)));
             case "CHECKPOINT" ->
-                ClusterDir.all(KvctlHome.resolve(shell.console().env())).stream()
+                ClusterDir.all(KvctlHome.locate(shell.console().env())).stream()
                         .filter(dir -> dir.name().equals(poller.latest().name()))
                         .flatMap(dir -> Checkpoint.listAll(dir).stream())
                         .forEach(each -> candidates.add(createCandidate(each.name(), "checkpoints", null)));
@@ -255,7 +259,7 @@ final class ReplCompleter implements Completer {
             view.nodes()
                     .forEach(node -> addLiteralCandidates(
                             candidates, prefix + node.info().name()));
-            addLeaderCandidates(prefix, partial, candidates);
+            addLeaderSelectorCandidates(prefix, partial, candidates);
             addLiteralCandidates(candidates, prefix + "all");
         }
     }
@@ -264,13 +268,13 @@ final class ReplCompleter implements Completer {
      * Adds the node selectors {@code leader:GROUP} and {@code leader-of:KEY} as completion candidates. Keys are offered
      * only after {@code leader-of:} has been typed.
      */
-    private void addLeaderCandidates(String prefix, String partial, List<Candidate> candidates) {
+    private void addLeaderSelectorCandidates(String prefix, String partial, List<Candidate> candidates) {
         groupNames()
                 .forEach(group ->
                         candidates.add(createCandidate(prefix + "leader:" + group, "nodes", "the leader of " + group)));
         String keySelector = prefix + "leader-of:";
         if (partial.startsWith(keySelector)) {
-            for (byte[] key : poller.findKeys(
+            for (byte[] key : poller.findKeysByPrefix(
                     partial.substring(keySelector.length()), MAX_KEY_CANDIDATES, KEY_LOOKUP_TIMEOUT_MS)) {
                 String text = Bytes.toText(key);
                 candidates.add(new Candidate(
@@ -320,7 +324,7 @@ final class ReplCompleter implements Completer {
     }
 
     private static void addFormatCandidates(List<Candidate> candidates) {
-        for (Format format : Format.values()) {
+        for (OutputFormat format : OutputFormat.values()) {
             candidates.add(createCandidate(format.optionValue(), "formats", null));
         }
     }

@@ -31,7 +31,7 @@ final class ReplHighlighter implements Highlighter {
     @Override
     public AttributedString highlight(LineReader reader, String buffer) {
         AttributedStyle[] styles = new AttributedStyle[buffer.length()];
-        for (CommandReader.Command each : CommandReader.readAll(buffer)) {
+        for (CommandReader.ParsedCommand each : CommandReader.readAll(buffer)) {
             AttributedStyle[] commandStyles = computeStyles(each);
             System.arraycopy(commandStyles, 0, styles, each.start(), commandStyles.length);
         }
@@ -42,14 +42,14 @@ final class ReplHighlighter implements Highlighter {
         return out.toAttributedString();
     }
 
-    private AttributedStyle[] computeStyles(CommandReader.Command typed) {
-        Tokenizer.Line line = typed.parsed();
+    private AttributedStyle[] computeStyles(CommandReader.ParsedCommand typed) {
+        Tokenizer.TokenizedLine line = typed.parsed();
         int length = typed.text().length();
         AttributedStyle[] styles = new AttributedStyle[length];
         CommandLine command = root;
         boolean inArgs = false;
         List<Tokenizer.Token> tokens = line.tokens();
-        int prefixTokens = PastedPromptDetector.countPrefixTokens(line.args());
+        int prefixTokens = PastedPromptDetector.countPastedPrefixTokens(line.args());
         for (int i = 0; i < prefixTokens; i++) {
             boolean isKeyword = tokens.get(i).text().equals("kvctl");
             applyStyle(styles, tokens.get(i).start(), tokens.get(i).end(), isKeyword ? COMMAND_STYLE : COMMENT_STYLE);
@@ -83,7 +83,7 @@ final class ReplHighlighter implements Highlighter {
         if (line.commentOffset() >= 0) {
             applyStyle(styles, line.commentOffset(), length, COMMENT_STYLE);
         }
-        if (line.state() == Tokenizer.State.INVALID) {
+        if (line.state() == Tokenizer.LineState.INVALID) {
             applyStyle(styles, line.errorOffset(), length, ERROR_STYLE);
         }
         return styles;

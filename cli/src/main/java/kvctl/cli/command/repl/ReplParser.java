@@ -16,15 +16,15 @@ final class ReplParser implements Parser {
     @Override
     public ParsedLine parse(String line, int cursor, ParseContext context) {
         if (context == ParseContext.ACCEPT_LINE || context == ParseContext.UNSPECIFIED) {
-            if (lastCommand(line).isIncomplete()) {
+            if (parseLastCommand(line).isIncomplete()) {
                 throw new EOFError(-1, -1, "the command is incomplete", null);
             }
         }
         return new CompletionLine(line, cursor);
     }
 
-    private static CommandReader.Command lastCommand(String text) {
-        List<CommandReader.Command> all = CommandReader.readAll(text);
+    private static CommandReader.ParsedCommand parseLastCommand(String text) {
+        List<CommandReader.ParsedCommand> all = CommandReader.readAll(text);
         return all.get(all.size() - 1);
     }
 
@@ -47,7 +47,7 @@ final class ReplParser implements Parser {
         CompletionLine(String line, int cursor) {
             this.line = line;
             this.cursor = cursor;
-            CommandReader.Command typed = lastCommand(line.substring(0, cursor));
+            CommandReader.ParsedCommand typed = parseLastCommand(line.substring(0, cursor));
             int length = typed.text().length();
             List<Tokenizer.Token> tokens = typed.text()
                             .strip()

@@ -20,17 +20,17 @@ final class ReplPrompt {
         if (name == null) {
             return "(not connected)> ";
         }
-        if (view == null || view.upCount() == 0) {
+        if (view == null || view.upNodeCount() == 0) {
             return name + " (not connected)> ";
         }
-        int down = view.nodes().size() - view.upCount();
+        int down = view.nodes().size() - view.upNodeCount();
         int served = view.servedShardCount();
         int shards = view.map().shardGroups().length;
         int faults = view.faultIds().size();
         String problems = (served < shards ? " NO-QUORUM" : down > 0 ? " !" + down : "")
                 + (faults > 0 ? " faults:" + faults : "");
         String text = pattern.replace("{cluster}", name)
-                .replace("{up}", Integer.toString(view.upCount()))
+                .replace("{up}", Integer.toString(view.upNodeCount()))
                 .replace("{nodes}", Integer.toString(view.nodes().size()))
                 .replace("{served}", Integer.toString(served))
                 .replace("{shards}", Integer.toString(shards))
@@ -45,7 +45,7 @@ final class ReplPrompt {
                 .replace("(not connected)", Color.YELLOW.apply("(not connected)"));
         int down = result.view() == null
                 ? 0
-                : result.view().nodes().size() - result.view().upCount();
+                : result.view().nodes().size() - result.view().upNodeCount();
         if (down > 0) {
             text = text.replace(" !" + down, " " + Color.YELLOW.apply("!" + down));
         }

@@ -5,9 +5,9 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import kvctl.cli.core.output.Format;
+import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.shell.ConsistencyLevels;
-import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.client.Reads;
 import kvctl.protocol.Ack;
@@ -47,7 +47,7 @@ final class ReplSettings {
      * @param base the settings from the environment and the command line, which supply the initial {@code "read"} and
      *     {@code "ack"} values
      */
-    ReplSettings(Settings base) {
+    ReplSettings(GlobalSettings base) {
         values.put("read", base.reads() == null ? TOPOLOGY_DEFAULT : ConsistencyLevels.format(base.reads()));
         values.put("ack", base.ack() == null ? TOPOLOGY_DEFAULT : ConsistencyLevels.format(base.ack()));
     }
@@ -109,8 +109,8 @@ final class ReplSettings {
         return text.equals(TOPOLOGY_DEFAULT) ? null : ConsistencyLevels.parseAck(text);
     }
 
-    static Format parseFormat(String text) {
-        for (Format format : Format.values()) {
+    static OutputFormat parseFormat(String text) {
+        for (OutputFormat format : OutputFormat.values()) {
             if (format.optionValue().equals(text.toLowerCase(Locale.ROOT))) {
                 return format;
             }

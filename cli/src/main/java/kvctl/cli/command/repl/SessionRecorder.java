@@ -16,12 +16,12 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import kvctl.cli.core.options.TildeExpansion;
-import kvctl.cli.core.shell.LineExecutor;
+import kvctl.cli.core.shell.CommandLineExecutor;
 import kvctl.cli.core.shell.ReplListener;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.cli.core.syntax.CommandTable;
-import kvctl.cli.core.syntax.CommandTable.Effect;
+import kvctl.cli.core.syntax.CommandTable.ClusterEffect;
 import kvctl.cli.core.syntax.Tokenizer;
 import kvctl.client.KvException;
 import kvctl.cluster.view.ClusterView;
@@ -63,7 +63,7 @@ final class SessionRecorder implements ReplListener {
      * How the last recorded command affected nodes or groups, which determines the {@code wait} commands to record
      * before the next one. Null if none are needed.
      */
-    private @Nullable Effect pendingChange;
+    private @Nullable ClusterEffect pendingChange;
 
     private long lastChangeNs;
     private long pauseMs;
@@ -85,7 +85,7 @@ final class SessionRecorder implements ReplListener {
         try {
             out = Files.newOutputStream(
                     SymbolicLinks.resolve(file), StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE);
-            out.write(Bytes.of("# Recorded in the kvctl REPL on " + LocalDate.now()
+            out.write(Bytes.fromText("# Recorded in the kvctl REPL on " + LocalDate.now()
                     + ". To replay it on a fresh cluster:\n#   " + formatReplayCommand() + "\n"));
         } catch (FileAlreadyExistsException e) {
             throw new UserException(
@@ -101,7 +101,7 @@ final class SessionRecorder implements ReplListener {
     }
 
     /** Describes the progress of the recording, for example {@code session.kv has 3 lines}. */
-    String describeProgress() {
+    String describeRecordingStatus() {
         return file + " has " + CliText.formatCount(lineCount, "line");
     }
 
@@ -116,7 +116,7 @@ final class SessionRecorder implements ReplListener {
         // Discard the previous command's error and its implied option (such as --yes after a confirmation), so that
         // whatever the recorder finds later belongs to this command.
         shell.errorReporter().takeLastError();
-        shell.console().takeOptionForRecording();
+        shell.console().takeImpliedOption();
         if (pendingChange == null) {
             return;
         }
@@ -132,11 +132,11 @@ final class SessionRecorder implements ReplListener {
     }
 
     @Override
-    public void onCommandFinish(String text, Tokenizer.Line line, int code) {
-        String[] args = LineExecutor.stripPastePrefix(line.args());
+    public void onCommandFinish(String text, Tokenizer.TokenizedLine line, int code) {
+        String[] args = CommandLineExecutor.stripPastedPrompt(line.args());
         String name = args.length == 0 ? "" : args[0];
-        String impliedOption = shell.console().takeOptionForRecording();
-        CommandTable.CommandInfo command = findCommand(args);
+        String impliedOption = shell.console().takeImpliedOption();
+        CommandTable.CommandInfo command = lookUpCommandInfo(args);
         boolean didNothing = code == ExitCode.USAGE.code() || code == ExitCode.UNSAFE.code();
         if (didNothing || EXIT_COMMANDS.contains(name) || command != null && command.isInteractive()) {
             return;
@@ -145,12 +145,12 @@ final class SessionRecorder implements ReplListener {
             recordMetaCommand(text, args);
         } else if (shell.isCancelled() || code == ExitCode.INTERRUPTED.code()) {
             writeLine("# interrupted by Ctrl-C: " + text.replace("\n", "\n# "));
-        } else if (purgesCurrentCluster(args)) {
+        } else if (isImplicitClusterPurge(args)) {
             writeLine("# omitted because it deletes the current cluster: " + text.replace("\n", "\n# "));
         } else {
             drainPendingWaitCommands().forEach(this::writeLine);
             String scriptLine = code == 0
-                    ? insertOption(impliedOption, text, line)
+                    ? insertOptionAfterCommandName(impliedOption, text, line)
                     : "expect-error " + formatExpectedExitCodes(code) + " " + text;
             // A pipe to a failing command, such as a grep without matches, stops a script but not the REPL. Appending
             // "|| true" ignores that failure.
@@ -168,7 +168,7 @@ final class SessionRecorder implements ReplListener {
      * only as a comment, because the user confirmed the deletion for their own cluster, not for whichever cluster the
      * script is replayed on.
      */
-    static boolean purgesCurrentCluster(String... args) {
+    static boolean isImplicitClusterPurge(String... args) {
         List<String> all = List.of(args);
         return all.size() > 1
                 && all.subList(0, 2).equals(List.of("cluster", "down"))
@@ -177,7 +177,7 @@ final class SessionRecorder implements ReplListener {
     }
 
     /** Returns the command table entry for the command in the arguments, or null if the command is unknown. */
-    private static CommandTable.@Nullable CommandInfo findCommand(String... args) {
+    private static CommandTable.@Nullable CommandInfo lookUpCommandInfo(String... args) {
         return CommandTable.lookup(Arrays.copyOfRange(args, commandNameIndex(args), args.length));
     }
 
@@ -202,9 +202,9 @@ final class SessionRecorder implements ReplListener {
      * Returns the command line with the option inserted after the command name. Returns it unchanged if the option is
      * empty or the command is unknown.
      */
-    static String insertOption(String option, String text, Tokenizer.Line line) {
-        String[] args = LineExecutor.stripPastePrefix(line.args());
-        CommandTable.CommandInfo command = findCommand(args);
+    static String insertOptionAfterCommandName(String option, String text, Tokenizer.TokenizedLine line) {
+        String[] args = CommandLineExecutor.stripPastedPrompt(line.args());
+        CommandTable.CommandInfo command = lookUpCommandInfo(args);
         if (option.isEmpty() || command == null) {
             return text;
         }
@@ -220,18 +220,18 @@ final class SessionRecorder implements ReplListener {
         if (args[0].equals("\\i") && args.length > 1) {
             writeLine((failed ? "# failed: " : "# ") + text);
             if (!failed) {
-                inlineScript(Path.of(TildeExpansion.expandPath(shell, args[1])));
+                copyScriptIntoRecording(Path.of(TildeExpansion.expandPath(shell, args[1])));
             }
         } else if (args[0].equals("\\set") && args.length > 2 && !failed) {
             writeLine("# " + text + "     (in a script each line has its own --read, --ack and --timeout)");
         }
     }
 
-    private void inlineScript(Path script) {
+    private void copyScriptIntoRecording(Path script) {
         try {
             writeLine(TextDecoder.readFile(script).stripTrailing());
             lineCount++;
-            pendingChange = Effect.CHANGES;
+            pendingChange = ClusterEffect.CHANGES;
             lastChangeNs = System.nanoTime();
         } catch (IOException e) {
             writeLine("# the file could not be read");
@@ -247,7 +247,7 @@ final class SessionRecorder implements ReplListener {
         if (pendingChange == null) {
             return waits;
         }
-        if (pendingChange == Effect.BREAKS) {
+        if (pendingChange == ClusterEffect.BREAKS) {
             // An isolated or slow node remains the leader for a while, so record a "sleep" that allows time for an
             // election on replay.
             waits.add("sleep " + Math.min(pauseMs, MAX_ELECTION_SLEEP_MS) + "ms");
@@ -264,7 +264,7 @@ final class SessionRecorder implements ReplListener {
                 }
             }
         }
-        if (view != null && pendingChange == Effect.MOVES && view.map().moves() == 0) {
+        if (view != null && pendingChange == ClusterEffect.MOVES && view.map().moves() == 0) {
             waits.add("wait migrated");
         }
         pendingChange = null;
@@ -284,7 +284,7 @@ final class SessionRecorder implements ReplListener {
 
     private void writeLine(String line) {
         try {
-            out.write(Bytes.of(line + "\n"));
+            out.write(Bytes.fromText(line + "\n"));
         } catch (IOException e) {
             shell.setReplListener(null);
             shell.printInfo("recording has stopped: cannot write " + file + ": " + FileErrorMessages.reason(e));

@@ -5,9 +5,9 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.output.CapturedOutput;
 import kvctl.cli.core.output.Console;
-import kvctl.cli.core.output.KeyText;
+import kvctl.cli.core.output.KeyTextCodec;
 import kvctl.cli.core.shell.CommandRunner;
-import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.text.Bytes;
@@ -55,10 +55,10 @@ public final class ExpectCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         String[] command = args.subList(0, args.size() - 1).toArray(String[]::new);
-        byte[] expected = Bytes.of(args.get(args.size() - 1));
+        byte[] expected = Bytes.fromText(args.get(args.size() - 1));
         Console console = shell.console();
         CapturedOutput printed = new CapturedOutput(expected.length + EXTRA_CAPTURE_BYTES);
-        Settings settings = shell.settings();
+        GlobalSettings settings = shell.settings();
         Console.OutputDestination before = console.redirectOutput(new Console.OutputDestination(printed, false));
         shell.errorReporter().setMuted(true);
         int code;
@@ -76,10 +76,10 @@ public final class ExpectCommand implements Callable<Integer> {
                     expected, command, "it failed: " + (error == null ? "exit " + code : error.getMessage()), error);
         }
         if (!Arrays.equals(actual, stripTrailingNewline(expected))) {
-            throw createAssertionFailure(expected, command, "got " + KeyText.formatForMessage(actual) + ".", null);
+            throw createAssertionFailure(expected, command, "got " + KeyTextCodec.formatForMessage(actual) + ".", null);
         }
         if (settings.isDebug()) {
-            shell.printInfo("as expected: " + KeyText.formatForMessage(actual));
+            shell.printInfo("as expected: " + KeyTextCodec.formatForMessage(actual));
         }
         return 0;
     }
@@ -90,7 +90,7 @@ public final class ExpectCommand implements Callable<Integer> {
                 String.join(" ", Arrays.stream(command).map(CliText::quote).toList());
         return new UserException(
                 ExitCode.EXPECTATION,
-                "Expected " + KeyText.formatForMessage(expected) + " from '" + commandText + "', "
+                "Expected " + KeyTextCodec.formatForMessage(expected) + " from '" + commandText + "', "
                         + (cause == null ? "" : "but ") + detail,
                 cause == null ? null : cause.hint(),
                 cause);

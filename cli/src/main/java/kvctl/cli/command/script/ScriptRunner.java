@@ -15,8 +15,8 @@ import java.util.OptionalInt;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 import kvctl.cli.core.output.Console;
+import kvctl.cli.core.shell.CommandLineExecutor;
 import kvctl.cli.core.shell.CommandRunner;
-import kvctl.cli.core.shell.LineExecutor;
 import kvctl.cli.core.shell.ScriptPosition;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CommandReader;
@@ -66,16 +66,16 @@ public final class ScriptRunner {
      * The value of one {@code -e} or {@code -f} option, with a sequence number that preserves the command-line order
      * across both options.
      */
-    public record SourceArgument(String value, int sequence) {
+    public record ScriptSourceArgument(String value, int sequence) {
         private static final AtomicInteger SEQUENCE_COUNTER = new AtomicInteger();
 
         /**
          * A picocli converter that numbers the {@code -e} and {@code -f} values in the order in which they are parsed.
          */
-        public static final class Converter implements ITypeConverter<SourceArgument> {
+        public static final class SequenceNumberingConverter implements ITypeConverter<ScriptSourceArgument> {
             @Override
-            public SourceArgument convert(String value) {
-                return new SourceArgument(value, SEQUENCE_COUNTER.incrementAndGet());
+            public ScriptSourceArgument convert(String value) {
+                return new ScriptSourceArgument(value, SEQUENCE_COUNTER.incrementAndGet());
             }
         }
     }
@@ -86,17 +86,17 @@ public final class ScriptRunner {
      *
      * @return 0, or the exit code of the first command that failed
      */
-    public int runAll(List<SourceArgument> lines, List<SourceArgument> files) {
-        List<SourceArgument> all = Stream.concat(lines.stream(), files.stream())
-                .sorted(Comparator.comparingInt(SourceArgument::sequence))
+    public int runAll(List<ScriptSourceArgument> lines, List<ScriptSourceArgument> files) {
+        List<ScriptSourceArgument> all = Stream.concat(lines.stream(), files.stream())
+                .sorted(Comparator.comparingInt(ScriptSourceArgument::sequence))
                 .toList();
         for (int i = 0; i < all.size() && shouldContinue(); i++) {
-            SourceArgument argument = all.get(i);
+            ScriptSourceArgument argument = all.get(i);
             if (files.contains(argument)) {
                 runFile(argument.value());
             } else {
                 String source = lines.size() == 1 ? "-e" : "-e#" + (lines.indexOf(argument) + 1);
-                runSource(source, new BufferedReader(new StringReader(argument.value())));
+                runCommandsFromReader(source, new BufferedReader(new StringReader(argument.value())));
             }
         }
         if (all.isEmpty()) {
@@ -118,8 +118,8 @@ public final class ScriptRunner {
      */
     public int runFile(String file) {
         if (file.equals("-")) {
-            shell.reserveStdin();
-            runSource("stdin", openReader(shell.console().in()));
+            shell.reserveStdinForCommands();
+            runCommandsFromReader("stdin", openReader(shell.console().in()));
             return firstFailureCode;
         }
         Path path = Path.of(file);
@@ -131,7 +131,7 @@ public final class ScriptRunner {
                 }
             }
             try (InputStream in = Files.newInputStream(path)) {
-                runSource(file, openReader(in));
+                runCommandsFromReader(file, openReader(in));
             }
         } catch (NoSuchFileException e) {
             reportFailure(UserException.usage("There is no file " + file + ".", null));
@@ -174,15 +174,15 @@ public final class ScriptRunner {
         return new BufferedReader(new TextDecoder(in));
     }
 
-    private void runSource(String source, BufferedReader lines) {
+    private void runCommandsFromReader(String source, BufferedReader lines) {
         CommandReader commandLines = new CommandReader(lines);
         try {
             while (shouldContinue()) {
-                CommandReader.Command next = commandLines.next();
+                CommandReader.ParsedCommand next = commandLines.next();
                 if (next == null) {
                     break;
                 }
-                runUnlessBlank(ScriptPosition.forCommand(source, next));
+                runLineUnlessBlank(ScriptPosition.forCommand(source, next));
                 if (!lines.ready()) {
                     flushOutput();
                 }
@@ -208,19 +208,19 @@ public final class ScriptRunner {
         }
     }
 
-    private void runUnlessBlank(ScriptPosition position) {
-        boolean isBlank = position.parsed().state() == Tokenizer.State.COMPLETE
+    private void runLineUnlessBlank(ScriptPosition position) {
+        boolean isBlank = position.parsed().state() == Tokenizer.LineState.COMPLETE
                 && position.parsed().tokens().isEmpty()
                 && position.parsed().pipe() == null;
         if (!isBlank && shouldContinue()) {
             int code = runCommand(position);
-            recordExitCode(code, code != 0 && !isNonFatalLessonFailure(position, code));
+            recordExitCode(code, code != 0 && !isNonFatalLessonCommandExit(position, code));
         }
     }
 
-    private static boolean isNonFatalLessonFailure(ScriptPosition position, int code) {
+    private static boolean isNonFatalLessonCommandExit(ScriptPosition position, int code) {
         CommandTable.CommandInfo command = CommandTable.lookup(
-                LineExecutor.stripPastePrefix(position.parsed().args()));
+                CommandLineExecutor.stripPastedPrompt(position.parsed().args()));
         return command != null
                 && command.isLessonCommand()
                 && code != ExitCode.USAGE.code()
@@ -229,7 +229,7 @@ public final class ScriptRunner {
 
     private int runCommand(ScriptPosition position) {
         String text = position.text();
-        Tokenizer.Line line = position.parsed();
+        Tokenizer.TokenizedLine line = position.parsed();
         shell.setScriptPosition(position);
         shell.resetSettings();
         shell.console().markCommandBoundary();
@@ -247,7 +247,7 @@ public final class ScriptRunner {
                         .report(UserException.usage(formatSyntaxError(line.error(), text, line.errorOffset()), null));
             }
             case OPEN_QUOTE -> {
-                String lookalikeQuote = Tokenizer.findTypographicQuote(text, line.errorOffset());
+                String lookalikeQuote = Tokenizer.findTypographicQuoteName(text, line.errorOffset());
                 return shell.errorReporter()
                         .report(UserException.usage(
                                 "This quote is never closed"
@@ -265,12 +265,12 @@ public final class ScriptRunner {
         if (options.echo()) {
             shell.echoCommand(text);
         }
-        String[] args = LineExecutor.stripPastePrefix(line.args());
+        String[] args = CommandLineExecutor.stripPastedPrompt(line.args());
         if (options.dryRun()) {
-            return commands.validate(args);
+            return commands.validateArguments(args);
         }
         OptionalInt code = line.pipe() == null ? commands.tryRunSimpleWrite(args) : OptionalInt.empty();
-        return code.orElseGet(() -> LineExecutor.run(shell, commands, line));
+        return code.orElseGet(() -> CommandLineExecutor.run(shell, commands, line));
     }
 
     private static String formatSyntaxError(String problem, String text, int offset) {

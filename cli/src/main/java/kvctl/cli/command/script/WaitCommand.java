@@ -4,7 +4,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.options.NodeSelector;
-import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.Target;
 import kvctl.cli.core.syntax.CliText;
@@ -61,7 +61,7 @@ public final class WaitCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         validateStateArgument(state);
-        Settings settings = shell.settings();
+        GlobalSettings settings = shell.settings();
         long timeoutMs = settings.timeoutOrDefault(DEFAULT_TIMEOUT_MS);
         knownMap = null;
         String reason = shell.pollUntil(timeoutMs, POLL_INTERVAL_MS, this::findUnmetCondition, Objects::isNull);
@@ -86,7 +86,7 @@ public final class WaitCommand implements Callable<Integer> {
             if (state.equals(MIGRATED)) {
                 return describePendingMigrations();
             } else if (state.startsWith(READY_PREFIX)) {
-                return describeNodeNotReady(state.substring(READY_PREFIX.length()));
+                return findNodeNotReadyReason(state.substring(READY_PREFIX.length()));
             }
             ClusterView view = shell.connection().fetchClusterView(knownMap);
             knownMap = view.map();
@@ -108,10 +108,10 @@ public final class WaitCommand implements Callable<Integer> {
      * Returns the reason why the named node is not ready, or null if it is ready. Queries only that node, because the
      * others may be down.
      */
-    private @Nullable String describeNodeNotReady(String name) {
+    private @Nullable String findNodeNotReadyReason(String name) {
         int nodeId = NodeSelector.requireNode(shell.connection().fetchShardMap(), name)
                 .nodeId();
-        return ClusterView.notReadyReason(shell.connection().sendAndAwait(client -> client.statusAsync(nodeId)));
+        return ClusterView.nodeNotReadyReason(shell.connection().sendAndAwait(client -> client.statusAsync(nodeId)));
     }
 
     /**
@@ -121,17 +121,18 @@ public final class WaitCommand implements Callable<Integer> {
      * @throws UserException if further waiting cannot help
      */
     private void failIfWaitingCannotSucceed(ClusterView view) {
-        QuorumLoss lost = view.lostQuorums();
+        QuorumLoss lost = view.detectQuorumLoss();
         boolean isAffected = state.equals(HEALTHY)
                 || lost.groups()
-                        .contains(NodeSelector.resolveGroup(view.map(), state).name());
+                        .contains(NodeSelector.resolveGroupOfSelector(view.map(), state)
+                                .name());
         Target target = shell.connection().targetCluster();
         if (lost.isPermanent() && isAffected) {
             throw new UserException(ExitCode.EXPECTATION, lost.describe(), lost.recoveryHint(target.name()));
         }
         List<String> wiped = WipedNodeDetector.findWipedNodes(view, target.dir());
         if (state.equals(HEALTHY) && !wiped.isEmpty()) {
-            throw WipedNodeDetector.toException(ExitCode.EXPECTATION, wiped.get(0));
+            throw WipedNodeDetector.dataLossException(ExitCode.EXPECTATION, wiped.get(0));
         }
     }
 
@@ -161,7 +162,7 @@ public final class WaitCommand implements Callable<Integer> {
      * a node's shard map may not include the latest change yet.
      */
     private @Nullable String describePendingMigrations() {
-        var response = shell.connection().fetchConfiguration(0);
+        var response = shell.connection().fetchShardConfiguration(0);
         int remaining = response.movesLeft();
         return remaining == 0
                 ? null
@@ -170,7 +171,7 @@ public final class WaitCommand implements Callable<Integer> {
     }
 
     private static @Nullable String describeMissingLeader(ClusterView view, String leader) {
-        ShardMap.Group group = NodeSelector.resolveGroup(view.map(), leader);
+        ShardMap.Group group = NodeSelector.resolveGroupOfSelector(view.map(), leader);
         return view.leader(group.groupId()) == null ? group.name() + " has no leader" : null;
     }
 }

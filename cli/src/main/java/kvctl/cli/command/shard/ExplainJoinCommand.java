@@ -58,7 +58,7 @@ final class ExplainJoinCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         timings.clear();
-        Change.Join join = new JoinCommand(shell).parseJoinRequest(args);
+        Change.Join join = new JoinGroupCommand(shell).parseJoinRequest(args);
         QuorumPrecheck.requireQuorums(shell, join, 0);
         startNs = shell.clock().nowNs();
         Response.Reconfigured change = shell.connection().reconfigure("join " + String.join(" ", args), join, 0);
@@ -77,13 +77,13 @@ final class ExplainJoinCommand implements Callable<Integer> {
         moves.forEach(move -> timings.put(move.shardId(), new MigrationTiming()));
         MigrationProgress.pollUntilDone(shell, POLL_INTERVAL_MS, () -> {
             ShardStatusView view = shell.connection().sendAndAwait(ShardStatusView::fetch);
-            moves.forEach(move -> updateTiming(view, move, timings.get(move.shardId())));
-            reportWaitReason(view);
+            moves.forEach(move -> updateMigrationTiming(view, move, timings.get(move.shardId())));
+            reportMigrationStallReason(view);
             return timings.values().stream().noneMatch(timing -> timing.servedMs == null);
         });
     }
 
-    private void reportWaitReason(ShardStatusView view) {
+    private void reportMigrationStallReason(ShardStatusView view) {
         if (elapsedMs() < STALL_REPORT_DELAY_MS) {
             return;
         }
@@ -99,7 +99,7 @@ final class ExplainJoinCommand implements Callable<Integer> {
         }
     }
 
-    private void updateTiming(ShardStatusView view, Configuration.Move move, MigrationTiming timing) {
+    private void updateMigrationTiming(ShardStatusView view, Configuration.Move move, MigrationTiming timing) {
         ShardStatus owner = view.statusInGroup(move.shardId(), move.fromGroupId());
         if (owner != null && timing.servedMs == null) {
             timing.keys = owner.keys();

@@ -8,7 +8,7 @@ import java.util.Objects;
 import java.util.function.Supplier;
 import kvctl.cli.command.status.ShardStatusView;
 import kvctl.cli.core.output.Console;
-import kvctl.cli.core.shell.Connection;
+import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.view.Time;
 import kvctl.protocol.ByteSizeFormat;
@@ -58,7 +58,8 @@ final class MigrationProgress {
         this.startNs = shell.clock().nowNs();
         this.lastSampleNs = startNs;
         this.console = shell.console();
-        this.redrawInPlace = console.errIsTty() && !"dumb".equals(console.env().get("TERM"));
+        this.redrawInPlace =
+                console.isStderrTty() && !"dumb".equals(console.env().get("TERM"));
         this.configurationNumber = change.after().number();
         this.moves = change.before().movesTo(change.after());
     }
@@ -73,8 +74,9 @@ final class MigrationProgress {
             return;
         }
         pollUntilDone(shell, POLL_INTERVAL_MS, () -> {
-            int remaining =
-                    shell.connection().fetchConfiguration(configurationNumber).movesLeft();
+            int remaining = shell.connection()
+                    .fetchShardConfiguration(configurationNumber)
+                    .movesLeft();
             if (remaining > 0) {
                 updateDisplay(Math.max(0, moves.size() - remaining));
             }
@@ -96,7 +98,7 @@ final class MigrationProgress {
                     Time.FOREVER_MS,
                     intervalMs,
                     () -> shell.retry(
-                            UNRESPONSIVE_TIMEOUT_MS, intervalMs, Connection::isRetryable, last -> isDone.get()));
+                            UNRESPONSIVE_TIMEOUT_MS, intervalMs, ClusterConnection::isRetryable, last -> isDone.get()));
         } catch (Shell.CancelledException e) {
             shell.printInfo("The migrations continue in the background; kvctl migrations shows them.");
             throw e;

@@ -49,7 +49,7 @@ public final class MoveShardCommand implements Callable<Integer> {
             throw UserException.usage(
                     "There is no shard " + shard + "; shards are 0 to " + (shards - 1) + ".", "kvctl shards");
         }
-        LeaveCommand.requireDataGroup(map, group);
+        LeaveGroupCommand.requireDataGroup(map, group);
         return runner.submit(shell, "move", shard + " " + group, new Change.Move(shard, group), skipQuorumCheck.yes);
     }
 }

@@ -5,9 +5,9 @@ import java.util.List;
 import java.util.function.Function;
 import kvctl.cli.command.status.ShardStatusView;
 import kvctl.cli.core.output.Column;
-import kvctl.cli.core.output.Format;
+import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.RowWriter;
-import kvctl.cli.core.shell.Connection;
+import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.cluster.view.Time;
@@ -115,7 +115,7 @@ final class ReconfigurationRunner {
      * Returns whether the user passed {@code --expect} with a configuration number. The change must then start from
      * that configuration, and fails otherwise even if the cluster is already in the desired state.
      */
-    boolean hasExpectedConfiguration() {
+    boolean hasExpectedConfigNumberOption() {
         return expectedNumber != null;
     }
 
@@ -129,7 +129,7 @@ final class ReconfigurationRunner {
     }
 
     private Response.Reconfigured planOrCommitChange(Shell shell, String description, Change change, long number) {
-        Connection connection = shell.connection();
+        ClusterConnection connection = shell.connection();
         return plan
                 ? connection.planReconfiguration(change, number)
                 : connection.reconfigure(description, change, number);
@@ -140,10 +140,10 @@ final class ReconfigurationRunner {
             return replicaChange ? printReplicaPlan(shell, result) : printMigrationPlan(shell, result);
         }
         printCommittedChange(shell, commandName, result, replicaChange);
-        boolean terminal = shell.console().outIsTty() && shell.console().errIsTty();
+        boolean terminal = shell.console().isStdoutTty() && shell.console().isStderrTty();
         if (wait || terminal && !noWait) {
             if (replicaChange) {
-                awaitReplicas(shell);
+                awaitReplicaPlacement(shell);
             } else {
                 new MigrationProgress(shell, result).displayUntilComplete();
             }
@@ -156,12 +156,12 @@ final class ReconfigurationRunner {
     }
 
     /** Waits until every group has its assigned replicas and all of them are voters. */
-    private static void awaitReplicas(Shell shell) {
+    private static void awaitReplicaPlacement(Shell shell) {
         long startNs = shell.clock().nowNs();
         int remaining = -1;
         while (remaining != 0) {
             int before = remaining;
-            remaining = shell.connection().awaitReplicas(Time.FOREVER_MS, count -> count != before);
+            remaining = shell.connection().awaitMigrations(Time.FOREVER_MS, count -> count != before);
             if (remaining > 0) {
                 shell.printInfo(CliText.formatCount(remaining, "group")
                         + (remaining == 1 ? " is still copying" : " are still copying") + " data to other nodes");
@@ -188,7 +188,7 @@ final class ReconfigurationRunner {
             rows.writeTrailingField("configuration", plan.after().number());
             rows.writeTrailingField("why", plan.why());
         }
-        if (shell.settings().format() != Format.JSON) {
+        if (shell.settings().outputFormat() != OutputFormat.JSON) {
             shell.printInfo(plan.why());
         }
         return 0;
@@ -205,7 +205,7 @@ final class ReconfigurationRunner {
             Shell shell, String commandName, Response.Reconfigured result, boolean replicaChange) {
         long number = result.after().number();
         int moves = result.before().movesTo(result.after()).size();
-        if (shell.settings().format() == Format.AUTO) {
+        if (shell.settings().outputFormat() == OutputFormat.AUTO) {
             String summary = replicaChange
                     ? result.why()
                     : moves == 0 ? "nothing moves" : formatShardCount(moves) + (moves == 1 ? " moves" : " move");
@@ -262,7 +262,7 @@ final class ReconfigurationRunner {
      */
     private static void printPlanSummary(
             Shell shell, Response.Reconfigured plan, int moves, List<ShardStatus> statuses) {
-        if (shell.settings().format() == Format.JSON) {
+        if (shell.settings().outputFormat() == OutputFormat.JSON) {
             return;
         }
         boolean table = shell.isTableOutput();

@@ -56,7 +56,7 @@ public final class ReplicaCommand {
      * Base class of {@code replica add}, {@code replica remove} and {@code replica move}, which differ only in how they
      * compute the group's new nodes.
      */
-    private abstract static class PlacementCommand implements Callable<Integer> {
+    private abstract static class ReplicaChangeCommand implements Callable<Integer> {
         final Shell shell;
 
         @Parameters(index = "0", paramLabel = "GROUP", description = "The name of the group.")
@@ -65,7 +65,7 @@ public final class ReplicaCommand {
         @Mixin
         private final ReconfigurationRunner runner = new ReconfigurationRunner();
 
-        PlacementCommand(Shell shell) {
+        ReplicaChangeCommand(Shell shell) {
             this.shell = shell;
         }
 
@@ -93,11 +93,11 @@ public final class ReplicaCommand {
             name = "add",
             header = "Add replicas of a group on more nodes.",
             footer = {"  Add replicas on n4 and n5:", "    kvctl replica add g1 n4 n5"})
-    static final class Add extends PlacementCommand {
+    static final class AddReplicaCommand extends ReplicaChangeCommand {
         @Parameters(index = "1..*", arity = "1..*", paramLabel = "NODE", description = "The nodes that get a replica.")
         private List<String> nodes;
 
-        Add(Shell shell) {
+        AddReplicaCommand(Shell shell) {
             super(shell);
         }
 
@@ -124,7 +124,7 @@ public final class ReplicaCommand {
             header = "Remove replicas of a group from nodes.",
             description = "%nThe data there is deleted as soon as the group works without it.",
             footer = {"  Remove the replica on n1:", "    kvctl replica remove g1 n1"})
-    static final class Remove extends PlacementCommand {
+    static final class RemoveReplicaCommand extends ReplicaChangeCommand {
 
         @Parameters(
                 index = "1..*",
@@ -139,7 +139,7 @@ public final class ReplicaCommand {
                         + "the group.")
         private boolean yes;
 
-        Remove(Shell shell) {
+        RemoveReplicaCommand(Shell shell) {
             super(shell);
         }
 
@@ -175,14 +175,14 @@ public final class ReplicaCommand {
             name = "move",
             header = "Move a replica of a group from one node to another.",
             footer = {"  Move the replica from n1 to n4:", "    kvctl replica move g1 n1 n4"})
-    static final class Move extends PlacementCommand {
+    static final class MoveReplicaCommand extends ReplicaChangeCommand {
         @Parameters(index = "1", paramLabel = "FROM", description = "The node that has the replica.")
         private String from;
 
         @Parameters(index = "2", paramLabel = "TO", description = "The node that gets it.")
         private String to;
 
-        Move(Shell shell) {
+        MoveReplicaCommand(Shell shell) {
             super(shell);
         }
 

@@ -1,8 +1,8 @@
 package kvctl.cli.command.status;
 
-import static kvctl.cli.command.status.Finding.Level.OK;
-import static kvctl.cli.command.status.Finding.Level.PROBLEM;
-import static kvctl.cli.command.status.Finding.Level.WARNING;
+import static kvctl.cli.command.status.DoctorFinding.Level.OK;
+import static kvctl.cli.command.status.DoctorFinding.Level.PROBLEM;
+import static kvctl.cli.command.status.DoctorFinding.Level.WARNING;
 
 import java.util.ArrayList;
 import java.util.List;
@@ -66,7 +66,7 @@ final class DoctorChecks {
      * @param exposedSecrets the token and key files that all users can read
      * @param certificateExpiry the expiry times of the client's certificate, or null if it has none
      */
-    record LocalInfo(
+    record LocalDiagnostics(
             String cluster,
             String commandPrefix,
             String build,
@@ -77,12 +77,12 @@ final class DoctorChecks {
             List<FileFlaw> exposedSecrets,
             Tls.@Nullable Ends certificateExpiry) {}
 
-    private final LocalInfo local;
+    private final LocalDiagnostics local;
     private final Map<String, HealthSample> samples;
-    private final List<Finding> findings = new ArrayList<>();
+    private final List<DoctorFinding> findings = new ArrayList<>();
     private String currentCheck;
 
-    private DoctorChecks(LocalInfo local, Map<String, HealthSample> samples) {
+    private DoctorChecks(LocalDiagnostics local, Map<String, HealthSample> samples) {
         this.local = local;
         this.samples = samples;
     }
@@ -93,15 +93,15 @@ final class DoctorChecks {
      * @param builds the build that each node runs, by node id
      * @param samples the health reports by node name; nodes of older releases provide none
      */
-    static List<Finding> runAll(
-            LocalInfo local, ClusterView view, Map<Integer, String> builds, Map<String, HealthSample> samples) {
+    static List<DoctorFinding> runAll(
+            LocalDiagnostics local, ClusterView view, Map<Integer, String> builds, Map<String, HealthSample> samples) {
         DoctorChecks checks = new DoctorChecks(local, samples);
         checks.checkNodes(view);
         checks.checkGroups(view);
         checks.checkPeerConnections(view);
-        checks.checkPermissions();
+        checks.checkFilePermissions();
         checks.checkDiskSpace(view);
-        checks.checkOpenFiles();
+        checks.checkOpenFileLimits();
         checks.checkClockSkew();
         checks.checkCertificates();
         checks.checkVersions(view, builds);
@@ -113,24 +113,24 @@ final class DoctorChecks {
     /**
      * Reports that the cluster is unreachable and runs the checks that need no node, since they may reveal the cause.
      */
-    static List<Finding> runOfflineChecks(LocalInfo local, String reason, String advice) {
+    static List<DoctorFinding> runOfflineChecks(LocalDiagnostics local, String reason, String advice) {
         DoctorChecks checks = new DoctorChecks(local, Map.of());
         checks.currentCheck = "nodes";
         checks.addFinding(PROBLEM, null, reason, advice);
-        checks.checkPermissions();
+        checks.checkFilePermissions();
         checks.checkCertificates();
         return checks.findings;
     }
 
-    private void addFinding(Finding.Level level, @Nullable String node, String text, @Nullable String advice) {
-        findings.add(new Finding(level, currentCheck, node, text, advice));
+    private void addFinding(DoctorFinding.Level level, @Nullable String node, String text, @Nullable String advice) {
+        findings.add(new DoctorFinding(level, currentCheck, node, text, advice));
     }
 
     /**
      * Completes the current health check by recording an OK result with the given text, unless the check has already
      * reported something.
      */
-    private void addOkIfNoFindings(String text) {
+    private void addOkResultIfNoFindings(String text) {
         if (findings.stream().noneMatch(finding -> finding.check().equals(currentCheck))) {
             addFinding(OK, null, text, null);
         }
@@ -140,9 +140,9 @@ final class DoctorChecks {
      * Records an OK result for the current health check unless the check has already reported something. Does nothing
      * if no node sent a health report, because the check then had nothing to examine.
      */
-    private void addOkIfHealthReportsPass(String text) {
+    private void addOkResultIfHealthReportsPass(String text) {
         if (!samples.isEmpty()) {
-            addOkIfNoFindings(text);
+            addOkResultIfNoFindings(text);
         }
     }
 
@@ -182,7 +182,7 @@ final class DoctorChecks {
                         PROBLEM,
                         name,
                         name + " has an empty disk, and the others have not accepted it yet.",
-                        view.lostQuorums().isEmpty()
+                        view.detectQuorumLoss().hasNoAffectedGroups()
                                 ? "They accept it automatically once enough of them are running: start"
                                         + " those that are down."
                                 : null);
@@ -194,13 +194,14 @@ final class DoctorChecks {
                         "Upgrade it if it runs an older release. Otherwise check its disk and its DNS" + " server.");
             }
         }
-        addOkIfNoFindings(view.upCount() == 1 ? "The node responds." : "All " + view.upCount() + " nodes respond.");
+        addOkResultIfNoFindings(
+                view.upNodeCount() == 1 ? "The node responds." : "All " + view.upNodeCount() + " nodes respond.");
     }
 
     private void checkGroups(ClusterView view) {
         currentCheck = "groups";
-        QuorumLoss lost = view.lostQuorums();
-        if (!lost.isEmpty()) {
+        QuorumLoss lost = view.detectQuorumLoss();
+        if (!lost.hasNoAffectedGroups()) {
             addFinding(PROBLEM, null, lost.describe(), hintToSentence(lost.recoveryHint(local.cluster())));
         }
         List<GroupFaultTolerance> all = view.groups().stream()
@@ -232,9 +233,9 @@ final class DoctorChecks {
                             GroupFaultTolerance.describe(atRisk, view.groups().size())),
                     "Stop no other node until " + formatSuggestedCommand("wait healthy") + " succeeds.");
         }
-        if (lost.isEmpty()
+        if (lost.hasNoAffectedGroups()
                 && unavailable.isEmpty()
-                && view.upCount() == view.nodes().size()
+                && view.upNodeCount() == view.nodes().size()
                 && !view.isHealthy()) {
             addFinding(
                     WARNING,
@@ -242,7 +243,7 @@ final class DoctorChecks {
                     view.unhealthyReason() + ".",
                     "If this persists, " + formatSuggestedCommand("status") + " shows more.");
         }
-        addOkIfNoFindings(String.join(" ", GroupFaultTolerance.describe(all)));
+        addOkResultIfNoFindings(String.join(" ", GroupFaultTolerance.describe(all)));
     }
 
     private void checkPeerConnections(ClusterView view) {
@@ -283,11 +284,11 @@ final class DoctorChecks {
             }
         });
         if (wiped.isEmpty()) {
-            addOkIfHealthReportsPass("The nodes that respond reach each other.");
+            addOkResultIfHealthReportsPass("The nodes that respond reach each other.");
         }
     }
 
-    private void checkPermissions() {
+    private void checkFilePermissions() {
         currentCheck = "folders";
         Map<String, List<FileFlaw>> dataDirProblems = new TreeMap<>(local.dataDirProblems());
         // Prefer the permission problems that the node itself reports, because the node may run as a different user
@@ -297,7 +298,7 @@ final class DoctorChecks {
                 (node, problems) -> problems.forEach(problem -> reportPermissionProblem(node, problem)));
         local.exposedSecrets().forEach(problem -> reportPermissionProblem(null, problem));
         if (!dataDirProblems.isEmpty()) {
-            addOkIfNoFindings("The data directories have the correct owner and permissions.");
+            addOkResultIfNoFindings("The data directories have the correct owner and permissions.");
         }
     }
 
@@ -356,12 +357,12 @@ final class DoctorChecks {
                         advice);
             }
         }
-        if (view.upCount() > 0) {
-            addOkIfNoFindings("Each node has at least " + ByteSizeFormat.format(minFreeBytes) + " free.");
+        if (view.upNodeCount() > 0) {
+            addOkResultIfNoFindings("Each node has at least " + ByteSizeFormat.format(minFreeBytes) + " free.");
         }
     }
 
-    private void checkOpenFiles() {
+    private void checkOpenFileLimits() {
         currentCheck = "files";
         String advice =
                 "Raise the limit and restart the node: 'ulimit -n 65536' in its shell, or LimitNOFILE for systemd.";
@@ -383,7 +384,7 @@ final class DoctorChecks {
             }
         });
         if (samples.values().stream().anyMatch(sample -> sample.vitals().mostFiles() > 0)) {
-            addOkIfNoFindings("No node is near its limit of open files.");
+            addOkResultIfNoFindings("No node is near its limit of open files.");
         }
     }
 
@@ -401,7 +402,8 @@ final class DoctorChecks {
                                 + " certificates may be rejected.");
             }
         });
-        addOkIfHealthReportsPass("No clock is more than " + MAX_CLOCK_SKEW_MS / 1000 + " s away from this machine's.");
+        addOkResultIfHealthReportsPass(
+                "No clock is more than " + MAX_CLOCK_SKEW_MS / 1000 + " s away from this machine's.");
     }
 
     private void checkCertificates() {
@@ -418,10 +420,10 @@ final class DoctorChecks {
             checkCertificateExpiry(null, local.certificateExpiry());
         }
         if (all.isEmpty()) {
-            addOkIfHealthReportsPass("There are none: connections are not encrypted.");
+            addOkResultIfHealthReportsPass("There are none: connections are not encrypted.");
         } else {
             long earliestMs = all.stream().mapToLong(Tls.Ends::firstMs).min().orElseThrow();
-            addOkIfNoFindings("The first one expires " + formatExpiry(earliestMs) + ".");
+            addOkResultIfNoFindings("The first one expires " + formatExpiry(earliestMs) + ".");
         }
     }
 
@@ -470,7 +472,7 @@ final class DoctorChecks {
                     .collect(Collectors.joining("; "));
             addFinding(WARNING, null, "The nodes run different builds: " + buildList + ".", restart);
         } else if (nodes.containsKey(local.build())) {
-            addOkIfNoFindings("The nodes and this command run " + local.build() + ".");
+            addOkResultIfNoFindings("The nodes and this command run " + local.build() + ".");
         } else {
             nodes.keySet()
                     .forEach(build -> addFinding(
@@ -491,7 +493,7 @@ final class DoctorChecks {
                     formatSuggestedCommand("faults") + " lists them, and " + formatSuggestedCommand("heal")
                             + " removes them.");
         }
-        addOkIfNoFindings("None is active.");
+        addOkResultIfNoFindings("None is active.");
     }
 
     private void checkBackupAge() {
@@ -513,7 +515,7 @@ final class DoctorChecks {
                     text,
                     "If the data matters, run " + formatSuggestedCommand("backup FILE") + " every day.");
         }
-        addOkIfHealthReportsPass(text);
+        addOkResultIfHealthReportsPass(text);
     }
 
     /**

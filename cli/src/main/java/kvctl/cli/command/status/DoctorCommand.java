@@ -14,8 +14,8 @@ import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.output.TextWidth;
-import kvctl.cli.core.shell.Connection;
-import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.shell.ClusterConnection;
+import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.Target;
 import kvctl.cli.core.syntax.CliText;
@@ -25,7 +25,7 @@ import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
 import kvctl.cluster.view.ClusterView;
 import kvctl.cluster.view.WipedNodeDetector;
-import kvctl.protocol.Build;
+import kvctl.protocol.BuildInfo;
 import kvctl.protocol.FileFlaw;
 import kvctl.protocol.Tls;
 import kvctl.text.Bytes;
@@ -66,10 +66,10 @@ public final class DoctorCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         shell.rejectRawFormat("doctor");
-        List<Finding> findings = runChecks(Target.resolve(shell.console().env(), shell.settings()));
+        List<DoctorFinding> findings = runChecks(Target.resolve(shell.console().env(), shell.settings()));
         printFindings(findings);
         long problems = findings.stream()
-                .filter(finding -> finding.level() == Finding.Level.PROBLEM)
+                .filter(finding -> finding.level() == DoctorFinding.Level.PROBLEM)
                 .count();
         if (problems > 0) {
             throw new UserException(
@@ -80,8 +80,8 @@ public final class DoctorCommand implements Callable<Integer> {
         return 0;
     }
 
-    private List<Finding> runChecks(Target target) {
-        Connection connection;
+    private List<DoctorFinding> runChecks(Target target) {
+        ClusterConnection connection;
         ClusterView view;
         try {
             connection = shell.connection();
@@ -91,19 +91,19 @@ public final class DoctorCommand implements Callable<Integer> {
             String advice = error.hint() == null
                     ? "Check the nodes' processes and their logs."
                     : DoctorChecks.hintToSentence(error.hint());
-            return DoctorChecks.runOfflineChecks(collectLocalInfo(target, List.of()), error.getMessage(), advice);
+            return DoctorChecks.runOfflineChecks(collectLocalHostInfo(target, List.of()), error.getMessage(), advice);
         }
         long timeoutMs = shell.settings().requestTimeoutMs();
-        Map<Integer, String> builds = connection.sendAndAwait(client -> view.fetchVersions(client, timeoutMs));
+        Map<Integer, String> builds = connection.sendAndAwait(client -> view.fetchReleaseVersions(client, timeoutMs));
         return DoctorChecks.runAll(
-                collectLocalInfo(target, WipedNodeDetector.findWipedNodes(view, target.dir())),
+                collectLocalHostInfo(target, WipedNodeDetector.findWipedNodes(view, target.dir())),
                 view,
                 builds,
                 fetchHealthSamples(connection, view));
     }
 
     /** Fetches the host health of each node that responds, keyed by node name in shard map order. */
-    private Map<String, DoctorChecks.HealthSample> fetchHealthSamples(Connection connection, ClusterView view) {
+    private Map<String, DoctorChecks.HealthSample> fetchHealthSamples(ClusterConnection connection, ClusterView view) {
         return view.keyByNodeName(connection.sendAndAwait(client -> view.queryEachNode(id -> {
             long sentMs = System.currentTimeMillis();
             return Machines.vitals(client, id, shell.settings().requestTimeoutMs())
@@ -112,8 +112,8 @@ public final class DoctorCommand implements Callable<Integer> {
     }
 
     /** Returns {@code kvctl} followed by the options needed to reach this cluster, for use in suggested commands. */
-    private String commandPrefix() {
-        Settings settings = shell.settings();
+    private String suggestedCommandPrefix() {
+        GlobalSettings settings = shell.settings();
         return "kvctl" + formatOption("-c", settings.cluster())
                 + formatOption("--tls", settings.auth().tls())
                 + formatOption("--token-file", settings.auth().tokenFile());
@@ -123,7 +123,7 @@ public final class DoctorCommand implements Callable<Integer> {
         return value == null ? "" : " " + name + " " + CliText.quote(value);
     }
 
-    private DoctorChecks.LocalInfo collectLocalInfo(Target target, List<String> wiped) {
+    private DoctorChecks.LocalDiagnostics collectLocalHostInfo(Target target, List<String> wiped) {
         ClusterDir dir = target.dir();
         Map<String, List<FileFlaw>> dataDirProblems = new LinkedHashMap<>();
         List<Path> secrets = new ArrayList<>();
@@ -142,10 +142,10 @@ public final class DoctorCommand implements Callable<Integer> {
         if (shell.settings().auth().tokenFile() != null) {
             secrets.add(Path.of(shell.settings().auth().tokenFile()));
         }
-        return new DoctorChecks.LocalInfo(
+        return new DoctorChecks.LocalDiagnostics(
                 target.name(),
-                commandPrefix(),
-                Build.CURRENT.name(),
+                suggestedCommandPrefix(),
+                BuildInfo.CURRENT.versionWithCommit(),
                 System.currentTimeMillis(),
                 dir != null,
                 dataDirProblems,
@@ -179,7 +179,7 @@ public final class DoctorCommand implements Callable<Integer> {
         }
     }
 
-    void printFindings(List<Finding> findings) {
+    void printFindings(List<DoctorFinding> findings) {
         if (shell.isTableOutput()) {
             findings.forEach(this::printWrappedFinding);
             return;
@@ -197,7 +197,7 @@ public final class DoctorCommand implements Callable<Integer> {
     }
 
     /** Prints one finding as wrapped text, because a table would truncate its sentences at the edge of the terminal. */
-    private void printWrappedFinding(Finding finding) {
+    private void printWrappedFinding(DoctorFinding finding) {
         Console console = shell.console();
         Color color = switch (finding.level()) {
             case OK -> Color.GREEN;
@@ -223,10 +223,10 @@ public final class DoctorCommand implements Callable<Integer> {
      * other machines, and the terminal would interpret any control characters in them.
      */
     private List<String> escapeAndWrap(String text) {
-        int columns = shell.console().outIsTty() ? shell.console().widthOrDefault() : 0;
+        int columns = shell.console().isStdoutTty() ? shell.console().widthOrDefault() : 0;
         int textWidth = columns - LEVEL_WIDTH - CHECK_WIDTH;
         return text.lines()
-                .map(line -> Bytes.toPrintable(Bytes.of(line.strip()), true))
+                .map(line -> Bytes.toPrintable(Bytes.fromText(line.strip()), true))
                 // Do not wrap suggested shell commands, so that users can copy them.
                 .flatMap(line -> textWidth < MIN_TEXT_WIDTH || line.matches("(kvctl|chmod|sudo) .*")
                         ? Stream.of(line)

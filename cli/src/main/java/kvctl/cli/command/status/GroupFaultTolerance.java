@@ -15,10 +15,10 @@ import kvctl.protocol.ShardMap;
 /**
  * Describes in sentences how many more node failures a replica group can tolerate.
  *
- * @param partitionFaults a description of the injected faults that separate the group's nodes, or an empty string if
+ * @param partitionDescription a description of the injected faults that separate the group's nodes, or an empty string if
  *     there are none
  */
-public record GroupFaultTolerance(String group, QuorumHealth quorum, String partitionFaults) {
+public record GroupFaultTolerance(String group, QuorumHealth quorum, String partitionDescription) {
     private static final int MAX_LISTED_GROUPS = 6;
 
     public static GroupFaultTolerance forGroup(ClusterView view, ShardMap.Group group) {
@@ -80,8 +80,8 @@ public record GroupFaultTolerance(String group, QuorumHealth quorum, String part
         } else if (quorum.tolerableFailures() >= 0) {
             return group + " has no leader: writes wait until one is elected.";
         }
-        if (!partitionFaults.isEmpty()) {
-            return group + " has no majority, so writes wait; " + partitionFaults + ".";
+        if (!partitionDescription.isEmpty()) {
+            return group + " has no majority, so writes wait; " + partitionDescription + ".";
         }
         String available = quorum.connectedVoters() == 0 ? "none" : "only " + quorum.connectedVoters();
         return group + " has lost its majority: " + available + " of " + quorum.memberCount()

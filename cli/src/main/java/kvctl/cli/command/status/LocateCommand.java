@@ -4,7 +4,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.output.Column;
-import kvctl.cli.core.output.KeyText;
+import kvctl.cli.core.output.KeyTextCodec;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.view.ClusterView;
@@ -39,12 +39,12 @@ public final class LocateCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        List<byte[]> keyBytes = keys.stream().map(KeyText::parse).toList();
+        List<byte[]> keyBytes = keys.stream().map(KeyTextCodec::parse).toList();
         ShardMap map = shell.connection().fetchShardMap();
         ClusterView view = null;
         try (RowWriter rows = shell.openRowWriter(
                 "locate",
-                Column.ofBytes("key"),
+                Column.ofKeyOrValue("key"),
                 Column.ofInteger("shard"),
                 Column.ofText("group"),
                 Column.ofText("leader"),

@@ -5,7 +5,7 @@ import java.util.concurrent.Callable;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Console;
-import kvctl.cli.core.output.Format;
+import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.protocol.ShardMap;
@@ -37,9 +37,9 @@ public final class ShardsCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         ShardStatusView view = shell.connection().sendAndAwait(ShardStatusView::fetch);
-        Format format = shell.settings().format();
+        OutputFormat format = shell.settings().outputFormat();
         Console console = shell.console();
-        if (console.outIsTty() && (format == Format.TABLE || format == Format.AUTO)) {
+        if (console.isStdoutTty() && (format == OutputFormat.TABLE || format == OutputFormat.AUTO)) {
             new ShardGrid(console, view.shardMap()).draw();
         }
         try (RowWriter rows = shell.openRowWriter(

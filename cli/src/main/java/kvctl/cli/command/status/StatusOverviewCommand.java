@@ -12,17 +12,17 @@ import java.util.stream.Collectors;
 import kvctl.cli.core.monitor.NodeState;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Column;
-import kvctl.cli.core.output.Format;
 import kvctl.cli.core.output.JsonWriter;
+import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.RowWriter;
-import kvctl.cli.core.shell.Connection;
+import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.Target;
 import kvctl.cluster.local.ProgramHostDir;
 import kvctl.cluster.view.ClusterView;
 import kvctl.cluster.view.QuorumLoss;
 import kvctl.cluster.view.WipedNodeDetector;
-import kvctl.protocol.Build;
+import kvctl.protocol.BuildInfo;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
@@ -66,10 +66,10 @@ public final class StatusOverviewCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        Connection connection = shell.connection();
+        ClusterConnection connection = shell.connection();
         ClusterView view = connection.fetchClusterView(null);
         Map<Integer, String> versions =
-                connection.sendAndAwait(client -> view.fetchVersions(client, ClusterView.NODE_TIMEOUT_MS));
+                connection.sendAndAwait(client -> view.fetchReleaseVersions(client, ClusterView.NODE_TIMEOUT_MS));
         boolean hasTls = connection.targetCluster().credentials().folder() != null;
         printStatus(
                 view,
@@ -95,8 +95,8 @@ public final class StatusOverviewCommand implements Callable<Integer> {
      */
     void printStatus(
             ClusterView view, Map<Integer, String> versions, Map<String, Tls.Ends> certificateExpiries, Target target) {
-        if (shell.settings().format() == Format.JSON) {
-            shell.console().println(toJson(target.name(), view, versions, certificateExpiries));
+        if (shell.settings().outputFormat() == OutputFormat.JSON) {
+            shell.console().println(formatStatusAsJson(target.name(), view, versions, certificateExpiries));
             return;
         }
         if (shell.isTableOutput() && view.map().isOfPrograms()) {
@@ -105,8 +105,8 @@ public final class StatusOverviewCommand implements Callable<Integer> {
             printNodeTable(view, versions);
         }
         WipedNodeDetector.findWipedNodes(view, target.dir())
-                .forEach(node -> shell.printInfo(WipedNodeDetector.messageWithHint(node)));
-        printNotes(view, target.name());
+                .forEach(node -> shell.printInfo(WipedNodeDetector.dataLossMessageWithHint(node)));
+        printWarningsAndHints(view, target.name());
         if (!certificateExpiries.isEmpty()) {
             shell.printInfo(CertificateExpiry.formatSummary(certificateExpiries, System.currentTimeMillis()));
         }
@@ -157,7 +157,7 @@ public final class StatusOverviewCommand implements Callable<Integer> {
      * Returns the version number without the build suffix, which is what scripts expect in the {@code version} field.
      */
     private static @Nullable String versionNumber(@Nullable String build) {
-        return build == null ? null : Build.parse(build).version();
+        return build == null ? null : BuildInfo.parse(build).version();
     }
 
     /**
@@ -183,7 +183,7 @@ public final class StatusOverviewCommand implements Callable<Integer> {
         return List.of(leads, follows, notFollowing);
     }
 
-    private void printNotes(ClusterView view, String cluster) {
+    private void printWarningsAndHints(ClusterView view, String cluster) {
         List<NodeStatus.Store> stores = view.nodes().stream()
                 .filter(ClusterView.Node::isUp)
                 .map(node -> node.status().store())
@@ -192,8 +192,8 @@ public final class StatusOverviewCommand implements Callable<Integer> {
                 .filter(NodeStatus.Store::isFull)
                 .findFirst()
                 .ifPresent(full -> shell.printInfo(describeFullStorage(full)));
-        QuorumLoss lost = view.lostQuorums();
-        if (!lost.isEmpty()) {
+        QuorumLoss lost = view.detectQuorumLoss();
+        if (!lost.hasNoAffectedGroups()) {
             shell.printInfo(lost.describe() + "\n" + lost.recoveryHint(cluster));
         } else if (stores.stream().anyMatch(store -> !store.lasts())) {
             shell.printInfo(
@@ -370,7 +370,7 @@ public final class StatusOverviewCommand implements Callable<Integer> {
         }
         for (ShardMap.Group group : view.groups()) {
             group.nodeIds().stream()
-                    .map(id -> describeStaleReplica(view, group, view.node(id)))
+                    .map(id -> describeReplicaNotFollowingLeader(view, group, view.node(id)))
                     .filter(Objects::nonNull)
                     .forEach(shell.console()::println);
         }
@@ -421,7 +421,7 @@ public final class StatusOverviewCommand implements Callable<Integer> {
      * Returns a sentence that describes a replica that does not follow its group's leader, or null if the replica
      * follows the leader or cannot do so because its disk is empty.
      */
-    private static @Nullable String describeStaleReplica(
+    private static @Nullable String describeReplicaNotFollowingLeader(
             ClusterView view, ShardMap.Group group, ClusterView.@Nullable Node node) {
         ClusterView.Node leader = view.leader(group.groupId());
         if (leader == null
@@ -471,104 +471,111 @@ public final class StatusOverviewCommand implements Callable<Integer> {
         for (int nodeId : group.nodeIds()) {
             ClusterView.Node node = view.node(nodeId);
             if (node != null) {
-                boolean notFollowing =
+                boolean isNotFollowing =
                         node.describeReplicaNotFollowingLeader(group.groupId(), view.leaderId(group.groupId())) != null;
-                names.add((node.equals(leader) ? "*" : !node.isUp() ? "x" : notFollowing ? "~" : "")
+                names.add((node.equals(leader) ? "*" : !node.isUp() ? "x" : isNotFollowing ? "~" : "")
                         + node.info().name());
             }
         }
         return names;
     }
 
-    private static String toJson(
+    private static String formatStatusAsJson(
             String cluster,
             ClusterView view,
             Map<Integer, String> versions,
             Map<String, Tls.Ends> certificateExpiries) {
         JsonWriter json = new JsonWriter()
                 .beginContainer('{')
-                .fieldName("schema")
-                .stringValue("kvctl/status/1")
-                .fieldName("cluster")
-                .stringValue(cluster);
-        json.fieldName("cluster_id").stringValue(view.map().clusterId());
-        json.fieldName("healthy").booleanValue(view.isHealthy());
-        json.fieldName("nodes").beginContainer('[');
+                .writeFieldName("schema")
+                .writeString("kvctl/status/1")
+                .writeFieldName("cluster")
+                .writeString(cluster);
+        json.writeFieldName("cluster_id").writeString(view.map().clusterId());
+        json.writeFieldName("healthy").writeBoolean(view.isHealthy());
+        json.writeFieldName("nodes").beginContainer('[');
         for (ClusterView.Node node : view.nodes()) {
             NodeRow row = NodeRow.forNode(view, node);
             json.beginContainer('{')
-                    .fieldName("node")
-                    .stringValue(node.info().name())
-                    .fieldName("node_id")
-                    .numberValue(node.info().nodeId());
-            json.fieldName("state")
-                    .stringValue(row.state().text())
-                    .fieldName("addr")
-                    .stringValue(row.address());
+                    .writeFieldName("node")
+                    .writeString(node.info().name())
+                    .writeFieldName("node_id")
+                    .writeNumber(node.info().nodeId());
+            json.writeFieldName("state")
+                    .writeString(row.state().text())
+                    .writeFieldName("addr")
+                    .writeString(row.address());
             String version = versions.get(node.info().nodeId());
-            json.fieldName("version")
-                    .stringValue(versionNumber(version))
-                    .fieldName("build")
-                    .stringValue(version);
-            json.fieldName("groups_led")
-                    .numberValue(row.groupsLed())
-                    .fieldName("groups_held")
-                    .numberValue(row.groupsHeld());
+            json.writeFieldName("version")
+                    .writeString(versionNumber(version))
+                    .writeFieldName("build")
+                    .writeString(version);
+            json.writeFieldName("groups_led")
+                    .writeNumber(row.groupsLed())
+                    .writeFieldName("groups_held")
+                    .writeNumber(row.groupsHeld());
             if (node.isUp()) {
-                json.fieldName("pid").numberValue(row.pid()).fieldName("term").numberValue(row.term());
-                json.fieldName("commit")
-                        .numberValue(row.commit())
-                        .fieldName("applied")
-                        .numberValue(row.applied());
-                json.fieldName("lag");
-                JsonWriter lag = row.lag() == null ? json.stringValue(null) : json.numberValue(row.lag());
-                lag.fieldName("data_bytes").numberValue(row.dataBytes());
-                json.fieldName("rss_bytes").numberValue(node.status().rssBytes());
-                writeStoreStats(json, node.status().store());
-                json.fieldName("uptime_ms").numberValue(node.status().uptimeMs());
-                json.fieldName("incarnation").idValue(node.status().incarnation());
-                Tls.Ends expiry = certificateExpiries.get(node.info().name());
-                if (expiry != null) {
-                    json.fieldName("certificate_end_ms").numberValue(expiry.certificateMs());
-                    json.fieldName("authority_end_ms").numberValue(expiry.authorityMs());
-                }
-                json.fieldName("faults").beginContainer('[');
-                node.status().faults().forEach(json::stringValue);
-                json.endContainer(']');
-                json.fieldName("replicas").beginContainer('[');
-                node.status().replicas().forEach(replica -> writeReplica(json, view, replica));
-                json.endContainer(']');
+                writeRunningNodeJson(
+                        json, view, node, certificateExpiries.get(node.info().name()));
             } else {
-                json.fieldName("problem").stringValue(node.problem().getMessage());
+                json.writeFieldName("problem").writeString(node.problem().getMessage());
             }
             json.endContainer('}');
         }
-        json.endContainer(']').fieldName("groups").beginContainer('[');
-        view.groups().forEach(group -> writeGroup(json, view, group));
+        json.endContainer(']').writeFieldName("groups").beginContainer('[');
+        view.groups().forEach(group -> writeGroupJson(json, view, group));
         return json.endContainer(']').endContainer('}').toString();
     }
 
-    private static void writeGroup(JsonWriter json, ClusterView view, ShardMap.Group group) {
+    /** Writes the JSON fields that only a responding node has. */
+    private static void writeRunningNodeJson(
+            JsonWriter json, ClusterView view, ClusterView.Node node, Tls.@Nullable Ends expiry) {
+        NodeRow row = NodeRow.forNode(view, node);
+        json.writeFieldName("pid").writeNumber(row.pid()).writeFieldName("term").writeNumber(row.term());
+        json.writeFieldName("commit")
+                .writeNumber(row.commit())
+                .writeFieldName("applied")
+                .writeNumber(row.applied());
+        json.writeFieldName("lag");
+        JsonWriter lag = row.lag() == null ? json.writeString(null) : json.writeNumber(row.lag());
+        lag.writeFieldName("data_bytes").writeNumber(row.dataBytes());
+        json.writeFieldName("rss_bytes").writeNumber(node.status().rssBytes());
+        writeStoreStatsJson(json, node.status().store());
+        json.writeFieldName("uptime_ms").writeNumber(node.status().uptimeMs());
+        json.writeFieldName("incarnation").writeNumericId(node.status().incarnation());
+        if (expiry != null) {
+            json.writeFieldName("certificate_end_ms").writeNumber(expiry.certificateMs());
+            json.writeFieldName("authority_end_ms").writeNumber(expiry.authorityMs());
+        }
+        json.writeFieldName("faults").beginContainer('[');
+        node.status().faults().forEach(json::writeString);
+        json.endContainer(']');
+        json.writeFieldName("replicas").beginContainer('[');
+        node.status().replicas().forEach(replica -> writeReplicaJson(json, view, replica));
+        json.endContainer(']');
+    }
+
+    private static void writeGroupJson(JsonWriter json, ClusterView view, ShardMap.Group group) {
         ClusterView.Node leader = view.leader(group.groupId());
         json.beginContainer('{')
-                .fieldName("group")
-                .stringValue(group.name())
-                .fieldName("group_id")
-                .numberValue(group.groupId());
-        json.fieldName("leader")
-                .stringValue(leader == null ? null : leader.info().name());
+                .writeFieldName("group")
+                .writeString(group.name())
+                .writeFieldName("group_id")
+                .writeNumber(group.groupId());
+        json.writeFieldName("leader")
+                .writeString(leader == null ? null : leader.info().name());
         Long shards = countShards(view, group);
         if (shards != null) {
-            json.fieldName("shards").numberValue(shards);
+            json.writeFieldName("shards").writeNumber(shards);
         }
-        json.fieldName("replicas").beginContainer('[');
+        json.writeFieldName("replicas").beginContainer('[');
         group.nodeIds()
-                .forEach(id -> json.stringValue(
+                .forEach(id -> json.writeString(
                         view.node(id) == null ? "" + id : view.node(id).info().name()));
         json.endContainer(']');
-        writeLeaders(json, view, group.groupId());
-        json.fieldName("can_lose")
-                .numberValue(view.quorumHealth(group).tolerableFailures())
+        writeLeaderClaimsJson(json, view, group.groupId());
+        json.writeFieldName("can_lose")
+                .writeNumber(view.quorumHealth(group).tolerableFailures())
                 .endContainer('}');
     }
 
@@ -576,51 +583,51 @@ public final class StatusOverviewCommand implements Callable<Integer> {
      * Writes all nodes that claim to lead the group, highest term first. During a partition there may be two, and the
      * one with the lower term is stale.
      */
-    private static void writeLeaders(JsonWriter json, ClusterView view, int groupId) {
-        json.fieldName("leaders").beginContainer('[');
+    private static void writeLeaderClaimsJson(JsonWriter json, ClusterView view, int groupId) {
+        json.writeFieldName("leaders").beginContainer('[');
         view.nodes().stream()
                 .filter(node ->
                         node.replica(groupId) != null && node.replica(groupId).is(Role.LEADER))
                 .sorted(Comparator.comparingLong(node -> -node.replica(groupId).term()))
                 .forEach(node -> json.beginContainer('{')
-                        .fieldName("node")
-                        .stringValue(node.info().name())
-                        .fieldName("term")
-                        .numberValue(node.replica(groupId).term())
+                        .writeFieldName("node")
+                        .writeString(node.info().name())
+                        .writeFieldName("term")
+                        .writeNumber(node.replica(groupId).term())
                         .endContainer('}'));
         json.endContainer(']');
     }
 
-    private static void writeStoreStats(JsonWriter json, NodeStatus.Store store) {
-        json.fieldName("storage").stringValue(store.lasts() ? "xodus" : "memory");
-        json.fieldName("store_bytes")
-                .numberValue(store.bytes())
-                .fieldName("live_percent")
-                .numberValue(store.livePercent());
-        json.fieldName("cleaned_bytes").numberValue(store.cleanedBytes());
-        json.fieldName("free_bytes").numberValue(store.freeBytes());
+    private static void writeStoreStatsJson(JsonWriter json, NodeStatus.Store store) {
+        json.writeFieldName("storage").writeString(store.lasts() ? "xodus" : "memory");
+        json.writeFieldName("store_bytes")
+                .writeNumber(store.bytes())
+                .writeFieldName("live_percent")
+                .writeNumber(store.livePercent());
+        json.writeFieldName("cleaned_bytes").writeNumber(store.cleanedBytes());
+        json.writeFieldName("free_bytes").writeNumber(store.freeBytes());
     }
 
-    private static void writeReplica(JsonWriter json, ClusterView view, NodeStatus.Replica replica) {
+    private static void writeReplicaJson(JsonWriter json, ClusterView view, NodeStatus.Replica replica) {
         ClusterView.Node leader = view.node(replica.leaderId());
         json.beginContainer('{')
-                .fieldName("group")
-                .stringValue(replica.group())
-                .fieldName("role")
-                .stringValue(replica.role());
-        json.fieldName("term").numberValue(replica.term());
-        json.fieldName("leader")
-                .stringValue(leader == null ? null : leader.info().name());
-        json.fieldName("commit")
-                .numberValue(replica.commitIndex())
-                .fieldName("applied")
-                .numberValue(replica.lastApplied());
-        json.fieldName("first_log_index").numberValue(replica.firstLogIndex());
-        json.fieldName("last_log_index").numberValue(replica.lastLogIndex());
-        json.fieldName("log_bytes")
-                .numberValue(replica.logBytes())
-                .fieldName("keys")
-                .numberValue(replica.keys())
+                .writeFieldName("group")
+                .writeString(replica.group())
+                .writeFieldName("role")
+                .writeString(replica.role());
+        json.writeFieldName("term").writeNumber(replica.term());
+        json.writeFieldName("leader")
+                .writeString(leader == null ? null : leader.info().name());
+        json.writeFieldName("commit")
+                .writeNumber(replica.commitIndex())
+                .writeFieldName("applied")
+                .writeNumber(replica.lastApplied());
+        json.writeFieldName("first_log_index").writeNumber(replica.firstLogIndex());
+        json.writeFieldName("last_log_index").writeNumber(replica.lastLogIndex());
+        json.writeFieldName("log_bytes")
+                .writeNumber(replica.logBytes())
+                .writeFieldName("keys")
+                .writeNumber(replica.keys())
                 .endContainer('}');
     }
 }

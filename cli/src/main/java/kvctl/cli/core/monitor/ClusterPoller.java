@@ -80,7 +80,7 @@ public final class ClusterPoller implements AutoCloseable {
     }
 
     private void pollIfSubscribed() {
-        if (viewers.isEmpty() && listener == null) {
+        if (viewers.hasNoSubscribers() && listener == null) {
             // Discard the nodes' cached responses, which would be stale by the time the next subscriber arrives.
             nodes.clear();
             states.clear();
@@ -115,7 +115,7 @@ public final class ClusterPoller implements AutoCloseable {
                         .poll(
                                 refreshFaults,
                                 fetchShards,
-                                !viewers.isEmpty(),
+                                !viewers.hasNoSubscribers(),
                                 events -> events.forEach(event -> pendingEvents.add(new NodeEvent(id, event))));
             }
             nodes.keySet().removeIf(id -> currentMap.nodes().stream().noneMatch(member -> member.nodeId() == id));
@@ -162,23 +162,27 @@ public final class ClusterPoller implements AutoCloseable {
         Map<Integer, ClusterSnapshot.ObservedNode> observed = new HashMap<>();
         nodes.forEach((id, node) -> observed.put(id, node.toObservedNode(states.getOrDefault(id, NodeState.UP))));
         ClusterSnapshot snapshot = new ClusterSnapshot(
-                connection.target().name(), currentMap, observed, List.copyOf(recentEvents), pollTraffic(currentMap));
+                connection.target().name(),
+                currentMap,
+                observed,
+                List.copyOf(recentEvents),
+                pollMessageTraffic(currentMap));
         if (listener != null) {
             listener.accept(snapshot);
         }
-        if (!viewers.isEmpty()) {
+        if (!viewers.hasNoSubscribers()) {
             viewers.publishSnapshot(snapshot, newEvents);
         }
     }
 
-    private @Nullable MessageTrafficSummary pollTraffic(ShardMap currentMap) {
-        if (viewers.isEmpty() || !currentMap.isOfPrograms() || clusterDir() == null) {
+    private @Nullable MessageTrafficSummary pollMessageTraffic(ShardMap currentMap) {
+        if (viewers.hasNoSubscribers() || !currentMap.isOfPrograms() || clusterDir() == null) {
             return null;
         }
         trafficMonitor = trafficMonitor == null
                 ? new MessageLogSummarizer(ProgramHostDir.forCluster(clusterDir()))
                 : trafficMonitor;
-        return trafficMonitor.poll(
+        return trafficMonitor.summarizeNewMessages(
                 currentMap.nodes().stream().map(ShardMap.Node::name).toList(), System.currentTimeMillis());
     }
 

@@ -86,7 +86,7 @@ public record ClusterSnapshot(
     /** Returns the health of the group's quorum, given the responding replicas and the active faults. */
     public QuorumHealth quorumHealth(ShardMap.Group group) {
         return QuorumHealth.of(
-                group, replicas(group.groupId()), NetworkPartitions.blockingRules(activeFaults(), false));
+                group, replicas(group.groupId()), NetworkPartitions.linkBlockingRules(activeFaults(), false));
     }
 
     /** Returns the group's replicas on all responding nodes, by node id. */
@@ -107,7 +107,7 @@ public record ClusterSnapshot(
 
     /** Returns the distinct rules of all active faults. */
     public Set<Fault> faultRules() {
-        return new LinkedHashSet<>(NetworkPartitions.blockingRules(activeFaults(), true));
+        return new LinkedHashSet<>(NetworkPartitions.linkBlockingRules(activeFaults(), true));
     }
 
     /** Returns the ids of the peers whose link to the given node is cut in one or both directions. */

@@ -32,7 +32,7 @@ public final class LogEntryTextIndex {
      * Fetches the last entries of a node's logs. The result is empty if the node does not respond promptly, or if its
      * release does not support the request.
      */
-    public static CompletableFuture<List<EntryText>> fetch(KvClient client, int nodeId, int count) {
+    public static CompletableFuture<List<EntryText>> fetchRecentEntries(KvClient client, int nodeId, int count) {
         return Replicas.entryTexts(client, nodeId, count, NodePollResult.SHORT_TIMEOUT_MS)
                 .exceptionally(error -> List.of());
     }

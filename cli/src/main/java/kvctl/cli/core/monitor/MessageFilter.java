@@ -3,7 +3,7 @@ package kvctl.cli.core.monitor;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Predicate;
-import kvctl.node.external.LoggedMessage;
+import kvctl.node.external.MessageLogEntry;
 
 /**
  * Selects logged messages by participant and type.
@@ -14,7 +14,7 @@ import kvctl.node.external.LoggedMessage;
  * @param types the message types to select; empty matches all messages
  */
 public record MessageFilter(List<String> nodes, Set<String> lanes, Set<String> types)
-        implements Predicate<LoggedMessage> {
+        implements Predicate<MessageLogEntry> {
     public static final String CLIENTS = "clients";
     public static final String SERVICES = "services";
 
@@ -23,11 +23,11 @@ public record MessageFilter(List<String> nodes, Set<String> lanes, Set<String> t
      * share {@link #CLIENTS}, and all other names share {@link #SERVICES}.
      */
     public static String diagramLaneOf(List<String> nodes, String name) {
-        return nodes.contains(name) ? name : LoggedMessage.isClient(name) ? CLIENTS : SERVICES;
+        return nodes.contains(name) ? name : MessageLogEntry.isClientName(name) ? CLIENTS : SERVICES;
     }
 
     @Override
-    public boolean test(LoggedMessage message) {
+    public boolean test(MessageLogEntry message) {
         return (types.isEmpty() || types.contains(message.type()))
                 && (lanes.isEmpty()
                         || lanes.contains(diagramLaneOf(nodes, message.from()))

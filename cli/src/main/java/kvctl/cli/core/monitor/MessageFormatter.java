@@ -1,8 +1,8 @@
 package kvctl.cli.core.monitor;
 
 import java.util.List;
-import kvctl.node.external.LoggedMessage;
-import kvctl.node.external.LoggedMessage.Outcome;
+import kvctl.node.external.MessageLogEntry;
+import kvctl.node.external.MessageLogEntry.Outcome;
 import kvctl.text.Bytes;
 
 /** Formats logged messages for the terminal and the web UI. All results are escaped, so they are safe to print. */
@@ -18,13 +18,13 @@ public final class MessageFormatter {
     public static String escape(String text) {
         for (int i = 0; i < text.length(); i++) {
             if (text.charAt(i) < ' ' || text.charAt(i) > '~') {
-                return Bytes.toPrintable(Bytes.of(text), false);
+                return Bytes.toPrintable(Bytes.fromText(text), false);
             }
         }
         return text; // Fast path: nearly all text is printable ASCII.
     }
 
-    public static boolean isLost(LoggedMessage message) {
+    public static boolean isLost(MessageLogEntry message) {
         return message.outcome() != Outcome.ARRIVED && message.outcome() != Outcome.HELD;
     }
 
@@ -32,7 +32,7 @@ public final class MessageFormatter {
      * Describes whether the message was delivered late, is still held back by a fault, or was lost. Returns an empty
      * string if it was delivered promptly.
      */
-    public static String formatDeliveryStatus(LoggedMessage message) {
+    public static String formatDeliveryStatus(MessageLogEntry message) {
         long ms = (message.loggedUs() - message.sentUs()) / 1000;
         return switch (message.outcome()) {
             case ARRIVED -> ms < MIN_REPORTED_DELAY_MS ? "" : "after " + ms + " ms";
@@ -47,7 +47,7 @@ public final class MessageFormatter {
      * Returns the message body without its leading {@code type} field, to save space in views that show the type
      * separately.
      */
-    public static String bodyWithoutType(LoggedMessage message) {
+    public static String bodyWithoutType(MessageLogEntry message) {
         String body = message.body();
         for (String colon : List.of(":", ": ")) {
             String typePrefix = "{\"type\"" + colon + "\"" + message.type() + "\"";

@@ -12,8 +12,8 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Predicate;
-import kvctl.node.external.LoggedMessage;
 import kvctl.node.external.MaelstromMessageLog;
+import kvctl.node.external.MessageLogEntry;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -42,20 +42,20 @@ public record MessageLogReader(Path directory) {
         /** The number of tab-separated fields in a message log line that precede the sender, receiver and type. */
         private static final int FIELDS_BEFORE_SENDER = 3;
 
-        private final Predicate<LoggedMessage> filter;
+        private final Predicate<MessageLogEntry> filter;
         private final Set<String> rejectedKeys = new HashSet<>();
 
-        FilteringParser(Predicate<LoggedMessage> filter) {
+        FilteringParser(Predicate<MessageLogEntry> filter) {
             this.filter = filter;
         }
 
         /** Parses a log line, or returns null if the line is corrupt or does not match the filter. */
         @Nullable
-        LoggedMessage parseIfSelected(byte[] bytes, int start, int end) {
+        MessageLogEntry parseIfSelected(byte[] bytes, int start, int end) {
             int from = skipFields(bytes, start, end, FIELDS_BEFORE_SENDER);
             String filterKey =
                     new String(bytes, from, skipFields(bytes, from, end, 3) - from, StandardCharsets.ISO_8859_1);
-            LoggedMessage message = rejectedKeys.contains(filterKey) ? null : parse(bytes, start, end);
+            MessageLogEntry message = rejectedKeys.contains(filterKey) ? null : parseLine(bytes, start, end);
             if (message == null || filter.test(message)) {
                 return message;
             }
@@ -76,7 +76,7 @@ public record MessageLogReader(Path directory) {
     }
 
     /** Passes every message from the given position onwards to the visitor, until the visitor returns false. */
-    public long readForward(long from, Predicate<LoggedMessage> visitor) {
+    public long readForward(long from, Predicate<MessageLogEntry> visitor) {
         return readForward(from, END, message -> true, visitor);
     }
 
@@ -87,7 +87,7 @@ public record MessageLogReader(Path directory) {
      *     cached.
      * @return the position at which reading stopped
      */
-    public long readForward(long from, long to, Predicate<LoggedMessage> filter, Predicate<LoggedMessage> visitor) {
+    public long readForward(long from, long to, Predicate<MessageLogEntry> filter, Predicate<MessageLogEntry> visitor) {
         FilteringParser parser = new FilteringParser(filter);
         long position = from;
         for (Path file : listFiles()) {
@@ -99,7 +99,7 @@ public record MessageLogReader(Path directory) {
             for (byte[] bytes; (bytes = readFileChunk(file, position - base, CHUNK_BYTES)).length > 0; ) {
                 int start = 0;
                 for (int end; (end = findLineEnd(bytes, start)) >= 0; start = end + 1) {
-                    LoggedMessage message = parser.parseIfSelected(bytes, start, end);
+                    MessageLogEntry message = parser.parseIfSelected(bytes, start, end);
                     if (position + start >= to || message != null && !visitor.test(message)) {
                         return position + start;
                     }
@@ -115,7 +115,7 @@ public record MessageLogReader(Path directory) {
     }
 
     /** Passes every message before the given position to the visitor, newest first, until the visitor returns false. */
-    public long readBackward(long before, Predicate<LoggedMessage> visitor) {
+    public long readBackward(long before, Predicate<MessageLogEntry> visitor) {
         return readBackward(before, 0, message -> true, visitor);
     }
 
@@ -125,7 +125,8 @@ public record MessageLogReader(Path directory) {
      * @param filter selects the messages; see {@link #readForward(long, long, Predicate, Predicate)}
      * @return the position after the line at which reading stopped, or 0 if it reached the start of the log
      */
-    public long readBackward(long before, long to, Predicate<LoggedMessage> filter, Predicate<LoggedMessage> visitor) {
+    public long readBackward(
+            long before, long to, Predicate<MessageLogEntry> filter, Predicate<MessageLogEntry> visitor) {
         FilteringParser parser = new FilteringParser(filter);
         List<Path> files = listFiles();
         for (int i = files.size() - 1; i >= 0; i--) {
@@ -141,7 +142,7 @@ public record MessageLogReader(Path directory) {
                     if (start == 0 && offset > 0) {
                         break; // This line starts in the previous chunk.
                     }
-                    LoggedMessage message = parser.parseIfSelected(bytes, start, end);
+                    MessageLogEntry message = parser.parseIfSelected(bytes, start, end);
                     if (base + offset + start < to || message != null && !visitor.test(message)) {
                         return base + offset + end + 1;
                     }
@@ -162,7 +163,7 @@ public record MessageLogReader(Path directory) {
      * Returns the position of the first message logged at or after the given time, or {@link #endPosition} if there is
      * none.
      */
-    public long findPosition(long atUs) {
+    public long findPositionByTime(long atUs) {
         long near = 0;
         for (Path file : listFiles()) {
             long low = 0;
@@ -172,7 +173,7 @@ public record MessageLogReader(Path directory) {
                 byte[] bytes = readFileChunk(file, middle, PROBE_BYTES);
                 int start = findLineEnd(bytes, 0) + 1;
                 int end = findLineEnd(bytes, start);
-                LoggedMessage message = end < 0 ? null : parse(bytes, start, end);
+                MessageLogEntry message = end < 0 ? null : parseLine(bytes, start, end);
                 if (message != null && message.loggedUs() < atUs) {
                     low = middle + start;
                     near = fileStartPosition(file) + low;
@@ -185,15 +186,15 @@ public record MessageLogReader(Path directory) {
     }
 
     /** Returns the oldest retained message, or null if the log is empty. */
-    public @Nullable LoggedMessage firstMessage() {
-        LoggedMessage[] found = {null};
+    public @Nullable MessageLogEntry firstMessage() {
+        MessageLogEntry[] found = {null};
         readForward(0, message -> (found[0] = message) == null);
         return found[0];
     }
 
     /** Returns the newest message, or null if the log is empty. */
-    public @Nullable LoggedMessage lastMessage() {
-        LoggedMessage[] found = {null};
+    public @Nullable MessageLogEntry lastMessage() {
+        MessageLogEntry[] found = {null};
         readBackward(END, message -> (found[0] = message) == null);
         return found[0];
     }
@@ -207,7 +208,7 @@ public record MessageLogReader(Path directory) {
     }
 
     private static long fileStartPosition(Path file) {
-        return MaelstromMessageLog.parseBlockNumber(file) << OFFSET_BITS;
+        return MaelstromMessageLog.parseFileNumber(file) << OFFSET_BITS;
     }
 
     private static byte[] readFileChunk(Path file, long offset, int maxBytes) {
@@ -243,7 +244,7 @@ public record MessageLogReader(Path directory) {
         return start;
     }
 
-    private static @Nullable LoggedMessage parse(byte[] bytes, int start, int end) {
-        return LoggedMessage.parse(new String(bytes, start, end - start, StandardCharsets.UTF_8));
+    private static @Nullable MessageLogEntry parseLine(byte[] bytes, int start, int end) {
+        return MessageLogEntry.parse(new String(bytes, start, end - start, StandardCharsets.UTF_8));
     }
 }

@@ -9,7 +9,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import kvctl.cluster.local.ProgramHostDir;
 import kvctl.node.external.ExternalProgramDiagnostic;
-import kvctl.node.external.LoggedMessage;
+import kvctl.node.external.MessageLogEntry;
 
 /**
  * Tails the message log of a cluster whose nodes run a user's external program, and reduces it to a summary that is
@@ -34,13 +34,13 @@ final class MessageLogSummarizer {
     }
 
     /** Summarizes the messages logged since the previous call. */
-    MessageTrafficSummary poll(List<String> nodes, long nowMs) {
+    MessageTrafficSummary summarizeNewMessages(List<String> nodes, long nowMs) {
         Set<MessageTrafficSummary.SentMessage> sent = new LinkedHashSet<>();
         Map<String, Integer> byType = new TreeMap<>();
         // The message log restarts from the beginning when the cluster is recreated.
         position = Math.min(position, messages.endPosition());
         position = messages.readForward(position, message -> {
-            if (message.outcome() != LoggedMessage.Outcome.HELD) {
+            if (message.outcome() != MessageLogEntry.Outcome.HELD) {
                 // Skip messages that a fault is delaying, because the message log records them again when they are
                 // delivered.
                 String type = MessageFormatter.escape(message.type());

@@ -6,7 +6,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiFunction;
 import java.util.function.IntToLongFunction;
-import kvctl.cli.core.shell.Connection;
+import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.protocol.NodeSight;
@@ -35,7 +35,9 @@ public record NodePollResult(
      * @param query returns a future that must never complete exceptionally
      */
     public static <T> List<T> queryNodes(
-            Connection connection, List<Integer> nodeIds, BiFunction<KvClient, Integer, CompletableFuture<T>> query) {
+            ClusterConnection connection,
+            List<Integer> nodeIds,
+            BiFunction<KvClient, Integer, CompletableFuture<T>> query) {
         return connection.sendAndAwait(client -> {
             List<CompletableFuture<T>> futures =
                     nodeIds.stream().map(id -> query.apply(client, id)).toList();
@@ -52,7 +54,7 @@ public record NodePollResult(
      *     {@link KvClient#sightAsync}
      */
     public static Map<ShardMap.Node, NodePollResult> pollAll(
-            Connection connection, ShardMap map, IntToLongFunction lastEventNumber, long timeoutMs) {
+            ClusterConnection connection, ShardMap map, IntToLongFunction lastEventNumber, long timeoutMs) {
         List<Integer> ids = map.nodes().stream().map(ShardMap.Node::nodeId).toList();
         List<NodePollResult> results = queryNodes(
                 connection, ids, (client, id) -> poll(client, id, lastEventNumber.applyAsLong(id), timeoutMs));
@@ -90,7 +92,7 @@ public record NodePollResult(
      * @param status the node's status, or null if it did not respond
      */
     public static NodePollResult fromStatus(@Nullable NodeStatus status, KvException failure) {
-        return new NodePollResult(status == null ? null : toDiagnostics(status), status != null, failure);
+        return new NodePollResult(status == null ? null : statusToDiagnostics(status), status != null, failure);
     }
 
     /** Returns whether the poll timed out, in which case the node may be running but unresponsive. */
@@ -106,7 +108,7 @@ public record NodePollResult(
         return error == null ? null : KvClient.failure(error);
     }
 
-    private static NodeSight toDiagnostics(NodeStatus status) {
+    private static NodeSight statusToDiagnostics(NodeStatus status) {
         List<NodeSight.Replica> replicas = status.replicas().stream()
                 .map(NodePollResult::toReplicaDiagnostics)
                 .toList();

@@ -25,40 +25,46 @@ public final class SnapshotJsonEncoder {
     private SnapshotJsonEncoder() {}
 
     static String encodeString(String text) {
-        return new JsonWriter().stringValue(text).toString();
+        return new JsonWriter().writeString(text).toString();
     }
 
     /** Serializes the shard map: the groups, the nodes and the owner of each shard. */
     public static String encodeShardMap(String cluster, ShardMap map) {
         JsonWriter json = new JsonWriter().beginContainer('{');
-        json.fieldName("rev").numberValue(map.revision()).fieldName("number").numberValue(map.number());
-        json.fieldName("programs").booleanValue(map.isOfPrograms());
-        json.fieldName("cluster").stringValue(cluster).fieldName("groups").beginContainer('[');
+        json.writeFieldName("rev")
+                .writeNumber(map.revision())
+                .writeFieldName("number")
+                .writeNumber(map.number());
+        json.writeFieldName("programs").writeBoolean(map.isOfPrograms());
+        json.writeFieldName("cluster")
+                .writeString(cluster)
+                .writeFieldName("groups")
+                .beginContainer('[');
         for (ShardMap.Group group : map.groups()) {
             json.beginContainer('{')
-                    .fieldName("id")
-                    .numberValue(group.groupId())
-                    .fieldName("name")
-                    .stringValue(group.name());
-            json.fieldName("key").stringValue(findSampleKey(map, group.groupId()));
-            writeNumbers(json.fieldName("nodes"), group.nodeIds()).endContainer('}');
+                    .writeFieldName("id")
+                    .writeNumber(group.groupId())
+                    .writeFieldName("name")
+                    .writeString(group.name());
+            json.writeFieldName("key").writeString(findSampleKey(map, group.groupId()));
+            writeNumbers(json.writeFieldName("nodes"), group.nodeIds()).endContainer('}');
         }
-        json.endContainer(']').fieldName("nodes").beginContainer('[');
+        json.endContainer(']').writeFieldName("nodes").beginContainer('[');
         for (ShardMap.Node node : map.nodes()) {
             json.beginContainer('{')
-                    .fieldName("id")
-                    .numberValue(node.nodeId())
-                    .fieldName("name")
-                    .stringValue(node.name())
+                    .writeFieldName("id")
+                    .writeNumber(node.nodeId())
+                    .writeFieldName("name")
+                    .writeString(node.name())
                     .endContainer('}');
         }
-        json.endContainer(']').fieldName("shards").beginContainer('[');
+        json.endContainer(']').writeFieldName("shards").beginContainer('[');
         for (int owner : map.shardGroups()) {
-            json.numberValue(owner);
+            json.writeNumber(owner);
         }
-        json.endContainer(']').fieldName("moving").beginContainer('[');
+        json.endContainer(']').writeFieldName("moving").beginContainer('[');
         for (int targetGroup : map.movingTo()) {
-            json.numberValue(targetGroup);
+            json.writeNumber(targetGroup);
         }
         return json.endContainer(']').endContainer('}').toString();
     }
@@ -70,7 +76,7 @@ public final class SnapshotJsonEncoder {
     private static @Nullable String findSampleKey(ShardMap map, int groupId) {
         for (int i = 1; i < MAX_SAMPLE_KEY_ATTEMPTS && groupId != ShardMap.CONTROLLER; i++) {
             String key = "key" + i;
-            if (map.shardGroups()[Shards.forKey(Bytes.of(key), map.shardGroups().length)] == groupId) {
+            if (map.shardGroups()[Shards.forKey(Bytes.fromText(key), map.shardGroups().length)] == groupId) {
                 return key;
             }
         }
@@ -92,14 +98,20 @@ public final class SnapshotJsonEncoder {
         for (ClusterPoller.NodeEvent each : events) {
             NodeSight.Event event = each.event();
             json.beginContainer('{')
-                    .fieldName("node")
-                    .numberValue(each.nodeId())
-                    .fieldName("at")
-                    .numberValue(event.atMs());
-            json.fieldName("kind").stringValue(event.kind()).fieldName("group").numberValue(event.groupId());
-            json.fieldName("term").numberValue(event.term()).fieldName("peer").numberValue(event.peerId());
-            json.fieldName("value").numberValue(event.value()).fieldName("text");
-            json.stringValue(EventFormatter.isProgramWarning(event) && !mayRead.test(event.text()) ? "" : event.text());
+                    .writeFieldName("node")
+                    .writeNumber(each.nodeId())
+                    .writeFieldName("at")
+                    .writeNumber(event.atMs());
+            json.writeFieldName("kind")
+                    .writeString(event.kind())
+                    .writeFieldName("group")
+                    .writeNumber(event.groupId());
+            json.writeFieldName("term")
+                    .writeNumber(event.term())
+                    .writeFieldName("peer")
+                    .writeNumber(event.peerId());
+            json.writeFieldName("value").writeNumber(event.value()).writeFieldName("text");
+            json.writeString(EventFormatter.isProgramWarning(event) && !mayRead.test(event.text()) ? "" : event.text());
             json.endContainer('}');
         }
         return json.endContainer(']').toString();
@@ -112,89 +124,90 @@ public final class SnapshotJsonEncoder {
      */
     public static String encodeSnapshot(ClusterSnapshot snapshot, long atMs, Predicate<String> mayRead) {
         ShardMap map = snapshot.map();
-        JsonWriter json = new JsonWriter().beginContainer('{').fieldName("at").numberValue(atMs);
-        json.fieldName("rev")
-                .numberValue(map.revision())
-                .fieldName("slow")
-                .numberValue(SlowMotion.factor(snapshot.activeFaults()));
-        json.fieldName("nodes").beginContainer('[');
+        JsonWriter json =
+                new JsonWriter().beginContainer('{').writeFieldName("at").writeNumber(atMs);
+        json.writeFieldName("rev")
+                .writeNumber(map.revision())
+                .writeFieldName("slow")
+                .writeNumber(SlowMotion.factor(snapshot.activeFaults()));
+        json.writeFieldName("nodes").beginContainer('[');
         Map<Integer, ReplicaLogComparison> logs = compareGroupLogs(snapshot);
         for (ShardMap.Node member : map.nodes()) {
             ClusterSnapshot.ObservedNode node = snapshot.node(member.nodeId());
             NodeSight diagnostics = node.diagnostics();
             json.beginContainer('{')
-                    .fieldName("id")
-                    .numberValue(member.nodeId())
-                    .fieldName("state")
-                    .stringValue(node.state().text());
-            json.fieldName("seen").numberValue(diagnostics == null ? 0 : diagnostics.nowMs());
-            json.fieldName("replicas").beginContainer('[');
+                    .writeFieldName("id")
+                    .writeNumber(member.nodeId())
+                    .writeFieldName("state")
+                    .writeString(node.state().text());
+            json.writeFieldName("seen").writeNumber(diagnostics == null ? 0 : diagnostics.nowMs());
+            json.writeFieldName("replicas").beginContainer('[');
             if (diagnostics != null) {
                 diagnostics.replicas().forEach(replica -> writeReplica(json, replica, logs.get(replica.groupId())));
             }
             json.endContainer(']').endContainer('}');
         }
-        writeGroups(json.endContainer(']').fieldName("groups"), snapshot);
-        writeEntries(json.fieldName("entries"), snapshot, mayRead);
-        writeFaults(json.fieldName("faults"), snapshot);
-        writeMigrations(json.fieldName("moves"), snapshot);
+        writeGroupFaultTolerance(json.endContainer(']').writeFieldName("groups"), snapshot);
+        writeLogEntryTexts(json.writeFieldName("entries"), snapshot, mayRead);
+        writeFaults(json.writeFieldName("faults"), snapshot);
+        writeMigrations(json.writeFieldName("moves"), snapshot);
         if (snapshot.traffic() != null) {
-            writeTraffic(json.fieldName("traffic"), snapshot.traffic(), mayRead);
+            writeMessageTraffic(json.writeFieldName("traffic"), snapshot.traffic(), mayRead);
         }
         return json.endContainer('}').toString();
     }
 
-    private static void writeTraffic(JsonWriter json, MessageTrafficSummary traffic, Predicate<String> mayRead) {
-        json.beginContainer('{').fieldName("sent").beginContainer('[');
+    private static void writeMessageTraffic(JsonWriter json, MessageTrafficSummary traffic, Predicate<String> mayRead) {
+        json.beginContainer('{').writeFieldName("sent").beginContainer('[');
         for (MessageTrafficSummary.SentMessage sent : traffic.sent()) {
             json.beginContainer('[')
-                    .stringValue(sent.from())
-                    .stringValue(sent.to())
-                    .stringValue(sent.type());
-            json.booleanValue(sent.isLost()).endContainer(']');
+                    .writeString(sent.from())
+                    .writeString(sent.to())
+                    .writeString(sent.type());
+            json.writeBoolean(sent.isLost()).endContainer(']');
         }
-        json.endContainer(']').fieldName("rates").beginContainer('[');
+        json.endContainer(']').writeFieldName("rates").beginContainer('[');
         traffic.ratesByType()
                 .forEach((type, count) -> json.beginContainer('[')
-                        .stringValue(type)
-                        .numberValue(count.longValue())
+                        .writeString(type)
+                        .writeNumber(count.longValue())
                         .endContainer(']'));
-        json.endContainer(']').fieldName("remarks").beginContainer('[');
+        json.endContainer(']').writeFieldName("remarks").beginContainer('[');
         for (MessageTrafficSummary.ProgramWarning warning : traffic.warnings()) {
             json.beginContainer('{')
-                    .fieldName("at")
-                    .numberValue(warning.atMs())
-                    .fieldName("time")
-                    .stringValue(warning.time());
-            json.fieldName("kind").stringValue(warning.kind());
-            json.fieldName("text")
-                    .stringValue(mayRead.test(warning.text()) ? warning.text() : "")
+                    .writeFieldName("at")
+                    .writeNumber(warning.atMs())
+                    .writeFieldName("time")
+                    .writeString(warning.time());
+            json.writeFieldName("kind").writeString(warning.kind());
+            json.writeFieldName("text")
+                    .writeString(mayRead.test(warning.text()) ? warning.text() : "")
                     .endContainer('}');
         }
         json.endContainer(']').endContainer('}');
     }
 
     /** Writes how many more node failures each group can tolerate. */
-    private static void writeGroups(JsonWriter json, ClusterSnapshot snapshot) {
+    private static void writeGroupFaultTolerance(JsonWriter json, ClusterSnapshot snapshot) {
         json.beginContainer('[');
         for (ShardMap.Group group : snapshot.map().groups()) {
-            json.beginContainer('{').fieldName("id").numberValue(group.groupId());
-            json.fieldName("spare")
-                    .numberValue(snapshot.quorumHealth(group).tolerableFailures())
+            json.beginContainer('{').writeFieldName("id").writeNumber(group.groupId());
+            json.writeFieldName("spare")
+                    .writeNumber(snapshot.quorumHealth(group).tolerableFailures())
                     .endContainer('}');
         }
         json.endContainer(']');
     }
 
     /** Writes the texts of the log entries as an object whose keys have the form {@code GROUP/INDEX/TERM}. */
-    private static void writeEntries(JsonWriter json, ClusterSnapshot snapshot, Predicate<String> mayRead) {
+    private static void writeLogEntryTexts(JsonWriter json, ClusterSnapshot snapshot, Predicate<String> mayRead) {
         json.beginContainer('{');
         snapshot.nodes().values().stream()
                 .flatMap(node -> node.entries().stream())
                 .distinct()
                 .filter(entry -> mayRead.test(entry.text()))
-                .forEach(entry -> json.fieldName(entry.groupId() + "/" + entry.index() + "/" + entry.term())
-                        .stringValue(entry.text()));
+                .forEach(entry -> json.writeFieldName(entry.groupId() + "/" + entry.index() + "/" + entry.term())
+                        .writeString(entry.text()));
         json.endContainer('}');
     }
 
@@ -226,38 +239,44 @@ public final class SnapshotJsonEncoder {
             return;
         }
         json.beginContainer('{')
-                .fieldName("group")
-                .numberValue(replica.groupId())
-                .fieldName("role")
-                .stringValue(replica.role());
-        json.fieldName("term").numberValue(replica.term()).fieldName("vote").numberValue(replica.votedFor());
-        json.fieldName("leader").numberValue(replica.leaderId());
-        json.fieldName("left")
-                .numberValue(replica.electionLeftMs())
-                .fieldName("wait")
-                .numberValue(replica.electionMs());
-        json.fieldName("committed")
-                .numberValue(logs.lastCommittedIndex(replica))
-                .fieldName("lost")
-                .numberValue(logs.firstOverwrittenIndex(replica));
-        json.fieldName("first")
-                .numberValue(replica.firstIndex())
-                .fieldName("last")
-                .numberValue(replica.lastIndex());
-        json.fieldName("reads").numberValue(replica.reads()).fieldName("writes").numberValue(replica.writes());
-        json.fieldName("terms").beginContainer('[');
+                .writeFieldName("group")
+                .writeNumber(replica.groupId())
+                .writeFieldName("role")
+                .writeString(replica.role());
+        json.writeFieldName("term")
+                .writeNumber(replica.term())
+                .writeFieldName("vote")
+                .writeNumber(replica.votedFor());
+        json.writeFieldName("leader").writeNumber(replica.leaderId());
+        json.writeFieldName("left")
+                .writeNumber(replica.electionLeftMs())
+                .writeFieldName("wait")
+                .writeNumber(replica.electionMs());
+        json.writeFieldName("committed")
+                .writeNumber(logs.lastCommittedIndex(replica))
+                .writeFieldName("lost")
+                .writeNumber(logs.firstOverwrittenIndex(replica));
+        json.writeFieldName("first")
+                .writeNumber(replica.firstIndex())
+                .writeFieldName("last")
+                .writeNumber(replica.lastIndex());
+        json.writeFieldName("reads")
+                .writeNumber(replica.reads())
+                .writeFieldName("writes")
+                .writeNumber(replica.writes());
+        json.writeFieldName("terms").beginContainer('[');
         replica.stretches().forEach(each -> writeNumbers(json, List.of(each.firstIndex(), each.term())));
-        json.endContainer(']').fieldName("peers").beginContainer('[');
+        json.endContainer(']').writeFieldName("peers").beginContainer('[');
         for (NodeSight.Peer peer : replica.peers()) {
             json.beginContainer('{')
-                    .fieldName("id")
-                    .numberValue(peer.nodeId())
-                    .fieldName("match")
-                    .numberValue(peer.matchIndex());
-            json.fieldName("next")
-                    .numberValue(peer.nextIndex())
-                    .fieldName("alive")
-                    .booleanValue(peer.alive())
+                    .writeFieldName("id")
+                    .writeNumber(peer.nodeId())
+                    .writeFieldName("match")
+                    .writeNumber(peer.matchIndex());
+            json.writeFieldName("next")
+                    .writeNumber(peer.nextIndex())
+                    .writeFieldName("alive")
+                    .writeBoolean(peer.alive())
                     .endContainer('}');
         }
         json.endContainer(']').endContainer('}');
@@ -265,7 +284,7 @@ public final class SnapshotJsonEncoder {
 
     private static JsonWriter writeNumbers(JsonWriter json, List<? extends Number> numbers) {
         json.beginContainer('[');
-        numbers.forEach(number -> json.numberValue(number.longValue()));
+        numbers.forEach(number -> json.writeNumber(number.longValue()));
         return json.endContainer(']');
     }
 
@@ -285,12 +304,12 @@ public final class SnapshotJsonEncoder {
         json.beginContainer('[');
         rules.forEach((id, ruleTexts) -> {
             json.beginContainer('{')
-                    .fieldName("id")
-                    .stringValue(id)
-                    .fieldName("text")
-                    .stringValue(texts.get(id));
-            json.fieldName("rules").beginContainer('[');
-            ruleTexts.forEach(json::stringValue);
+                    .writeFieldName("id")
+                    .writeString(id)
+                    .writeFieldName("text")
+                    .writeString(texts.get(id));
+            json.writeFieldName("rules").beginContainer('[');
+            ruleTexts.forEach(json::writeString);
             json.endContainer(']').endContainer('}');
         });
         json.endContainer(']');
@@ -313,14 +332,14 @@ public final class SnapshotJsonEncoder {
         json.beginContainer('[');
         for (ShardStatus shard : migrations.values()) {
             json.beginContainer('{')
-                    .fieldName("shard")
-                    .numberValue(shard.shardId())
-                    .fieldName("copied")
-                    .numberValue(shard.copiedBytes());
-            json.fieldName("total")
-                    .numberValue(shard.totalBytes())
-                    .fieldName("waits")
-                    .stringValue(shard.waitsFor())
+                    .writeFieldName("shard")
+                    .writeNumber(shard.shardId())
+                    .writeFieldName("copied")
+                    .writeNumber(shard.copiedBytes());
+            json.writeFieldName("total")
+                    .writeNumber(shard.totalBytes())
+                    .writeFieldName("waits")
+                    .writeString(shard.waitsFor())
                     .endContainer('}');
         }
         json.endContainer(']');

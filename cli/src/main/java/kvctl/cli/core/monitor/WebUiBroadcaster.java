@@ -52,7 +52,7 @@ public final class WebUiBroadcaster {
          * Queues an event. On overflow the queue is cleared to free its memory, because it can take minutes to detect
          * that a browser has lost its network connection.
          */
-        private void send(String message) {
+        private void enqueueEvent(String message) {
             hasOverflowed = hasOverflowed || !queue.offer(message);
             if (hasOverflowed) {
                 queue.clear();
@@ -61,7 +61,7 @@ public final class WebUiBroadcaster {
     }
 
     /** Formats a server-sent event. Callers share the result among viewers, of which there may be hundreds. */
-    private static String formatEvent(String kind, String data) {
+    private static String formatServerSentEvent(String kind, String data) {
         return "event: " + kind + "\ndata: " + data + "\n\n";
     }
 
@@ -73,7 +73,7 @@ public final class WebUiBroadcaster {
      */
     public synchronized Subscriber subscribe(Predicate<String> mayRead) {
         Subscriber viewer = new Subscriber(mayRead);
-        retainedEvents.values().forEach(viewer::send);
+        retainedEvents.values().forEach(viewer::enqueueEvent);
         viewers.add(viewer);
         return viewer;
     }
@@ -82,7 +82,7 @@ public final class WebUiBroadcaster {
         viewers.remove(viewer);
     }
 
-    boolean isEmpty() {
+    boolean hasNoSubscribers() {
         return viewers.isEmpty();
     }
 
@@ -92,13 +92,14 @@ public final class WebUiBroadcaster {
      * @param data single-line JSON
      */
     public synchronized void publishAndRetain(String kind, String data) {
-        retainedEvents.put(kind, formatEvent(kind, data));
-        viewers.forEach(viewer -> viewer.send(retainedEvents.get(kind)));
+        retainedEvents.put(kind, formatServerSentEvent(kind, data));
+        viewers.forEach(viewer -> viewer.enqueueEvent(retainedEvents.get(kind)));
     }
 
     /** Reports to all web UIs the error that keeps the visualization from updating. */
     void publishError(String reason) {
-        viewers.forEach(viewer -> viewer.send(formatEvent("broken", SnapshotJsonEncoder.encodeString(reason))));
+        viewers.forEach(viewer ->
+                viewer.enqueueEvent(formatServerSentEvent("broken", SnapshotJsonEncoder.encodeString(reason))));
     }
 
     /**
@@ -116,17 +117,17 @@ public final class WebUiBroadcaster {
         Map<Predicate<String>, String> encodedSnapshots = new HashMap<>();
         for (Subscriber viewer : viewers) {
             if (viewer.isNew) {
-                viewer.send(
-                        formatEvent("news", SnapshotJsonEncoder.encodeEvents(snapshot.recentEvents(), viewer.mayRead)));
+                viewer.enqueueEvent(formatServerSentEvent(
+                        "news", SnapshotJsonEncoder.encodeEvents(snapshot.recentEvents(), viewer.mayRead)));
             } else if (!newEvents.isEmpty()) {
-                viewer.send(encodedEvents.computeIfAbsent(
+                viewer.enqueueEvent(encodedEvents.computeIfAbsent(
                         viewer.mayRead,
-                        filter -> formatEvent("news", SnapshotJsonEncoder.encodeEvents(newEvents, filter))));
+                        filter -> formatServerSentEvent("news", SnapshotJsonEncoder.encodeEvents(newEvents, filter))));
             }
             viewer.isNew = false;
-            viewer.send(encodedSnapshots.computeIfAbsent(
+            viewer.enqueueEvent(encodedSnapshots.computeIfAbsent(
                     viewer.mayRead,
-                    filter -> formatEvent(
+                    filter -> formatServerSentEvent(
                             "moment",
                             SnapshotJsonEncoder.encodeSnapshot(snapshot, System.currentTimeMillis(), filter))));
         }

@@ -25,7 +25,7 @@ public final class AckOption {
      * Returns the acknowledgement mode from the option or the shell's settings, or null for the default of the
      * cluster's topology.
      */
-    public @Nullable Ack resolve(Shell shell) {
+    public @Nullable Ack resolveAckMode(Shell shell) {
         return mode == null ? shell.settings().ack() : ConsistencyLevels.parseAck(mode);
     }
 

@@ -1,7 +1,7 @@
 package kvctl.cli.core.options;
 
 import java.util.List;
-import kvctl.cli.core.shell.Connection;
+import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.KvException;
 import kvctl.cluster.RunningFaults;
@@ -19,7 +19,7 @@ public final class LiveClusterInfo implements NodeSelector.ClusterInfo {
     private static final long PAUSED_NODE_TIMEOUT_MS = 1_000;
 
     private final Shell shell;
-    private final Connection connection;
+    private final ClusterConnection connection;
     private final ShardMap map;
     private @Nullable ClusterView view;
 
@@ -84,7 +84,7 @@ public final class LiveClusterInfo implements NodeSelector.ClusterInfo {
      * Returns the timeout for a fault injection request. Disk and link faults do not delay the response, but the node
      * may be busy, so it gets the normal request timeout unless it is paused.
      */
-    private long requestTimeoutMs(String node) {
+    private long faultRequestTimeoutMs(String node) {
         ClusterDir dir = connection.targetCluster().dir();
         boolean isPaused = dir != null && dir.state(node) == NodeRun.State.PAUSED;
         return isPaused ? PAUSED_NODE_TIMEOUT_MS : shell.settings().requestTimeoutMs();
@@ -100,7 +100,7 @@ public final class LiveClusterInfo implements NodeSelector.ClusterInfo {
         List<Answer> responses = connection.await(RunningFaults.answers(
                 requests,
                 each -> connection.sendFaultRequest(
-                        nodeId(each.node()), each.request(), requestTimeoutMs(each.node()))));
+                        nodeId(each.node()), each.request(), faultRequestTimeoutMs(each.node()))));
         for (Answer response : responses) {
             if (response.problem() != null && response.problem().code() == KvException.Code.FORBIDDEN) {
                 throw response.problem(); // If one node denies access, all others will too.

@@ -7,7 +7,7 @@ import java.util.Set;
 import java.util.random.RandomGenerator;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import kvctl.cli.core.output.KeyText;
+import kvctl.cli.core.output.KeyTextCodec;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.cluster.view.Survey;
 import kvctl.node.topology.Topology;
@@ -135,7 +135,7 @@ public final class NodeSelector {
             return List.of(selector);
         }
         if (isRoleSelector(selector)) {
-            ShardMap.Group group = resolveGroup(cluster.shardMap(), selector);
+            ShardMap.Group group = resolveGroupOfSelector(cluster.shardMap(), selector);
             return List.of(selector.startsWith("leader") ? requireLeader(group) : pickFollower(group));
         }
         return switch (selector) {
@@ -160,7 +160,7 @@ public final class NodeSelector {
      * @throws UserException if there is no such group
      */
     public static List<ShardMap.Group> resolveGroups(ShardMap map, @Nullable String name) {
-        return name == null ? map.dataGroups() : List.of(resolveGroup(map, "leader:" + name));
+        return name == null ? map.dataGroups() : List.of(resolveGroupOfSelector(map, "leader:" + name));
     }
 
     /**
@@ -182,7 +182,7 @@ public final class NodeSelector {
      * @param role a selector for which {@link #isRoleSelector} returns true
      * @throws UserException if there is no such group
      */
-    public static ShardMap.Group resolveGroup(ShardMap map, String role) {
+    public static ShardMap.Group resolveGroupOfSelector(ShardMap map, String role) {
         Matcher matcher = ROLE_SELECTOR.matcher(role);
         if (!matcher.matches()) {
             throw new IllegalArgumentException(role);
@@ -212,13 +212,13 @@ public final class NodeSelector {
     /** Returns the group that owns the key's shard. The key does not have to exist. */
     private static ShardMap.Group findOwningGroup(ShardMap map, String keyText) {
         boolean quoted = keyText.matches("(?s)'[^']*'|\"[^\"]*\"");
-        byte[] key = KeyText.parse(quoted ? keyText.substring(1, keyText.length() - 1) : keyText);
+        byte[] key = KeyTextCodec.parse(quoted ? keyText.substring(1, keyText.length() - 1) : keyText);
         int shard = Shards.forKey(key, map.shardGroups().length);
         int groupId = map.shardGroups()[shard];
         if (groupId == ShardMap.NO_GROUP) {
             throw new UserException(
                     ExitCode.NO_QUORUM,
-                    "No group owns shard " + shard + ", where " + KeyText.formatForMessage(key) + " is stored.",
+                    "No group owns shard " + shard + ", where " + KeyTextCodec.formatForMessage(key) + " is stored.",
                     "kvctl shards");
         }
         return map.group(groupId);

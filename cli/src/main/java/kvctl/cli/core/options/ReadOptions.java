@@ -37,8 +37,8 @@ public final class ReadOptions {
      * Returns the read mode from the options or the shell's settings, or null for the default of the cluster's
      * topology.
      */
-    public @Nullable Reads resolve(Shell shell) {
-        return resolve(shell, level, from);
+    public @Nullable Reads resolveReadMode(Shell shell) {
+        return resolveReadMode(shell, level, from);
     }
 
     /** Returns the options as command-line text with a leading space, or an empty string if none was given. */
@@ -47,18 +47,18 @@ public final class ReadOptions {
                 + (from == null ? "" : " --from " + CliText.quote(from));
     }
 
-    public static Reads resolve(Shell shell, @Nullable String level, @Nullable String from) {
+    public static Reads resolveReadMode(Shell shell, @Nullable String level, @Nullable String from) {
         Reads reads = level == null ? shell.settings().reads() : ConsistencyLevels.parseReadLevel(level);
         if (from == null) {
             return reads;
         }
         Reads requested = reads == null ? Reads.LINEARIZABLE : reads;
-        return requested.from(from.equals("each") ? Reads.EACH : resolveNodeId(shell, from));
+        return requested.from(from.equals("each") ? Reads.EACH : selectorToNodeId(shell, from));
     }
 
     /** Returns the id of the node that the selector names, and fails if it names several. */
-    public static int resolveNodeId(Shell shell, String selector) {
-        List<Integer> nodes = resolveNodeIds(shell, selector);
+    public static int selectorToNodeId(Shell shell, String selector) {
+        List<Integer> nodes = selectorToNodeIds(shell, selector);
         if (nodes.size() != 1) {
             throw UserException.usage(
                     "'" + selector + "' is more than one node.",
@@ -68,7 +68,7 @@ public final class ReadOptions {
     }
 
     /** Returns the ids of the nodes that a selector list such as {@code n1,n5} names. */
-    public static List<Integer> resolveNodeIds(Shell shell, String selector) {
+    public static List<Integer> selectorToNodeIds(Shell shell, String selector) {
         LiveClusterInfo resolver = new LiveClusterInfo(shell);
         return new NodeSelector(resolver, new SplittableRandom())
                 .select(List.of(selector)).stream().map(resolver::nodeId).toList();

@@ -49,7 +49,7 @@ public record Column(String name, String heading, Kind kind, boolean isOptional)
         return new Column(name, defaultHeading(name), Kind.NUMBER);
     }
 
-    public static Column ofBytes(String name) {
+    public static Column ofKeyOrValue(String name) {
         return new Column(name, defaultHeading(name), Kind.BYTES);
     }
 
@@ -102,7 +102,7 @@ public record Column(String name, String heading, Kind kind, boolean isOptional)
             case BYTES -> Bytes.toPrintable((byte[]) cell, false);
             case SIZE -> ByteSizeFormat.format(((Number) cell).longValue());
             case MS -> Durations.format(((Number) cell).longValue());
-            case TEXT -> Bytes.toPrintable(Bytes.of(cell.toString()), false);
+            case TEXT -> Bytes.toPrintable(Bytes.fromText(cell.toString()), false);
             case NUMBER, FLAG -> cell.toString();
         };
     }

@@ -24,7 +24,7 @@ public final class ConfirmPrompt {
             boolean isYes =
                     typed != null && typed.strip().toLowerCase(Locale.ROOT).equals("yes");
             if (isYes) {
-                console.setOptionForRecording("--yes");
+                console.setImpliedOption("--yes");
             }
             return isYes;
         } catch (IOException e) {

@@ -111,9 +111,10 @@ public final class Console {
 
     /** Creates a console on the standard streams of this process. */
     public static Console forStandardStreams() {
-        TtyFlags ttyFlags = Tty.detect();
+        TtyFlags ttyFlags = TtyDetector.detect();
         OutputStream raw = new FileOutputStream(FileDescriptor.out);
-        OutputStream out = new BufferedOutputStream(Tty.outIsPipe() ? new PipeOutputStream(raw) : raw, 1 << 16);
+        OutputStream out =
+                new BufferedOutputStream(TtyDetector.isStdoutPipe() ? new PipeOutputStream(raw) : raw, 1 << 16);
         OutputStream err = new FileOutputStream(FileDescriptor.err);
         // The stream is buffered because FileInputStream.readNBytes queries the file position, which fails on a pipe.
         InputStream in = new BufferedInputStream(new FileInputStream(FileDescriptor.in));
@@ -130,15 +131,15 @@ public final class Console {
         return env;
     }
 
-    public boolean inIsTty() {
+    public boolean isStdinTty() {
         return ttyFlags.in();
     }
 
-    public boolean outIsTty() {
+    public boolean isStdoutTty() {
         return outIsTty;
     }
 
-    public boolean errIsTty() {
+    public boolean isStderrTty() {
         return ttyFlags.err();
     }
 
@@ -152,15 +153,15 @@ public final class Console {
      * user confirmed a prompt or the command runs in the REPL. A script recorded from the session must pass the option
      * explicitly.
      */
-    public void setOptionForRecording(String option) {
+    public void setImpliedOption(String option) {
         impliedOption = option;
     }
 
     /**
-     * Returns and clears the option, such as {@code --yes}, that {@link #setOptionForRecording} stored for the session
+     * Returns and clears the option, such as {@code --yes}, that {@link #setImpliedOption} stored for the session
      * recording, or returns an empty string if there is none.
      */
-    public String takeOptionForRecording() {
+    public String takeImpliedOption() {
         String taken = impliedOption;
         impliedOption = "";
         return taken;
@@ -173,18 +174,18 @@ public final class Console {
 
     void write(byte[] bytes, int offset, int length) {
         if (length > 0) {
-            append(bytes, offset, length);
+            writeToStdout(bytes, offset, length);
         }
     }
 
     /**
      * Writes a stored value to standard output unchanged. Even an empty value occupies a line if more output follows.
      */
-    public void writeValue(byte[] bytes) {
-        append(bytes, 0, bytes.length);
+    public void writeRawValue(byte[] bytes) {
+        writeToStdout(bytes, 0, bytes.length);
     }
 
-    private void append(byte[] bytes, int offset, int length) {
+    private void writeToStdout(byte[] bytes, int offset, int length) {
         try {
             if (needsLineBreak) {
                 out.write('\n');
@@ -213,7 +214,7 @@ public final class Console {
     /** Writes text to standard output. */
     public void print(String text) {
         for (int start = 0; start < text.length(); ) {
-            int end = Math.min(text.length(), start + LargeText.SLICE_BYTES);
+            int end = Math.min(text.length(), start + LargeValues.SLICE_BYTES);
             end -= end < text.length() && Character.isHighSurrogate(text.charAt(end - 1)) ? 1 : 0;
             write(text.substring(start, end).getBytes(StandardCharsets.UTF_8));
             start = end;
@@ -318,7 +319,7 @@ public final class Console {
     }
 
     /** Sets the terminal size. Called by the REPL, which gets the size from its terminal. */
-    public void setSize(int columns, int lines) {
+    public void setTerminalSize(int columns, int lines) {
         width = columns;
         height = lines;
     }
@@ -346,7 +347,7 @@ public final class Console {
      * Returns whether this console uses the process's standard streams. If so, child processes can inherit the streams
      * and commands may handle the process's signals.
      */
-    public boolean mayHandleSignals() {
+    public boolean ownsProcessStreams() {
         return ownsProcess;
     }
 
@@ -355,11 +356,11 @@ public final class Console {
         colorMode = mode;
     }
 
-    public boolean usesColorOnOut() {
+    public boolean usesColorOnStdout() {
         return usesColor(outIsTty);
     }
 
-    public boolean usesColorOnErr() {
+    public boolean usesColorOnStderr() {
         return usesColor(ttyFlags.err());
     }
 
@@ -387,11 +388,11 @@ public final class Console {
 
     /** Returns the text coloured for standard output, or unchanged if colour is disabled. */
     public String colorize(Color color, String text) {
-        return usesColorOnOut() ? color.apply(text) : text;
+        return usesColorOnStdout() ? color.apply(text) : text;
     }
 
     /** Returns the text coloured for standard error, or unchanged if colour is disabled. */
-    public String colorizeErr(Color color, String text) {
-        return usesColorOnErr() ? color.apply(text) : text;
+    public String colorizeForStderr(Color color, String text) {
+        return usesColorOnStderr() ? color.apply(text) : text;
     }
 }

@@ -49,8 +49,8 @@ public final class JsonWriter {
         return this;
     }
 
-    public JsonWriter fieldName(String name) {
-        stringValue(name);
+    public JsonWriter writeFieldName(String name) {
+        writeString(name);
         buffer.append(':');
         needsComma = false;
         currentField = name;
@@ -58,7 +58,7 @@ public final class JsonWriter {
     }
 
     /** Writes a string value, or {@code null}. */
-    public JsonWriter stringValue(@Nullable String value) {
+    public JsonWriter writeString(@Nullable String value) {
         appendSeparator();
         if (value == null) {
             buffer.append("null");
@@ -73,9 +73,9 @@ public final class JsonWriter {
      * Writes an integer. If it is large enough for readers to round it, it is also written as a string in the field
      * {@code NAME_text}.
      */
-    public JsonWriter numberValue(long value) {
+    public JsonWriter writeNumber(long value) {
         return value > MAX_EXACT_INTEGER || value < -MAX_EXACT_INTEGER
-                ? idValue(value)
+                ? writeNumericId(value)
                 : appendLiteral(Long.toString(value));
     }
 
@@ -83,30 +83,32 @@ public final class JsonWriter {
      * Writes a numeric identifier. It is also written as a string in the field {@code NAME_text} regardless of its
      * size, so that readers can rely on that field.
      */
-    public JsonWriter idValue(long value) {
+    public JsonWriter writeNumericId(long value) {
         appendLiteral(Long.toString(value));
-        return currentField == null ? this : fieldName(currentField + "_text").stringValue(Long.toString(value));
+        return currentField == null
+                ? this
+                : writeFieldName(currentField + "_text").writeString(Long.toString(value));
     }
 
     /** Writes a number rounded to three decimal places. */
-    public JsonWriter numberValue(double value) {
+    public JsonWriter writeNumber(double value) {
         return appendLiteral(Double.isFinite(value) ? Double.toString(Math.round(value * 1000) / 1000.0) : "null");
     }
 
-    public JsonWriter booleanValue(boolean value) {
+    public JsonWriter writeBoolean(boolean value) {
         return appendLiteral(value ? "true" : "false");
     }
 
     /**
      * Writes a byte array as {@code "name":"text"} if it is valid UTF-8, and as {@code "name_base64":"..."} otherwise.
      */
-    public JsonWriter bytesField(String name, byte[] value) {
+    public JsonWriter writeBytesField(String name, byte[] value) {
         String utf8 = Bytes.decodeUtf8OrNull(value);
         if (utf8 != null) {
-            return fieldName(name).stringValue(utf8);
+            return writeFieldName(name).writeString(utf8);
         }
-        return fieldName(name + "_base64")
-                .stringValue(new String(java.util.Base64.getEncoder().encode(value), StandardCharsets.US_ASCII));
+        return writeFieldName(name + "_base64")
+                .writeString(new String(java.util.Base64.getEncoder().encode(value), StandardCharsets.US_ASCII));
     }
 
     private JsonWriter appendLiteral(String value) {
@@ -141,15 +143,15 @@ public final class JsonWriter {
                     }
                 }
             }
-            if (overflow != null && buffer.length() > LargeText.SLICE_BYTES && !Character.isHighSurrogate(c)) {
-                overflow.print(drain());
+            if (overflow != null && buffer.length() > LargeValues.SLICE_BYTES && !Character.isHighSurrogate(c)) {
+                overflow.print(takeBufferedText());
             }
         }
         buffer.append('"');
     }
 
     /** Returns and clears the buffered text. Subsequent calls continue the same JSON value. */
-    String drain() {
+    String takeBufferedText() {
         String taken = buffer.toString();
         buffer.setLength(0);
         return taken;

@@ -10,9 +10,15 @@ package kvctl.cli.core.output;
  * @param debug whether errors are printed with their stack traces
  */
 public record OutputOptions(
-        Format format, boolean header, boolean vertical, String color, boolean pager, boolean quiet, boolean debug) {
+        OutputFormat format,
+        boolean header,
+        boolean vertical,
+        String color,
+        boolean pager,
+        boolean quiet,
+        boolean debug) {
     /** Returns a copy of these options with a different format. */
-    public OutputOptions withFormat(Format other) {
+    public OutputOptions withFormat(OutputFormat other) {
         return new OutputOptions(other, header, vertical, color, pager, quiet, debug);
     }
 

@@ -20,9 +20,9 @@ final class Pager {
         int height = console.height() > 0 ? console.height() : DEFAULT_HEIGHT;
         if (command.isEmpty()
                 || lines < height
-                || !console.outIsTty()
+                || !console.isStdoutTty()
                 || !console.isInteractive()
-                || !console.mayHandleSignals()) {
+                || !console.ownsProcessStreams()) {
             return false;
         }
         try {
@@ -31,7 +31,7 @@ final class Pager {
                     .redirectError(ProcessBuilder.Redirect.INHERIT)
                     .start();
             try (OutputStream to = pager.getOutputStream()) {
-                to.write(Bytes.of(text));
+                to.write(Bytes.fromText(text));
             } catch (IOException e) {
                 // The user quit the pager before reading all of the text.
             }

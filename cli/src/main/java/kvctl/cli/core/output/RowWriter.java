@@ -21,7 +21,7 @@ public final class RowWriter implements AutoCloseable {
 
     private final Console console;
     private final OutputOptions output;
-    private final Format format;
+    private final OutputFormat format;
     private final String kind;
     private final boolean isSingleRow;
     private final List<Column> columns;
@@ -38,7 +38,7 @@ public final class RowWriter implements AutoCloseable {
         this.kind = kind;
         this.isSingleRow = isSingleRow;
         this.columns = columns;
-        this.table = format == Format.TABLE ? new Table(console, columns, output.vertical()) : null;
+        this.table = format == OutputFormat.TABLE ? new Table(console, columns, output.vertical()) : null;
     }
 
     /**
@@ -53,7 +53,7 @@ public final class RowWriter implements AutoCloseable {
     /** Returns a writer that discards all rows. */
     public static RowWriter nullWriter() {
         OutputStream sink = OutputStream.nullOutputStream();
-        OutputOptions output = new OutputOptions(Format.TSV, false, false, "never", false, true, false);
+        OutputOptions output = new OutputOptions(OutputFormat.TSV, false, false, "never", false, true, false);
         return forSingleRow(Console.withCapturedOutput(sink, sink, Map.of()), output, "nothing");
     }
 
@@ -64,15 +64,15 @@ public final class RowWriter implements AutoCloseable {
         return new RowWriter(console, output, kind, true, List.of(columns));
     }
 
-    private static Format resolveFormat(Console console, Format format, String kind) {
-        if (format == Format.RAW) {
+    private static OutputFormat resolveFormat(Console console, OutputFormat format, String kind) {
+        if (format == OutputFormat.RAW) {
             throw UserException.usage(
                     "'" + kind + "' cannot be written as raw.", "it can be table, json, ndjson, csv or tsv");
         }
-        if (format != Format.AUTO) {
+        if (format != OutputFormat.AUTO) {
             return format;
         }
-        return console.outIsTty() ? Format.TABLE : Format.TSV;
+        return console.isStdoutTty() ? OutputFormat.TABLE : OutputFormat.TSV;
     }
 
     /**
@@ -101,7 +101,7 @@ public final class RowWriter implements AutoCloseable {
     /** Writes a row of CSV or TSV that has more cells than there are columns. */
     public void writeRowWithExtraCells(Object... cells) {
         writeHeaderOnce();
-        writeDelimitedRow(cells, cells.length, format == Format.CSV ? ',' : '\t');
+        writeDelimitedRow(cells, cells.length, format == OutputFormat.CSV ? ',' : '\t');
     }
 
     private void writeHeaderOnce() {
@@ -109,15 +109,15 @@ public final class RowWriter implements AutoCloseable {
             return;
         }
         started = true;
-        if (format == Format.JSON) {
-            json.beginContainer('{').fieldName("schema").stringValue("kvctl/" + kind + "/1");
+        if (format == OutputFormat.JSON) {
+            json.beginContainer('{').writeFieldName("schema").writeString("kvctl/" + kind + "/1");
             if (!isSingleRow) {
-                json.fieldName("rows").beginContainer('[');
+                json.writeFieldName("rows").beginContainer('[');
             }
-        } else if ((format == Format.CSV || format == Format.TSV) && output.header()) {
+        } else if ((format == OutputFormat.CSV || format == OutputFormat.TSV) && output.header()) {
             StringBuilder line = new StringBuilder();
             for (Column column : columns) {
-                line.append(line.isEmpty() ? "" : format == Format.CSV ? "," : "\t")
+                line.append(line.isEmpty() ? "" : format == OutputFormat.CSV ? "," : "\t")
                         .append(column.name());
             }
             console.println(line.toString());
@@ -132,13 +132,13 @@ public final class RowWriter implements AutoCloseable {
         if (!isSingleRow) {
             json.endContainer('}');
         }
-        console.print(json.drain());
+        console.print(json.takeBufferedText());
     }
 
     private void writeNdjsonRow(Object[] cells) {
-        json.beginContainer('{').fieldName("schema").stringValue("kvctl/" + kind + "/1");
+        json.beginContainer('{').writeFieldName("schema").writeString("kvctl/" + kind + "/1");
         writeJsonFields(cells);
-        console.println(json.endContainer('}').drain());
+        console.println(json.endContainer('}').takeBufferedText());
         json.startNewDocument();
     }
 
@@ -149,23 +149,24 @@ public final class RowWriter implements AutoCloseable {
                 continue;
             }
             if (cells[i] instanceof byte[] bytes) {
-                json.bytesField(name, bytes);
+                json.writeBytesField(name, bytes);
             } else if (cells[i] instanceof Double ratio) {
-                json.fieldName(name).numberValue(ratio);
+                json.writeFieldName(name).writeNumber(ratio);
             } else if (cells[i] instanceof Number number) {
-                json.fieldName(name).numberValue(number.longValue());
+                json.writeFieldName(name).writeNumber(number.longValue());
             } else if (cells[i] instanceof Boolean flag) {
-                json.fieldName(name).booleanValue(flag);
+                json.writeFieldName(name).writeBoolean(flag);
             } else if (cells[i] instanceof List<?> list) {
-                json.fieldName(name).beginContainer('[');
-                list.forEach(item -> json.stringValue(item.toString()));
+                json.writeFieldName(name).beginContainer('[');
+                list.forEach(item -> json.writeString(item.toString()));
                 json.endContainer(']');
             } else if (cells[i] instanceof Map<?, ?> map) {
-                json.fieldName(name).beginContainer('{');
-                map.forEach((key, value) -> json.fieldName(key.toString()).numberValue(((Number) value).longValue()));
+                json.writeFieldName(name).beginContainer('{');
+                map.forEach(
+                        (key, value) -> json.writeFieldName(key.toString()).writeNumber(((Number) value).longValue()));
                 json.endContainer('}');
             } else {
-                json.fieldName(name).stringValue(cells[i] == null ? null : cells[i].toString());
+                json.writeFieldName(name).writeString(cells[i] == null ? null : cells[i].toString());
             }
         }
     }
@@ -177,13 +178,13 @@ public final class RowWriter implements AutoCloseable {
                 line.append(separator);
             }
             if (separator == ',') {
-                append(line, formatCsvCell(cells[i]));
+                appendOrPrint(line, formatCsvCell(cells[i]));
             } else if (cells[i] instanceof byte[] bytes) {
-                for (byte[] slice : LargeText.slices(bytes)) {
-                    append(line, formatTsvCell(slice, console.outIsTty()));
+                for (byte[] slice : LargeValues.slices(bytes)) {
+                    appendOrPrint(line, formatTsvCell(slice, console.isStdoutTty()));
                 }
             } else {
-                append(line, formatTsvCell(cells[i], console.outIsTty()));
+                appendOrPrint(line, formatTsvCell(cells[i], console.isStdoutTty()));
             }
         }
         console.println(line.toString());
@@ -193,8 +194,8 @@ public final class RowWriter implements AutoCloseable {
      * Appends text to the buffered output line. If the line would become too large, prints the line and the text
      * instead.
      */
-    private void append(StringBuilder line, String text) {
-        if (line.length() + text.length() <= LargeText.SLICE_BYTES) {
+    private void appendOrPrint(StringBuilder line, String text) {
+        if (line.length() + text.length() <= LargeValues.SLICE_BYTES) {
             line.append(text);
             return;
         }
@@ -244,7 +245,7 @@ public final class RowWriter implements AutoCloseable {
                 case '\n' -> out.append("\\n");
                 case '\r' -> out.append("\\r");
                 default -> {
-                    if (CliText.isRawByte(text, i)) {
+                    if (CliText.isInvalidUtf8ByteAt(text, i)) {
                         Bytes.appendHexEscape(out, (byte) (c - 0xdc00));
                     } else if (isTerminal && Character.isISOControl(c)) {
                         for (byte each : Character.toString(c).getBytes(StandardCharsets.UTF_8)) {
@@ -283,24 +284,24 @@ public final class RowWriter implements AutoCloseable {
      * @param value a number, a boolean, a byte array or a string
      */
     public void writeTrailingField(String name, @Nullable Object value) {
-        if (format != Format.JSON) {
+        if (format != OutputFormat.JSON) {
             return;
         }
         finishRows();
         if (value instanceof byte[] bytes) {
-            json.bytesField(name, bytes);
+            json.writeBytesField(name, bytes);
         } else if (value instanceof Number number) {
-            json.fieldName(name).numberValue(number.longValue());
+            json.writeFieldName(name).writeNumber(number.longValue());
         } else if (value instanceof Boolean flag) {
-            json.fieldName(name).booleanValue(flag);
+            json.writeFieldName(name).writeBoolean(flag);
         } else {
-            json.fieldName(name).stringValue(value == null ? null : value.toString());
+            json.writeFieldName(name).writeString(value == null ? null : value.toString());
         }
     }
 
     private void finishRows() {
         writeHeaderOnce();
-        if (!ended && format == Format.JSON && !isSingleRow) {
+        if (!ended && format == OutputFormat.JSON && !isSingleRow) {
             json.endContainer(']');
         }
         ended = true;
@@ -311,7 +312,7 @@ public final class RowWriter implements AutoCloseable {
      * unterminated.
      */
     public void abort() {
-        if (format == Format.TABLE) {
+        if (format == OutputFormat.TABLE) {
             table.finish(false);
         }
     }
@@ -320,10 +321,10 @@ public final class RowWriter implements AutoCloseable {
     @Override
     public void close() {
         finishRows();
-        if (format == Format.TABLE) {
+        if (format == OutputFormat.TABLE) {
             table.finish(output.pager());
-        } else if (format == Format.JSON) {
-            console.println(json.endContainer('}').drain());
+        } else if (format == OutputFormat.JSON) {
+            console.println(json.endContainer('}').takeBufferedText());
         }
         console.flush();
     }

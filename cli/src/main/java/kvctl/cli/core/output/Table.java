@@ -58,12 +58,12 @@ final class Table {
         byte[][] largeValues = new byte[row.length][];
         for (int i = 0; i < row.length; i++) {
             boolean isTruncated = !vertical && i == row.length - 1 && console.width() > 0;
-            Object cell = isTruncated && cells[i] instanceof byte[] bytes ? LargeText.firstSlice(bytes) : cells[i];
-            if (cell instanceof byte[] bytes && bytes.length > LargeText.SLICE_BYTES) {
+            Object cell = isTruncated && cells[i] instanceof byte[] bytes ? LargeValues.firstSlice(bytes) : cells[i];
+            if (cell instanceof byte[] bytes && bytes.length > LargeValues.SLICE_BYTES) {
                 largeValues[i] = bytes;
                 pageBytes += bytes.length;
             }
-            row[i] = largeValues[i] == null ? columns.get(i).formatCell(joinCollection(cell)) : "";
+            row[i] = largeValues[i] == null ? columns.get(i).formatCell(joinIfCollection(cell)) : "";
             if (isTruncated && row[i].length() > 2 * console.width()) {
                 row[i] = row[i].substring(0, 2 * console.width()) + '…';
             }
@@ -76,7 +76,7 @@ final class Table {
         }
     }
 
-    private static Object joinCollection(Object cell) {
+    private static Object joinIfCollection(Object cell) {
         if (cell instanceof List<?> list) {
             return String.join(" ", list.stream().map(Object::toString).toList());
         }
@@ -98,7 +98,7 @@ final class Table {
         hasPrinted = true;
     }
 
-    private void append(String text) {
+    private void appendToBuffer(String text) {
         out.append(text);
         if (out.length() > MAX_BUFFERED_CHARS) {
             flushBuffer();
@@ -106,8 +106,8 @@ final class Table {
     }
 
     private void appendLargeValue(byte[] value) {
-        for (byte[] slice : LargeText.slices(value)) {
-            append(Bytes.toPrintable(slice, false));
+        for (byte[] slice : LargeValues.slices(value)) {
+            appendToBuffer(Bytes.toPrintable(slice, false));
         }
     }
 
@@ -123,7 +123,7 @@ final class Table {
             boolean first = widths == null;
             updateColumnWidths();
             if (first) {
-                hideColumns(isOnlyPage);
+                hideEmptyAndOverflowingColumns(isOnlyPage);
                 String[] headings = columns.stream().map(Column::heading).toArray(String[]::new);
                 renderRow(new Row(null, headings, new byte[headings.length][]));
             }
@@ -150,7 +150,7 @@ final class Table {
                 if (row.largeValues[c] != null) {
                     appendLargeValue(row.largeValues[c]);
                 }
-                append((columns.get(c).heading().startsWith(" ") ? row.cells[c].strip() : row.cells[c]) + "\n");
+                appendToBuffer((columns.get(c).heading().startsWith(" ") ? row.cells[c].strip() : row.cells[c]) + "\n");
             }
         }
     }
@@ -169,7 +169,7 @@ final class Table {
     }
 
     /** Hides the columns that are empty in every row, then hides optional columns until the table fits the terminal. */
-    private void hideColumns(boolean isOnlyPage) {
+    private void hideEmptyAndOverflowingColumns(boolean isOnlyPage) {
         hidden = new boolean[widths.length];
         for (int i = 1; i < widths.length; i++) {
             int column = i;
@@ -178,7 +178,7 @@ final class Table {
                     && columns.get(i).kind() != Column.Kind.BYTES
                     && rows.stream().allMatch(row -> row.cells[column].isEmpty());
         }
-        int availableWidth = console.outIsTty() ? console.widthOrDefault() : console.width();
+        int availableWidth = console.isStdoutTty() ? console.widthOrDefault() : console.width();
         for (int i = 0; i < widths.length && availableWidth > 0 && totalWidth() > availableWidth; i++) {
             hidden[i] |= columns.get(i).isOptional();
         }
@@ -207,12 +207,12 @@ final class Table {
             }
             boolean last = IntStream.range(i + 1, cells.length).noneMatch(this::isColumnVisible);
             if (row.largeValues[i] != null) {
-                append(line.toString());
+                appendToBuffer(line.toString());
                 appendLargeValue(row.largeValues[i]);
                 line = new StringBuilder(" ".repeat(COLUMN_GAP));
                 continue;
             }
-            String cell = last ? truncate(cells[i], console.width() - used) : cells[i];
+            String cell = last ? truncateCell(cells[i], console.width() - used) : cells[i];
             String pad = " ".repeat(Math.max(0, widths[i] - TextWidth.displayWidth(cell)));
             Color color = rowColors == null ? Color.BOLD : i < rowColors.size() ? rowColors.get(i) : null;
             String colored = color == null || cell.isEmpty() ? cell : console.colorize(color, cell);
@@ -220,14 +220,14 @@ final class Table {
             line.append(right ? pad + colored : colored + (last ? "" : pad)).append(last ? "" : " ".repeat(COLUMN_GAP));
             used += widths[i] + COLUMN_GAP;
         }
-        append(line.toString().stripTrailing() + "\n");
+        appendToBuffer(line.toString().stripTrailing() + "\n");
     }
 
     /**
      * Truncates a cell to the remaining width of the terminal. A width below 10 is either unknown or too small to be
      * useful, so the text is then returned unchanged.
      */
-    private static String truncate(String text, int availableWidth) {
+    private static String truncateCell(String text, int availableWidth) {
         return availableWidth < 10 ? text : TextWidth.truncate(text, availableWidth);
     }
 }

@@ -27,7 +27,7 @@ public interface CommandRunner {
      * Parses the arguments without running the command. Returns 0 if they are valid, and otherwise the exit code of the
      * error.
      */
-    int validate(String... args);
+    int validateArguments(String... args);
 
     /**
      * Runs the commands in a script file and echoes each one. Returns 0, or the exit code of the command that failed.

@@ -86,8 +86,8 @@ public final class ConsistencyLevels {
      * Prints the freshness of a stale or lease read if standard error is a terminal. Prints nothing for a linearizable
      * read.
      */
-    public static void printFreshness(Shell shell, @Nullable Result result) {
-        if (result != null && result.relaxed() != null && shell.console().errIsTty()) {
+    public static void printReadFreshness(Shell shell, @Nullable Result result) {
+        if (result != null && result.relaxed() != null && shell.console().isStderrTty()) {
             shell.printInfo(describeFreshness(result));
         }
     }

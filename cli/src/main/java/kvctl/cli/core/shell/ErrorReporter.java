@@ -11,10 +11,10 @@ import java.time.Instant;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.JsonWriter;
-import kvctl.cli.core.output.LargeText;
+import kvctl.cli.core.output.LargeValues;
 import kvctl.client.KvException;
 import kvctl.cluster.local.KvctlHome;
-import kvctl.protocol.Build;
+import kvctl.protocol.BuildInfo;
 import kvctl.text.Bytes;
 import kvctl.text.ExitCode;
 import kvctl.text.FileErrorMessages;
@@ -58,7 +58,7 @@ public final class ErrorReporter {
         if (muted) {
             return userError.code().code();
         }
-        if (shell.settings().format().isJson()) {
+        if (shell.settings().outputFormat().isJson()) {
             shell.console().printErr(formatAsJson(userError));
         } else {
             print(userError);
@@ -91,7 +91,7 @@ public final class ErrorReporter {
         IOException ioError = error instanceof UncheckedIOException unchecked
                 ? unchecked.getCause()
                 : error instanceof IOException io ? io : null;
-        return ioError == null ? internalError(error) : fileError(ioError);
+        return ioError == null ? saveStackTraceAndCreateError(error) : fileError(ioError);
     }
 
     /** Creates the error for an argument, environment variable or working directory that is not a valid file name. */
@@ -136,17 +136,17 @@ public final class ErrorReporter {
      * local file, which the user can fix.
      */
     private UserException fileError(IOException error) {
-        String hint = KvctlHome.hintForError(KvctlHome.resolve(shell.console().env()), error);
+        String hint = KvctlHome.hintForError(KvctlHome.locate(shell.console().env()), error);
         return new UserException(ExitCode.CONFIG, FileErrorMessages.describe(error), hint, error);
     }
 
     private void print(UserException error) {
         Console console = shell.console();
         String where = shell.scriptPosition() == null ? "" : shell.scriptPosition() + ": ";
-        console.printErr(where + console.colorizeErr(Color.RED, escapeForTerminal(error.getMessage())));
+        console.printErr(where + console.colorizeForStderr(Color.RED, escapeForTerminal(error.getMessage())));
         String hint = hintFor(error);
         if (hint != null) {
-            console.printErr(console.colorizeErr(Color.DIM, "hint: ")
+            console.printErr(console.colorizeForStderr(Color.DIM, "hint: ")
                     + escapeForTerminal(hint).replace("\n", "\n      "));
         }
     }
@@ -156,14 +156,14 @@ public final class ErrorReporter {
      * characters.
      */
     private static String escapeForTerminal(String text) {
-        return Bytes.toPrintable(Bytes.of(LargeText.abbreviate(text)), true);
+        return Bytes.toPrintable(Bytes.fromText(LargeValues.abbreviate(text)), true);
     }
 
     /**
      * Returns whether a write may have been applied despite the exit code. This includes the cases in which only
      * printing the result failed or the command stopped waiting.
      */
-    private static boolean mayBeApplied(ExitCode code) {
+    private static boolean writeMayHaveBeenApplied(ExitCode code) {
         return switch (code) {
             case UNKNOWN_OUTCOME, OUTPUT, INTERNAL, INTERRUPTED, TERMINATED -> true;
             default -> false;
@@ -172,21 +172,21 @@ public final class ErrorReporter {
 
     private String formatAsJson(UserException error) {
         JsonWriter json = new JsonWriter();
-        json.beginContainer('{').fieldName("schema").stringValue("kvctl/error/1");
-        json.fieldName("code")
-                .stringValue(error.code().name())
-                .fieldName("exit_code")
-                .numberValue(error.code().code());
-        json.fieldName("message").stringValue(LargeText.abbreviate(error.getMessage()));
+        json.beginContainer('{').writeFieldName("schema").writeString("kvctl/error/1");
+        json.writeFieldName("code")
+                .writeString(error.code().name())
+                .writeFieldName("exit_code")
+                .writeNumber(error.code().code());
+        json.writeFieldName("message").writeString(LargeValues.abbreviate(error.getMessage()));
         if (error.hint() != null) {
-            json.fieldName("hint").stringValue(LargeText.abbreviate(error.hint()));
+            json.writeFieldName("hint").writeString(LargeValues.abbreviate(error.hint()));
         }
         if (shell.scriptPosition() != null) {
-            json.fieldName("at").stringValue(shell.scriptPosition().toString());
+            json.writeFieldName("at").writeString(shell.scriptPosition().toString());
         }
-        json.fieldName("retryable").booleanValue(error.code().retryable());
-        json.fieldName("outcome")
-                .stringValue(mayBeApplied(error.code()) || error.isPartlyDone() ? "unknown" : "not_applied");
+        json.writeFieldName("retryable").writeBoolean(error.code().retryable());
+        json.writeFieldName("outcome")
+                .writeString(writeMayHaveBeenApplied(error.code()) || error.isPartlyDone() ? "unknown" : "not_applied");
         return json.endContainer('}').toString();
     }
 
@@ -194,17 +194,18 @@ public final class ErrorReporter {
      * Writes the stack trace of an unexpected exception to a report file and returns an internal error that names the
      * file. A stack trace on the screen would not help the user.
      */
-    private UserException internalError(Throwable error) {
+    private UserException saveStackTraceAndCreateError(Throwable error) {
         String summary = error.toString().lines().findFirst().orElse("");
         String hint = shell.settings().isDebug() ? null : "run it again with --debug to see the stack trace";
         try {
-            Path dir = KvctlHome.resolve(shell.console().env()).resolve("reports");
+            Path dir = KvctlHome.locate(shell.console().env()).resolve("reports");
             KvctlHome.createPrivateDirectory(dir);
             Path file = Files.createTempFile(dir, "kvctl-", ".txt");
             Files.writeString(
                     file,
-                    "kvctl " + Build.CURRENT.name() + " on Java " + System.getProperty("java.version") + ", "
-                            + System.getProperty("os.name") + "\n" + Instant.now() + "\n\n" + formatStackTrace(error));
+                    "kvctl " + BuildInfo.CURRENT.versionWithCommit() + " on Java " + System.getProperty("java.version")
+                            + ", " + System.getProperty("os.name") + "\n" + Instant.now() + "\n\n"
+                            + formatStackTrace(error));
             return new UserException(
                     ExitCode.INTERNAL, "Internal error: " + summary + ". Report: " + file, hint, error);
         } catch (IOException | RuntimeException e) {

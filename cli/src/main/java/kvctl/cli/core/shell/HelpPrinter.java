@@ -43,9 +43,9 @@ public final class HelpPrinter {
     }
 
     /** Prints the commands of one help group with their summaries. */
-    public static int showGroup(Shell shell, CommandSpec root, CommandTable.HelpGroup group) {
+    public static int showHelpGroup(Shell shell, CommandSpec root, CommandTable.HelpGroup group) {
         fitToTerminal(shell, root);
-        Ansi ansi = shell.console().usesColorOnOut() ? Ansi.ON : Ansi.OFF;
+        Ansi ansi = shell.console().usesColorOnStdout() ? Ansi.ON : Ansi.OFF;
         CommandLine.Help help = new CommandLine.Help(root, CommandLine.Help.defaultColorScheme(ansi));
         shell.console().print(renderGroup(help, group));
         shell.console().flush();
@@ -53,7 +53,7 @@ public final class HelpPrinter {
     }
 
     private static void fitToTerminal(Shell shell, CommandSpec spec) {
-        int width = shell.console().outIsTty()
+        int width = shell.console().isStdoutTty()
                 ? shell.console().widthOrDefault()
                 : shell.console().width();
         spec.usageMessage().width(width == 0 ? MAX_WIDTH : Math.max(MIN_WIDTH, Math.min(width, MAX_WIDTH)));
@@ -62,7 +62,7 @@ public final class HelpPrinter {
     private static void printUsage(Shell shell, CommandSpec spec) {
         arrangeSections(spec);
         fitToTerminal(shell, spec);
-        Ansi ansi = shell.console().usesColorOnOut() ? Ansi.ON : Ansi.OFF;
+        Ansi ansi = shell.console().usesColorOnStdout() ? Ansi.ON : Ansi.OFF;
         shell.console().print(spec.commandLine().getUsageMessage(ansi));
         shell.console().flush();
     }
@@ -144,7 +144,7 @@ public final class HelpPrinter {
      * is not wrapped.
      */
     public static String wrapForTerminal(Shell shell, String text, int indent) {
-        return shell.console().outIsTty()
+        return shell.console().isStdoutTty()
                 ? wrapWithIndent(text, shell.console().widthOrDefault() - indent, indent)
                 : text;
     }

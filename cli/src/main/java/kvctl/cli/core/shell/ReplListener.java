@@ -8,7 +8,7 @@ public interface ReplListener {
     void onCommandStart();
 
     /** Called after a line has run, with its exit code. */
-    void onCommandFinish(String text, Tokenizer.Line line, int exitCode);
+    void onCommandFinish(String text, Tokenizer.TokenizedLine line, int exitCode);
 
     /** Called when the REPL exits. */
     void onReplExit();

@@ -23,7 +23,7 @@ public final class RequestPipeline<T> {
     private static final int MAX_IN_FLIGHT_REQUESTS = 1_000;
     private static final long MAX_IN_FLIGHT_BYTES = 8 << 20;
 
-    private final Connection connection;
+    private final ClusterConnection connection;
     private final BiConsumer<T, Result> resultHandler;
     private final ArrayDeque<PendingRequest<T>> inFlight = new ArrayDeque<>();
     private final Set<ByteBuffer> inFlightKeys = new HashSet<>();
@@ -38,7 +38,7 @@ public final class RequestPipeline<T> {
      *
      * @param resultHandler receives the result of each successful request
      */
-    public RequestPipeline(Connection connection, BiConsumer<T, Result> resultHandler) {
+    public RequestPipeline(ClusterConnection connection, BiConsumer<T, Result> resultHandler) {
         this.connection = connection;
         this.resultHandler = resultHandler;
     }

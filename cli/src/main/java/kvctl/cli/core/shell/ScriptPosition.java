@@ -12,12 +12,12 @@ import kvctl.cli.core.syntax.Tokenizer;
  * @param parsed the tokenized command
  * @param offset the zero-based offset in the text to which the error refers
  */
-public record ScriptPosition(String source, int line, String text, Tokenizer.Line parsed, int offset) {
+public record ScriptPosition(String source, int line, String text, Tokenizer.TokenizedLine parsed, int offset) {
     /**
      * Returns the position of the command's syntax error if it has one, and otherwise the position of its first token.
      */
-    public static ScriptPosition forCommand(String source, CommandReader.Command command) {
-        Tokenizer.Line line = command.parsed();
+    public static ScriptPosition forCommand(String source, CommandReader.ParsedCommand command) {
+        Tokenizer.TokenizedLine line = command.parsed();
         int start = line.tokens().isEmpty() ? 0 : line.tokens().get(0).start();
         int offset = line.errorOffset() >= 0 ? line.errorOffset() : start;
         return new ScriptPosition(source, command.line(), command.text(), line, offset);

@@ -9,8 +9,8 @@ import java.util.function.Predicate;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Console;
-import kvctl.cli.core.output.Format;
-import kvctl.cli.core.output.LargeText;
+import kvctl.cli.core.output.LargeValues;
+import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.client.KvClient;
@@ -31,15 +31,15 @@ public final class Shell implements AutoCloseable {
     private final Console console;
     private final @Nullable Cluster injectedCluster;
     private final ErrorReporter errors = new ErrorReporter(this);
-    private Settings baseSettings;
-    private Settings settings;
+    private GlobalSettings baseSettings;
+    private GlobalSettings settings;
     private @Nullable ScriptPosition position;
-    private @Nullable Connection connection;
-    private @Nullable Connection colocatedConnection;
+    private @Nullable ClusterConnection connection;
+    private @Nullable ClusterConnection colocatedConnection;
     private boolean isStdinReserved;
     private boolean isRepl;
     private boolean outputClosed;
-    private @Nullable TimedResult lastResult;
+    private @Nullable ResultWithLatency lastResult;
     private @Nullable ReplListener replListener;
     private int colocatedNodeId;
 
@@ -48,14 +48,14 @@ public final class Shell implements AutoCloseable {
     private volatile @Nullable String inFlightWrite;
 
     /** The result and latency of a request, for the timing line that the REPL prints. */
-    public record TimedResult(Result result, double latencyMs) {}
+    public record ResultWithLatency(Result result, double latencyMs) {}
 
     /**
      * Creates a shell that uses real network clients and the system clock.
      *
      * @param baseSettings the settings that apply unless a command line overrides them
      */
-    public Shell(Console console, Settings baseSettings) {
+    public Shell(Console console, GlobalSettings baseSettings) {
         this(console, baseSettings, null);
     }
 
@@ -65,7 +65,7 @@ public final class Shell implements AutoCloseable {
      * @param injectedCluster the cluster that provides the commands' clients and clock; null to use this machine's
      *     network and clock
      */
-    public Shell(Console console, Settings baseSettings, @Nullable Cluster injectedCluster) {
+    public Shell(Console console, GlobalSettings baseSettings, @Nullable Cluster injectedCluster) {
         this.injectedCluster = injectedCluster;
         this.console = console;
         this.baseSettings = baseSettings;
@@ -87,7 +87,7 @@ public final class Shell implements AutoCloseable {
      *
      * @param nodeId the node whose network faults also apply to the client, or 0 for none
      */
-    public KvClient connect(Target target, long timeoutMs, int nodeId) {
+    public KvClient createClient(Target target, long timeoutMs, int nodeId) {
         return injectedCluster == null
                 ? target.connect(timeoutMs, nodeId)
                 : injectedCluster.client(
@@ -95,7 +95,7 @@ public final class Shell implements AutoCloseable {
     }
 
     /** Returns the settings of the running command. */
-    public Settings settings() {
+    public GlobalSettings settings() {
         return settings;
     }
 
@@ -104,28 +104,28 @@ public final class Shell implements AutoCloseable {
      * automatic and the output is a terminal.
      */
     public boolean isTableOutput() {
-        Format format = settings.format();
-        return format == Format.TABLE || format == Format.AUTO && console.outIsTty();
+        OutputFormat format = settings.outputFormat();
+        return format == OutputFormat.TABLE || format == OutputFormat.AUTO && console.isStdoutTty();
     }
 
     /** Returns the settings that apply unless a command line overrides them. */
-    public Settings baseSettings() {
+    public GlobalSettings baseSettings() {
         return baseSettings;
     }
 
     /** Replaces the base settings for subsequent commands. */
-    public void setBaseSettings(Settings newBase) {
+    public void setBaseSettings(GlobalSettings newBase) {
         baseSettings = newBase;
         settings = newBase;
         console.setColorMode(newBase.output().color());
     }
 
     /** Returns whether standard input supplies the commands, in which case no command may read data from it. */
-    public boolean isStdinReserved() {
+    public boolean isStdinReservedForCommands() {
         return isStdinReserved;
     }
 
-    public void reserveStdin() {
+    public void reserveStdinForCommands() {
         isStdinReserved = true;
     }
 
@@ -134,12 +134,12 @@ public final class Shell implements AutoCloseable {
         return isRepl;
     }
 
-    public void enterRepl() {
+    public void enterReplMode() {
         isRepl = true;
         isStdinReserved = true;
     }
 
-    public void leaveRepl() {
+    public void leaveReplMode() {
         isRepl = false;
     }
 
@@ -177,15 +177,17 @@ public final class Shell implements AutoCloseable {
     /** Prints an informational line to standard error, unless {@code --quiet} is set. */
     public void printInfo(String text) {
         if (!settings.isQuiet()) {
-            console.printErr(console.colorizeErr(Color.DIM, text));
+            console.printErr(console.colorizeForStderr(Color.DIM, text));
         }
     }
 
     /** Echoes a command to standard error before it runs. */
     public void echoCommand(String command) {
-        console.printErr(console.colorizeErr(
+        console.printErr(console.colorizeForStderr(
                 Color.DIM,
-                "> " + Bytes.toPrintable(Bytes.of(LargeText.abbreviate(command).strip()), true)));
+                "> "
+                        + Bytes.toPrintable(
+                                Bytes.fromText(LargeValues.abbreviate(command).strip()), true)));
     }
 
     /**
@@ -206,8 +208,8 @@ public final class Shell implements AutoCloseable {
      * Opens a writer for a row that only confirms what a command did. {@code --quiet} discards the row unless an output
      * format was requested.
      */
-    public RowWriter openConfirmationWriter(String kind, Column... columns) {
-        boolean isPrinted = !settings.isQuiet() || settings.format() != Format.AUTO;
+    public RowWriter openConfirmationRowWriter(String kind, Column... columns) {
+        boolean isPrinted = !settings.isQuiet() || settings.outputFormat() != OutputFormat.AUTO;
         return isPrinted ? openSingleRowWriter(kind, columns) : RowWriter.nullWriter();
     }
 
@@ -222,7 +224,7 @@ public final class Shell implements AutoCloseable {
     }
 
     /** Applies a command's settings. Called after its arguments are parsed and before it runs. */
-    public void applySettings(Settings commandSettings) {
+    public void applySettings(GlobalSettings commandSettings) {
         settings = commandSettings;
         console.setColorMode(commandSettings.output().color());
     }
@@ -257,16 +259,16 @@ public final class Shell implements AutoCloseable {
      * cluster name is unchanged. It serves cluster-wide operations and reaches every node, even if the data client is
      * co-located with a partitioned node.
      */
-    public Connection connection() {
+    public ClusterConnection connection() {
         connection = reuseOrReconnect(connection, 0);
         return connection;
     }
 
     /**
      * Returns the connection for reading and writing keys. It is subject to a node's network faults if
-     * {@link #colocateClientWithNode} selected a node.
+     * {@link #subjectClientToNodeFaults} selected a node.
      */
-    public Connection keyValueConnection() {
+    public ClusterConnection keyValueConnection() {
         if (colocatedNodeId == 0) {
             return connection();
         }
@@ -274,11 +276,11 @@ public final class Shell implements AutoCloseable {
         return colocatedConnection;
     }
 
-    private Connection reuseOrReconnect(@Nullable Connection existing, int nodeId) {
+    private ClusterConnection reuseOrReconnect(@Nullable ClusterConnection existing, int nodeId) {
         if (existing != null && existing.isReusableFor(settings.cluster())) {
             return existing;
         }
-        Connection next = Connection.open(this, nodeId);
+        ClusterConnection next = ClusterConnection.open(this, nodeId);
         if (existing != null) {
             existing.close();
         }
@@ -290,7 +292,7 @@ public final class Shell implements AutoCloseable {
      * cluster again.
      */
     public void disconnect() {
-        colocateClientWithNode(0);
+        subjectClientToNodeFaults(0);
         if (connection != null) {
             connection.close();
             connection = null;
@@ -300,7 +302,7 @@ public final class Shell implements AutoCloseable {
     /**
      * Returns the start of a command line that addresses this shell's cluster: {@code kvctl} or {@code kvctl -c NAME}.
      */
-    public String commandPrefix() {
+    public String suggestedCommandPrefix() {
         return baseSettings.cluster() == null ? "kvctl" : "kvctl -c " + CliText.quote(baseSettings.cluster());
     }
 
@@ -308,7 +310,7 @@ public final class Shell implements AutoCloseable {
      * Co-locates the client that reads and writes keys with a node, so that the node's network faults also apply to it.
      * A node id of 0 ends the co-location.
      */
-    public void colocateClientWithNode(int nodeId) {
+    public void subjectClientToNodeFaults(int nodeId) {
         colocatedNodeId = nodeId;
         if (colocatedConnection != null) {
             colocatedConnection.close();
@@ -453,14 +455,14 @@ public final class Shell implements AutoCloseable {
     }
 
     /** Returns and clears the result of the last request, or returns null if there was none since the previous call. */
-    public @Nullable TimedResult takeLastResult() {
-        TimedResult taken = lastResult;
+    public @Nullable ResultWithLatency takeLastResult() {
+        ResultWithLatency taken = lastResult;
         lastResult = null;
         return taken;
     }
 
-    public void recordResult(Result result, double latencyMs) {
-        lastResult = new TimedResult(result, latencyMs);
+    public void recordRequestResult(Result result, double latencyMs) {
+        lastResult = new ResultWithLatency(result, latencyMs);
     }
 
     @Override

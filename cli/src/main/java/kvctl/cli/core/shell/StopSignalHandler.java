@@ -24,7 +24,7 @@ public final class StopSignalHandler implements AutoCloseable {
 
     public StopSignalHandler(Shell shell) {
         this.shell = shell;
-        if (!shell.isRepl() && shell.console().mayHandleSignals()) {
+        if (!shell.isRepl() && shell.console().ownsProcessStreams()) {
             installHandler("INT", ExitCode.INTERRUPTED.code());
             installHandler("TERM", ExitCode.TERMINATED.code());
             installHandler("HUP", SIGHUP_EXIT_CODE);
@@ -68,7 +68,7 @@ public final class StopSignalHandler implements AutoCloseable {
      *
      * @return false if the timeout expires or a stop is requested first
      */
-    public boolean awaitCompletion(CompletableFuture<?> future, long timeoutMs) {
+    public boolean awaitFutureOrStop(CompletableFuture<?> future, long timeoutMs) {
         Time time = shell.clock();
         long startNs = time.nowNs();
         for (long leftMs = timeoutMs;

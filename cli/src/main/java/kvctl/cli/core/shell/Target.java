@@ -40,7 +40,7 @@ public record Target(
      *
      * @throws UserException if the cluster does not exist or the token file cannot be read
      */
-    public static Target resolve(Map<String, String> env, Settings settings) {
+    public static Target resolve(Map<String, String> env, GlobalSettings settings) {
         String requested = settings.cluster();
         if (requested != null && requested.indexOf(':') >= 0) {
             String[] addresses = requested.split(",");
@@ -58,10 +58,10 @@ public record Target(
         }
         try {
             ClusterDir dir = requested == null
-                    ? defaultLocalCluster(KvctlHome.resolve(env))
-                    : ClusterDir.of(KvctlHome.resolve(env), requested);
+                    ? defaultLocalCluster(KvctlHome.locate(env))
+                    : ClusterDir.of(KvctlHome.locate(env), requested);
             if (!dir.exists()) {
-                throw ClusterDir.noneRuns(KvctlHome.resolve(env), requested, null);
+                throw ClusterDir.noneRuns(KvctlHome.locate(env), requested, null);
             }
             Endpoints endpoints = dir.endpoints();
             String[] addresses = new String[endpoints.nodes().size()];
@@ -72,7 +72,7 @@ public record Target(
                     settings, dir.credentials(endpoints, !settings.auth().isDataOnly()));
             return new Target(dir.name(), endpoints.clusterId(), List.of(addresses), dir, credentials);
         } catch (UncheckedIOException e) {
-            String hint = KvctlHome.hintForError(KvctlHome.resolve(env), e.getCause());
+            String hint = KvctlHome.hintForError(KvctlHome.locate(env), e.getCause());
             throw new UserException(ExitCode.CONFIG, FileErrorMessages.describe(e.getCause()), hint, e);
         } catch (InvalidPathException e) {
             throw e; // Rethrow the invalid path error unchanged, because ErrorReporter has a specific message for it.
@@ -82,11 +82,13 @@ public record Target(
     }
 
     /** Overrides the discovered credentials with the token file and certificate directory that the user specified. */
-    private static Credentials applyCredentialOverrides(Settings settings, Credentials found) {
+    private static Credentials applyCredentialOverrides(GlobalSettings settings, Credentials found) {
         String file = settings.auth().tokenFile();
         try {
             return new Credentials(
-                    file == null ? found.token() : AccessTokenParser.parseFirst(TextDecoder.readFile(Path.of(file))),
+                    file == null
+                            ? found.token()
+                            : AccessTokenParser.parseFirstToken(TextDecoder.readFile(Path.of(file))),
                     settings.auth().tls() == null
                             ? found.folder()
                             : Path.of(settings.auth().tls()));
@@ -100,16 +102,16 @@ public record Target(
      * set inside a node's container, or else from the local cluster that has the address.
      */
     private static Credentials findCredentials(Map<String, String> env, String address, boolean admin) {
-        String token = AccessTokenParser.parseFirst(env.getOrDefault("KVCTL_TOKEN", ""));
+        String token = AccessTokenParser.parseFirstToken(env.getOrDefault("KVCTL_TOKEN", ""));
         String tls = env.getOrDefault("KVCTL_TLS", "");
         String tokens = env.getOrDefault("KVCTL_TOKENS", "");
         token = token.isEmpty() && !tokens.isEmpty() ? ClusterDir.token(Path.of(tokens), admin) : token;
         if (!token.isEmpty() || !tls.isEmpty()) {
             return new Credentials(token, tls.isEmpty() ? null : Path.of(tls));
         }
-        List<ClusterDir> dirs = ClusterDir.having(KvctlHome.resolve(env), address);
+        List<ClusterDir> dirs = ClusterDir.having(KvctlHome.locate(env), address);
         ClusterDir dir = dirs.size() > 1
-                ? ClusterDir.running(KvctlHome.resolve(env), address)
+                ? ClusterDir.running(KvctlHome.locate(env), address)
                 : dirs.isEmpty() ? null : dirs.get(0);
         return dir == null ? Credentials.NONE : dir.credentials(dir.endpoints(), admin);
     }

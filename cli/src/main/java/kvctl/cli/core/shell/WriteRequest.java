@@ -5,8 +5,8 @@ import java.util.Arrays;
 import java.util.List;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Column;
-import kvctl.cli.core.output.Format;
-import kvctl.cli.core.output.KeyText;
+import kvctl.cli.core.output.KeyTextCodec;
+import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.syntax.InvisibleCharacters;
 import kvctl.client.RequestId;
@@ -53,12 +53,12 @@ public record WriteRequest(
         if (args.length < 2 || args.length > 3 || !args[0].equals(op.word())) {
             return null;
         }
-        byte[] key = Bytes.of(args[1]);
-        byte[] value = op == Op.DELETE ? null : Bytes.of(args[2]);
+        byte[] key = Bytes.fromText(args[1]);
+        byte[] value = op == Op.DELETE ? null : Bytes.fromText(args[2]);
         boolean needsFullParser = args[1].startsWith("-")
                 || Limits.validateKey(key) != null
-                || InvisibleCharacters.describe(args[1]) != null
-                || op == Op.DELETE && KeyText.notFoundHint(key) != null
+                || InvisibleCharacters.describeIfPresent(args[1]) != null
+                || op == Op.DELETE && KeyTextCodec.notFoundHint(key) != null
                 || value != null && (args[2].startsWith("-") || args[2].endsWith("\r"))
                 || value != null && Limits.validateValueSize(value.length) != null;
         return needsFullParser
@@ -73,7 +73,7 @@ public record WriteRequest(
     }
 
     /** Sends the write, waits for the response and prints the result. */
-    public int run(Shell shell) {
+    public int executeAndPrint(Shell shell) {
         return printResult(shell, op.word(), shell.keyValueConnection().write(this));
     }
 
@@ -83,14 +83,14 @@ public record WriteRequest(
 
     /** Prints the result of a write to the given key. */
     public static int printResult(Shell shell, String verb, byte[] key, Result result) {
-        Format format = shell.settings().format();
-        if (format == Format.AUTO || format == Format.RAW) {
+        OutputFormat format = shell.settings().outputFormat();
+        if (format == OutputFormat.AUTO || format == OutputFormat.RAW) {
             // A write has no value to print in the raw output format (-o raw).
             printOk(shell, describeResult(result));
             return 0;
         }
         List<Column> columns = new ArrayList<>(List.of(
-                Column.ofBytes("key"),
+                Column.ofKeyOrValue("key"),
                 Column.ofBoolean("changed"),
                 Column.ofInteger("version"),
                 Column.ofInteger("shard"),
@@ -122,7 +122,7 @@ public record WriteRequest(
      * to get the result.
      */
     public static void printOk(Shell shell, String detail) {
-        if (shell.console().outIsTty() && !shell.settings().isQuiet()) {
+        if (shell.console().isStdoutTty() && !shell.settings().isQuiet()) {
             shell.console().println((shell.console().colorize(Color.GREEN, "ok") + "  " + detail).stripTrailing());
         }
     }

@@ -17,10 +17,12 @@ public final class CliText {
 
     /** Quotes and escapes an argument, if necessary, so that it can be typed on a kvctl command line. */
     public static String quote(String text) {
-        if (text.chars().allMatch(CliText::isSafeUnquoted) && Tokenizer.isValidUnquoted(text) && !hasRawBytes(text)) {
+        if (text.chars().allMatch(CliText::isSafeUnquoted)
+                && Tokenizer.isValidUnquoted(text)
+                && !hasInvalidUtf8Bytes(text)) {
             return text;
         }
-        if (text.indexOf('\'') < 0 && text.chars().noneMatch(Character::isISOControl) && !hasRawBytes(text)) {
+        if (text.indexOf('\'') < 0 && text.chars().noneMatch(Character::isISOControl) && !hasInvalidUtf8Bytes(text)) {
             return "'" + text + "'";
         }
         StringBuilder out = new StringBuilder("\"");
@@ -32,7 +34,7 @@ public final class CliText {
                 case '\t' -> out.append("\\t");
                 case '\r' -> out.append("\\r");
                 default -> {
-                    if (isRawByte(text, i)) {
+                    if (isInvalidUtf8ByteAt(text, i)) {
                         Bytes.appendHexEscape(out, (byte) (c - 0xdc00));
                     } else if (Character.isISOControl(c)) {
                         out.append("\\u00")
@@ -51,14 +53,14 @@ public final class CliText {
      * Returns whether the character at the index is an unpaired surrogate with which the tokenizer represents a byte
      * that is not valid UTF-8.
      */
-    public static boolean isRawByte(String text, int index) {
+    public static boolean isInvalidUtf8ByteAt(String text, int index) {
         char c = text.charAt(index);
         return c >= 0xdc80 && c <= 0xdcff && (index == 0 || !Character.isHighSurrogate(text.charAt(index - 1)));
     }
 
-    private static boolean hasRawBytes(String text) {
+    private static boolean hasInvalidUtf8Bytes(String text) {
         for (int i = 0; i < text.length(); i++) {
-            if (isRawByte(text, i)) {
+            if (isInvalidUtf8ByteAt(text, i)) {
                 return true;
             }
         }

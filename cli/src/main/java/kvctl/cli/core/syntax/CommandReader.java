@@ -44,10 +44,10 @@ public final class CommandReader {
      * @param line the one-based number of its first line
      * @param start its zero-based offset in the input, counting each line terminator as one character
      */
-    public record Command(String text, int line, int start, Tokenizer.Line parsed) {
+    public record ParsedCommand(String text, int line, int start, Tokenizer.TokenizedLine parsed) {
         /** Returns whether the command continues on a line that has not been read. */
         public boolean isIncomplete() {
-            return parsed.state() == Tokenizer.State.OPEN_QUOTE || parsed.state() == Tokenizer.State.CONTINUED;
+            return parsed.state() == Tokenizer.LineState.OPEN_QUOTE || parsed.state() == Tokenizer.LineState.CONTINUED;
         }
     }
 
@@ -82,10 +82,10 @@ public final class CommandReader {
      * Returns the next command, or null at the end of the input. The command is incomplete if the input ends in the
      * middle of it.
      */
-    public @Nullable Command next() throws IOException {
+    public @Nullable ParsedCommand next() throws IOException {
         int first = line + 1;
         commandBytes = 0;
-        Command command = null;
+        ParsedCommand command = null;
         char openQuote = 0;
         for (int c = readChar(); c >= 0; c = readChar()) {
             if (command != null) {
@@ -93,11 +93,11 @@ public final class CommandReader {
                 command = null;
             }
             if (line++ >= first) {
-                append('\n', first);
+                appendToCommandText('\n', first);
             }
             for (; c >= 0 && c != '\n'; c = readChar()) {
                 openQuote = mayCloseQuote(openQuote, c) ? 0 : openQuote;
-                append((char) c, first);
+                appendToCommandText((char) c, first);
             }
             if (openQuote == 0) {
                 // While a quote is open, re-tokenize the long command only after reading a line that may close the
@@ -106,7 +106,7 @@ public final class CommandReader {
                 if (!command.isIncomplete()) {
                     break;
                 }
-                boolean isQuoted = command.parsed().state() == Tokenizer.State.OPEN_QUOTE;
+                boolean isQuoted = command.parsed().state() == Tokenizer.LineState.OPEN_QUOTE;
                 openQuote = isQuoted ? command.text().charAt(command.parsed().errorOffset()) : 0;
             }
         }
@@ -141,38 +141,38 @@ public final class CommandReader {
         return c == '\r' ? '\n' : c;
     }
 
-    private void append(char c, int firstLine) throws TooLongException {
+    private void appendToCommandText(char c, int firstLine) throws TooLongException {
         commandBytes += c < 0x80 ? 1 : c < 0x800 || Character.isSurrogate(c) ? 2 : 3;
         if (commandBytes > maxCommandBytes) {
             throw new TooLongException(firstLine);
         }
         tail.append(c);
         if (tail.length() == SEGMENT_CHARS) {
-            flushTextSegment();
+            storeTextChunk();
         }
     }
 
-    private void flushTextSegment() {
+    private void storeTextChunk() {
         segments.add(tail.toString());
         tail.setLength(0);
     }
 
-    private Command parse(int firstLine) {
-        flushTextSegment();
+    private ParsedCommand parse(int firstLine) {
+        storeTextChunk();
         String text = String.join("", segments);
         segments.clear();
-        return new Command(text, firstLine, offset, Tokenizer.tokenize(text));
+        return new ParsedCommand(text, firstLine, offset, Tokenizer.tokenize(text));
     }
 
     /**
      * Splits a text into its commands. The result has at least one element, and a trailing line feed is followed by an
      * empty command.
      */
-    public static List<Command> readAll(String text) {
+    public static List<ParsedCommand> readAll(String text) {
         CommandReader reader = new CommandReader(new BufferedReader(new StringReader(text + "\n")), Long.MAX_VALUE);
-        List<Command> commands = new ArrayList<>();
+        List<ParsedCommand> commands = new ArrayList<>();
         try {
-            for (Command each = reader.next(); each != null; each = reader.next()) {
+            for (ParsedCommand each = reader.next(); each != null; each = reader.next()) {
                 commands.add(each);
             }
         } catch (IOException e) {

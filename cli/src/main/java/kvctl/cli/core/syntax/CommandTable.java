@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class CommandTable {
     /** The effect that a command has on a cluster. */
-    public enum Effect {
+    public enum ClusterEffect {
         /** The command does not modify the cluster. */
         READS,
         /**
@@ -46,7 +46,7 @@ public final class CommandTable {
      * are indented below their parent:
      *
      * <pre>
-     *   name  {@link Effect}  class  tag  : names in other tools / names in other tools after the parent command
+     *   name  {@link ClusterEffect}  class  tag  : names in other tools / names in other tools after the parent command
      *   &gt; starter command for beginners : its description
      * </pre>
      *
@@ -61,21 +61,21 @@ public final class CommandTable {
      */
     private static final String TABLE = """
             = start : local clusters and kvctl itself
-            cluster       reads    command.cluster.ParentCommands$Cluster
-              up          changes  command.cluster.UpCommand                        : up run serve / start run create new
+            cluster       reads    command.cluster.ParentCommands$ClusterParentCommand
+              up          changes  command.cluster.ClusterUpCommand                 : up run serve / start run create new
               > cluster up : Start three nodes and a shell. Exiting stops them.
-              down        changes  command.cluster.DownCommand                      : down shutdown halt / stop halt shutdown
+              down        changes  command.cluster.ClusterDownCommand               : down shutdown halt / stop halt shutdown
               restart     changes  command.node.ClusterRestartCommand
-              repair      changes  command.node.RepairCommand*
+              repair      changes  command.node.RepairCorruptNodeCommand*
               status      reads    command.node.ClusterStatusCommand               : / ps info top nodes
               list        reads    command.cluster.ClusterListCommand               : clusters list / ls
-              use         reads    command.cluster.UseCommand                       : use switch connect / switch select
+              use         reads    command.cluster.ClusterUseCommand                : use switch connect / switch select
               logs        reads    command.node.LogsCommand                        : logs tail / log tail
               certs       writes   command.cluster.CertsCommand
-              clean       changes  command.cluster.CleanCommand
+              clean       changes  command.cluster.ClusterCleanCommand
               verify      reads    command.backup.VerifyReplicasCommand
             repl          reads    command.repl.ReplCommand                  person
-            setup         writes   command.cluster.SetupCommand
+            setup         writes   command.cluster.CdsArchiveSetupCommand
             completion    reads    CompletionCommand              person
             version       reads    VersionCommand                 person : ver
             help          reads    HelpCommand                    person : man usage
@@ -89,13 +89,13 @@ public final class CommandTable {
             cas           writes   command.data.CasCommand                   page   : setnx
             incr          writes   command.data.IncrCommand*                        : incrby decr decrby increment
             ttl           writes   command.data.TtlCommand*                         : expire pexpire pttl
-            persist       writes   command.data.TtlCommand$PersistCommand*
+            persist       writes   command.data.TtlCommand$RemoveTtlCommand*
             txn           writes   command.data.TxnCommand*                         : multi exec begin transaction
             scan          reads    command.data.ScanCommand                         : ls list dir find range
             keys          reads    command.data.KeysCommand
             import        writes   command.importexport.ImportKeysCommand
             export        reads    command.importexport.ExportKeysCommand
-            send          writes   command.data.SendCommand
+            send          writes   command.data.SendMaelstromMessageCommand
             = look : what the cluster is doing
             status        reads    command.status.StatusOverviewCommand             : ps info nodes member members leader leaders state stat stats health healthy ping endpoint
               > status : Show which nodes are running and which are leaders.
@@ -104,7 +104,7 @@ public final class CommandTable {
               > ui : Watch the cluster at work, in a browser.
             top           reads    ui.top.TopCommand                         person
             watch         reads    command.data.WatchCommand*                       : subscribe follow
-            log           reads    ui.timeline.LogCommand
+            log           reads    ui.timeline.RaftLogCommand
             timeline      reads    ui.timeline.TimelineCommand
             explain       writes   ui.timeline.ExplainCommand*
               put         writes   ui.timeline.ExplainCommand$WriteSubcommand
@@ -113,81 +113,81 @@ public final class CommandTable {
               join        moves    command.shard.ExplainJoinCommand
             shards        reads    command.status.ShardsCommand*                    : partitions slots regions
             locate        reads    command.status.LocateCommand*
-            query         reads    command.shard.QueryCommand*
+            query         reads    command.shard.QueryConfigurationCommand*
             = break : inject and remove faults
-            kill          changes  command.node.ProcessCommand              page
+            kill          changes  command.node.NodeProcessCommand          page
               > kill leader-of:KEY : Kill the leader of a key. Another node takes over.
-            stop          changes  command.node.ProcessCommand              page
-            start         changes  command.node.ProcessCommand              page
+            stop          changes  command.node.NodeProcessCommand          page
+            start         changes  command.node.NodeProcessCommand          page
               > start all : Start all nodes that are not running.
-            restart       changes  command.node.ProcessCommand              page
-            pause         breaks   command.node.ProcessCommand              page
-            resume        changes  command.node.ProcessCommand              page
-            partition     breaks   command.fault.PartitionCommand            page
-            isolate       breaks   command.fault.IsolateCommand              page
+            restart       changes  command.node.NodeProcessCommand          page
+            pause         breaks   command.node.NodeProcessCommand          page
+            resume        changes  command.node.NodeProcessCommand          page
+            partition     breaks   command.fault.NetworkPartitionCommand     page
+            isolate       breaks   command.fault.IsolateNodesCommand         page
             cut           breaks   command.fault.LinkFaultCommand            page
-            delay         breaks   command.fault.DelayCommand                page
+            delay         breaks   command.fault.DelayMessagesCommand        page
             drop          breaks   command.fault.LinkFaultCommand            page
             duplicate     breaks   command.fault.LinkFaultCommand            page
-            reorder       breaks   command.fault.ReorderCommand              page
+            reorder       breaks   command.fault.ReorderMessagesCommand      page
             clog          breaks   command.fault.LinkFaultCommand            page
-            throttle      breaks   command.fault.ThrottleCommand             page
-            disk          breaks   command.fault.DiskCommand*                page
-            clock         breaks   command.fault.ClockCommand*               page
-            campaign      changes  command.shard.CampaignCommand*            page   : elect election timeout
-            client        writes   command.data.ClientCommand
-            faults        reads    command.fault.FaultsCommand
-            heal          changes  command.fault.HealCommand                 page
-            mend          changes  command.node.MendCommand                  page   : fix recover reset undo
+            throttle      breaks   command.fault.ThrottleLinksCommand        page
+            disk          breaks   command.fault.DiskFaultCommand*           page
+            clock         breaks   command.fault.ClockFaultCommand*          page
+            campaign      changes  command.shard.ForceElectionCommand*       page   : elect election timeout
+            client        writes   command.data.ClientPlacementCommand
+            faults        reads    command.fault.ListFaultsCommand
+            heal          changes  command.fault.HealFaultsCommand           page
+            mend          changes  command.node.RestoreClusterHealthCommand  page   : fix recover reset undo
             = judge : check the cluster's guarantees and measure its performance
             check         changes  verify.check.CheckCommand
-              run         changes  verify.check.CheckCommand$Run
-              start       changes  verify.check.CheckCommand$Start
-              status      reads    verify.check.CheckCommand$Status
-              stop        changes  verify.check.CheckCommand$Stop
-              echo        reads    verify.check.EchoCommand
+              run         changes  verify.check.CheckCommand$RunSubcommand
+              start       changes  verify.check.CheckCommand$StartSubcommand
+              status      reads    verify.check.CheckCommand$StatusSubcommand
+              stop        changes  verify.check.CheckCommand$StopSubcommand
+              echo        reads    verify.check.EchoCheckCommand
             nemesis       changes  verify.check.NemesisCommand
-              run         changes  verify.check.NemesisCommand$Run           plain
-              start       changes  verify.check.NemesisCommand$Start         plain
-              stop        changes  verify.check.NemesisCommand$Stop          plain
+              run         changes  verify.check.NemesisCommand$RunSubcommand plain
+              start       changes  verify.check.NemesisCommand$StartSubcommand plain
+              stop        changes  verify.check.NemesisCommand$StopSubcommand plain
             simulate      reads    verify.simulate.SimulateCommand
             verify        changes  verify.suite.VerifyCommand*
             bench         writes   verify.bench.BenchCommand                        : benchmark
-              compare     writes   verify.bench.CompareCommand
+              compare     writes   verify.bench.BenchCompareCommand
             = learn : Raft and weaker consistency, demonstrated on the running cluster
             lesson        writes   ui.lesson.LessonCommand                   class
               > lesson : Learn Raft on this cluster: predict, then watch.
-            slow          breaks   command.fault.SlowCommand*                page
+            slow          breaks   command.fault.SlowMotionCommand*          page
             demo          writes   verify.suite.DemoCommand*
             = nodes : add, remove and move nodes and shards
-            node          moves    command.cluster.ParentCommands$Node
+            node          moves    command.cluster.ParentCommands$NodeParentCommand
               add         moves    command.node.NodeAddCommand*
               remove      moves    command.node.NodeRemoveCommand*
               replace     moves    command.node.NodeReplaceCommand*
               run         moves    command.node.NodeRunCommand               plain
             replica       moves    command.shard.ReplicaCommand*
-              add         moves    command.shard.ReplicaCommand$Add
-              remove      moves    command.shard.ReplicaCommand$Remove
-              move        moves    command.shard.ReplicaCommand$Move
-            rebalance     moves    command.shard.RebalanceCommand*           page
-            transfer      changes  command.shard.TransferCommand*            page
-            join          moves    command.shard.JoinCommand*                page
-            leave         moves    command.shard.LeaveCommand*               page
+              add         moves    command.shard.ReplicaCommand$AddReplicaCommand
+              remove      moves    command.shard.ReplicaCommand$RemoveReplicaCommand
+              move        moves    command.shard.ReplicaCommand$MoveReplicaCommand
+            rebalance     moves    command.shard.RebalanceReplicasCommand*   page
+            transfer      changes  command.shard.TransferLeadershipCommand*  page
+            join          moves    command.shard.JoinGroupCommand*           page
+            leave         moves    command.shard.LeaveGroupCommand*          page
             move          moves    command.shard.MoveShardCommand*           page
-            migrate       moves    command.shard.MigrateCommand*
-              pause       moves    command.shard.MigrateCommand$Pause        plain
-              resume      moves    command.shard.MigrateCommand$Resume       plain
-              throttle    moves    command.shard.MigrateCommand$Throttle     plain
-            migrations    reads    command.shard.MigrationsCommand*
+            migrate       moves    command.shard.MigrationControlCommand*
+              pause       moves    command.shard.MigrationControlCommand$PauseMigrationsCommand plain
+              resume      moves    command.shard.MigrationControlCommand$ResumeMigrationsCommand plain
+              throttle    moves    command.shard.MigrationControlCommand$ThrottleMigrationsCommand plain
+            migrations    reads    command.shard.ListMigrationsCommand*
             = care : backups, checkpoints and deployment to other machines
             backup        reads    command.backup.BackupCommand*
             restore       moves    command.backup.RestoreBackupCommand*
-            checkpoint    changes  command.cluster.ParentCommands$Checkpoint
+            checkpoint    changes  command.cluster.ParentCommands$CheckpointParentCommand
               save        changes  command.checkpoint.CheckpointSaveCommand
               restore     changes  command.checkpoint.CheckpointRestoreCommand
               list        reads    command.checkpoint.CheckpointListCommand
               delete      changes  command.checkpoint.CheckpointDeleteCommand    plain
-            topology      writes   command.deploy.TopologyExportCommand$ParentCommand
+            topology      writes   command.deploy.TopologyExportCommand$TopologyParentCommand
               export      writes   command.deploy.TopologyExportCommand
             = scripts : helper commands for scripts
             wait          reads    command.script.WaitCommand
@@ -195,7 +195,7 @@ public final class CommandTable {
             expect-error  reads    command.script.ExpectErrorCommand
             sleep         reads    command.script.SleepCommand
             echo          reads    command.script.ScriptEchoCommand
-            record        writes   command.repl.RecordCommand                person
+            record        writes   command.repl.RecordSessionCommand         person
             """;
 
     /**
@@ -212,7 +212,7 @@ public final class CommandTable {
      */
     public record CommandInfo(
             String name,
-            Effect effect,
+            ClusterEffect effect,
             String className,
             boolean requiresBuiltInStore,
             String tag,
@@ -300,7 +300,7 @@ public final class CommandTable {
                 name,
                 new CommandInfo(
                         name,
-                        Effect.valueOf(fields.get(1).toUpperCase(Locale.ROOT)),
+                        ClusterEffect.valueOf(fields.get(1).toUpperCase(Locale.ROOT)),
                         fields.get(2).replace("*", ""),
                         fields.get(2).endsWith("*")
                                 || name.indexOf(' ') > 0

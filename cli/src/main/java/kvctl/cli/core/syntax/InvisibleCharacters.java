@@ -11,7 +11,7 @@ public final class InvisibleCharacters {
      * Describes an invisible character in the text as a clause such as "it contains an invisible ...", or returns null
      * if there is none.
      */
-    public static @Nullable String describe(String text) {
+    public static @Nullable String describeIfPresent(String text) {
         if (text.endsWith("\r")) {
             return "it ends with a carriage return (U+000D), as in a script with Windows line endings (tr -d"
                     + " '\\r' removes them)";

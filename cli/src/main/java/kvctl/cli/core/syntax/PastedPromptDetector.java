@@ -19,7 +19,7 @@ public final class PastedPromptDetector {
      * Returns the number of leading tokens that are certainly not part of the command: kvctl's own REPL prompt, the
      * word {@code kvctl}, and a shell prompt, number or bullet before that word. At least one token always remains.
      */
-    public static int countPrefixTokens(String... tokens) {
+    public static int countPastedPrefixTokens(String... tokens) {
         int first = countReplPromptTokens(tokens);
         for (int i = first; i < tokens.length - 1 && i <= first + MAX_PROMPT_TOKENS; i++) {
             if (tokens[i].equals("kvctl")) {
@@ -54,9 +54,9 @@ public final class PastedPromptDetector {
      */
     private static int countReplPromptTokens(String... tokens) {
         boolean isStatusPrompt = tokens.length > 3
-                && isPromptRatioToken(tokens[1], 0)
+                && isFractionToken(tokens[1], 0)
                 && tokens[2].startsWith("s")
-                && isPromptRatioToken(tokens[2], 1);
+                && isFractionToken(tokens[2], 1);
         for (int i = 0; i < tokens.length - 1 && i < 6; i++) {
             boolean isUnconnected = i > 0 && i < 3 && tokens[i].equals("connected)>") && tokens[i - 1].equals("(not");
             boolean isPlain = i == 0 && (tokens[i].equals("kvctl>") || tokens[i].equals("...>"));
@@ -68,7 +68,7 @@ public final class PastedPromptDetector {
     }
 
     /** Returns whether the token, starting at index {@code from}, has the form {@code 3/3} or {@code 3/3>}. */
-    private static boolean isPromptRatioToken(String token, int from) {
+    private static boolean isFractionToken(String token, int from) {
         int slash = token.indexOf('/');
         int end = token.endsWith(">") ? token.length() - 1 : token.length();
         return slash > from

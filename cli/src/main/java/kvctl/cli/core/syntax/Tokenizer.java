@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  * fences are ignored. Typographic quotes, typographic dashes and invisible characters are rejected, with an error that
  * names the character, where they could be mistaken for syntax. Inside quotes they are all ordinary text.
  *
- * <p>A non-ASCII byte written as {@code \xHH} is represented by the unpaired surrogate U+DCHH, which {@link Bytes#of}
+ * <p>A non-ASCII byte written as {@code \xHH} is represented by the unpaired surrogate U+DCHH, which {@link Bytes#fromText}
  * converts back to that byte.
  */
 public final class Tokenizer {
@@ -56,14 +56,14 @@ public final class Tokenizer {
     public record Token(String text, int start, int end, char quote) {}
 
     /** Indicates whether a command line is complete, needs more input or is invalid. */
-    public enum State {
+    public enum LineState {
         /** The command line is complete and needs no continuation line. */
         COMPLETE,
         /** A quote has not been closed. */
         OPEN_QUOTE,
         /** The last input line ends with a backslash, so the command continues on the next line. */
         CONTINUED,
-        /** The line has a syntax error, which {@code Line.error} describes. */
+        /** The line has a syntax error, which {@code TokenizedLine.error} describes. */
         INVALID
     }
 
@@ -75,8 +75,8 @@ public final class Tokenizer {
      * @param commentOffset the offset at which a comment starts, or -1 if there is none
      * @param pipe the system shell command after {@code \|}, or null if there is none
      */
-    public record Line(
-            State state,
+    public record TokenizedLine(
+            LineState state,
             List<Token> tokens,
             @Nullable String error,
             int errorOffset,
@@ -96,7 +96,7 @@ public final class Tokenizer {
     private final List<Token> tokens = new ArrayList<>();
     private final StringBuilder tokenText = new StringBuilder();
     private int position;
-    private State state = State.COMPLETE;
+    private LineState state = LineState.COMPLETE;
     private String error;
     private int errorOffset = -1;
     private int commentOffset = -1;
@@ -110,10 +110,10 @@ public final class Tokenizer {
      * Tokenizes a command, which may contain line feeds where it was continued. Never throws; syntax errors are
      * reported in the result.
      */
-    public static Line tokenize(String source) {
+    public static TokenizedLine tokenize(String source) {
         Tokenizer tokenizer = new Tokenizer(source);
         tokenizer.readAllTokens();
-        return new Line(
+        return new TokenizedLine(
                 tokenizer.state,
                 List.copyOf(tokenizer.tokens),
                 tokenizer.error,
@@ -123,18 +123,18 @@ public final class Tokenizer {
     }
 
     private void readAllTokens() {
-        while (state == State.COMPLETE) {
+        while (state == LineState.COMPLETE) {
             skipWhitespace();
-            if (position == source.length() || state != State.COMPLETE) {
+            if (position == source.length() || state != LineState.COMPLETE) {
                 return;
             }
-            if (source.charAt(position) == '#' || isCodeFence()) {
+            if (source.charAt(position) == '#' || isAtCodeFence()) {
                 commentOffset = position;
                 int end = source.indexOf('\n', position);
                 position = end < 0 ? source.length() : end;
                 continue;
             }
-            if (isPipe()) {
+            if (isAtPipeOperator()) {
                 pipe = source.substring(position + 2).strip();
                 if (pipe.isEmpty()) {
                     setError("a shell command is missing after \\|", position);
@@ -150,7 +150,7 @@ public final class Tokenizer {
     }
 
     /** Returns whether the current line is a Markdown code fence, such as {@code ```sh}. */
-    private boolean isCodeFence() {
+    private boolean isAtCodeFence() {
         if (!tokens.isEmpty() || !source.startsWith(CODE_FENCE, position)) {
             return false;
         }
@@ -164,7 +164,7 @@ public final class Tokenizer {
         return end == source.length() || source.charAt(end) == '\n';
     }
 
-    private boolean isPipe() {
+    private boolean isAtPipeOperator() {
         return source.startsWith("\\|", position)
                 && (position + 2 == source.length() || isWhitespace(source.charAt(position + 2)));
     }
@@ -190,7 +190,7 @@ public final class Tokenizer {
 
     private void skipLineContinuation() {
         if (position + 1 == source.length()) {
-            state = State.CONTINUED;
+            state = LineState.CONTINUED;
         }
         position = Math.min(source.length(), position + 2);
     }
@@ -206,7 +206,7 @@ public final class Tokenizer {
             rejectTypographicDash();
             readUnquoted();
         }
-        if (state == State.COMPLETE || state == State.CONTINUED || state == State.OPEN_QUOTE) {
+        if (state == LineState.COMPLETE || state == LineState.CONTINUED || state == LineState.OPEN_QUOTE) {
             tokens.add(new Token(tokenText.toString(), start, Math.min(position, source.length()), quote));
         }
     }
@@ -215,7 +215,7 @@ public final class Tokenizer {
         int start = position;
         while (position < source.length()
                 && !isWhitespace(source.charAt(position))
-                && state == State.COMPLETE
+                && state == LineState.COMPLETE
                 && !rejectIfTooLong(start)) {
             char c = source.charAt(position);
             if (isAtLineContinuation()) {
@@ -300,7 +300,7 @@ public final class Tokenizer {
     private void readQuoted(char quote) {
         for (char next = quote; next != 0; ) {
             readQuotedSegment(next);
-            next = state == State.COMPLETE ? nextOpeningQuote(next) : 0;
+            next = state == LineState.COMPLETE ? nextOpeningQuote(next) : 0;
         }
     }
 
@@ -344,14 +344,14 @@ public final class Tokenizer {
                 position++;
             }
         }
-        state = State.OPEN_QUOTE;
+        state = LineState.OPEN_QUOTE;
         errorOffset = open;
     }
 
     private boolean readEscape(int open) {
         if (position + 1 == source.length()) {
             position++;
-            state = State.OPEN_QUOTE;
+            state = LineState.OPEN_QUOTE;
             errorOffset = open;
             return false;
         }
@@ -364,10 +364,10 @@ public final class Tokenizer {
             case '\\', '"' -> tokenText.append(kind);
             case '\n' -> {}
             case 'x' -> {
-                return readHex(2);
+                return readHexEscape(2);
             }
             case 'u' -> {
-                return readHex(4);
+                return readHexEscape(4);
             }
             default -> {
                 setError("unknown escape \\" + kind + " (known: \\n \\t \\r \\0 \\\\ \\\" \\xHH \\uHHHH)", position);
@@ -378,7 +378,7 @@ public final class Tokenizer {
         return true;
     }
 
-    private boolean readHex(int digits) {
+    private boolean readHexEscape(int digits) {
         int value = 0;
         for (int i = 0; i < digits; i++) {
             int index = position + 2 + i;
@@ -410,7 +410,7 @@ public final class Tokenizer {
     }
 
     private void setError(String message, int offset) {
-        state = State.INVALID;
+        state = LineState.INVALID;
         error = message;
         errorOffset = offset;
     }
@@ -429,7 +429,7 @@ public final class Tokenizer {
      * Returns the name of the first typographic quote after the unclosed quote at index {@code open}, or null if there
      * is none. The user probably meant it as the closing quote.
      */
-    public static @Nullable String findTypographicQuote(String text, int open) {
+    public static @Nullable String findTypographicQuoteName(String text, int open) {
         for (int i = open; i < text.length(); i++) {
             if (TYPOGRAPHIC_QUOTES.indexOf(text.charAt(i)) >= 0) {
                 return Confusables.formatCodePoint(text.charAt(i));

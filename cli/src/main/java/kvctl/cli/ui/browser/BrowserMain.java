@@ -93,10 +93,11 @@ public final class BrowserMain {
     }
 
     private static String resultToJson(CommandResult result) {
-        JsonWriter json = new JsonWriter().beginContainer('{').fieldName("code").numberValue(result.exitCode());
-        json.fieldName("out").stringValue(result.output().isEmpty() ? null : result.output());
-        return json.fieldName("err")
-                .stringValue(result.error() == null ? "" : result.error().getMessage())
+        JsonWriter json =
+                new JsonWriter().beginContainer('{').writeFieldName("code").writeNumber(result.exitCode());
+        json.writeFieldName("out").writeString(result.output().isEmpty() ? null : result.output());
+        return json.writeFieldName("err")
+                .writeString(result.error() == null ? "" : result.error().getMessage())
                 .endContainer('}')
                 .toString();
     }

@@ -90,9 +90,9 @@ final class SimulatedCommandRunner {
             if (line.length() > MAX_COMMAND_LENGTH) {
                 throw usageError("A command in the simulation is limited to " + MAX_COMMAND_LENGTH + " characters.");
             }
-            Tokenizer.Line split = Tokenizer.tokenize(line);
+            Tokenizer.TokenizedLine split = Tokenizer.tokenize(line);
             List<String> args = new ArrayList<>(Arrays.asList(split.args()));
-            if (split.state() != Tokenizer.State.COMPLETE
+            if (split.state() != Tokenizer.LineState.COMPLETE
                     || args.isEmpty()
                     || !SUPPORTED_COMMANDS.contains(args.get(0))) {
                 throw usageError("The simulation does not support that command. It supports "
@@ -133,12 +133,13 @@ final class SimulatedCommandRunner {
             case "isolate" ->
                 injectFault(
                         "isolate " + joinNodeNames(parseNodeIds(args)),
-                        createFaultsBetween(parseNodeIds(args), allNodeIds, Fault.Cut::new));
+                        createLinkFaultsBetween(parseNodeIds(args), allNodeIds, Fault.Cut::new));
             case "partition" -> {
                 List<Integer> side = parseNodeIds(args);
                 List<Integer> rest =
                         allNodeIds.stream().filter(id -> !side.contains(id)).toList();
-                injectFault("partition '" + joinNodeNames(side) + "'", createFaultsBetween(side, rest, Fault.Cut::new));
+                injectFault(
+                        "partition '" + joinNodeNames(side) + "'", createLinkFaultsBetween(side, rest, Fault.Cut::new));
             }
             case "cut" ->
                 injectFault(
@@ -154,12 +155,12 @@ final class SimulatedCommandRunner {
                         parseLinkFaults(args.get(0), (from, to) -> new Fault.Delay(from, to, ms, 0)));
             }
             case "heal" -> healFaults(args);
-            case "slow" -> setSlowFactor(SlowMotion.factor(args.isEmpty() ? "on" : args.get(0)));
+            case "slow" -> setSlowMotionFactor(SlowMotion.factor(args.isEmpty() ? "on" : args.get(0)));
             case "campaign" -> {
                 requireArg(args, 1, "a group and a node");
                 for (int id : parseNodeIds(args.subList(1, args.size()))) {
                     SimNode node = group.cluster().node(id);
-                    node.execute(turn -> turn.forceElection(GROUP_ID, node.nowMs()));
+                    node.submitClientRequest(turn -> turn.forceElection(GROUP_ID, node.nowMs()));
                 }
             }
             default -> {} // The log command does nothing, because the visualization already shows the logs.
@@ -169,13 +170,13 @@ final class SimulatedCommandRunner {
     // --- Key-value commands ---
 
     private PendingCommand startWrite(String command, List<String> args, long timeoutMs) {
-        boolean leaderAckOnly = takeTwoValuedOption(args, "--ack", "leader", "quorum");
+        boolean leaderAckOnly = takeBinaryChoiceOption(args, "--ack", "leader", "quorum");
         Op op = command.equals("put") ? Op.PUT : command.equals("append") ? Op.APPEND : Op.DELETE;
         if (rejectExtraArgs(command, args).size() != (op.hasValue() ? 2 : 1)) {
             throw usageError("'" + command + "' takes a key" + (op.hasValue() ? " and a value." : "."));
         }
         String value = op.hasValue() ? args.get(1) : "";
-        String problem = Limits.validateWrite(Bytes.of(args.get(0)), Bytes.of(value));
+        String problem = Limits.validateWrite(Bytes.fromText(args.get(0)), Bytes.fromText(value));
         if (problem != null) {
             throw usageError(problem);
         }
@@ -183,7 +184,7 @@ final class SimulatedCommandRunner {
     }
 
     private PendingCommand startRead(List<String> args, long timeoutMs) {
-        boolean isStale = takeTwoValuedOption(args, "--read", "stale", "linearizable");
+        boolean isStale = takeBinaryChoiceOption(args, "--read", "stale", "linearizable");
         String from = takeOption(args, "--from");
         String key = requireArg(rejectExtraArgs("get", args), 0, "a key");
         if (isStale) {
@@ -250,7 +251,7 @@ final class SimulatedCommandRunner {
         (ids.isEmpty() ? activeIds : ids).forEach(group::healFault);
     }
 
-    private void setSlowFactor(int factor) {
+    private void setSlowMotionFactor(int factor) {
         if (factor == 1) {
             group.healFault(SlowMotion.ID);
         } else {
@@ -263,10 +264,10 @@ final class SimulatedCommandRunner {
         if (sides.length != 2) {
             throw usageError("'" + arg + "' is not a link such as n1-n2.");
         }
-        return createFaultsBetween(parseNodeIds(List.of(sides[0])), parseNodeIds(List.of(sides[1])), rule);
+        return createLinkFaultsBetween(parseNodeIds(List.of(sides[0])), parseNodeIds(List.of(sides[1])), rule);
     }
 
-    private static List<Fault> createFaultsBetween(
+    private static List<Fault> createLinkFaultsBetween(
             List<Integer> firstSide, List<Integer> secondSide, BiFunction<Integer, Integer, Fault> rule) {
         List<Fault> rules = new ArrayList<>();
         for (int one : firstSide) {
@@ -328,7 +329,7 @@ final class SimulatedCommandRunner {
      * Removes an option with two allowed values from the arguments, and returns whether it was set to the non-default
      * value.
      */
-    private static boolean takeTwoValuedOption(List<String> args, String name, String value, String defaultValue) {
+    private static boolean takeBinaryChoiceOption(List<String> args, String name, String value, String defaultValue) {
         String given = takeOption(args, name);
         if (given != null && !given.equals(value) && !given.equals(defaultValue)) {
             throw usageError("In the simulation, " + name + " must be " + defaultValue + " or " + value

@@ -50,8 +50,8 @@ final class SimulatedGroupClient {
         return new CommandResult(code.code(), "", new UserException(code, message, null));
     }
 
-    static String describeEntry(Entry entry) {
-        return entry.kind() == Entry.Kind.COMMAND ? LogCommandFormatter.summarize(decodeWrite(entry)) : "no-op";
+    static String describeLogEntry(Entry entry) {
+        return entry.kind() == Entry.EntryKind.COMMAND ? LogCommandFormatter.summarize(decodeWrite(entry)) : "no-op";
     }
 
     private static Request.Write decodeWrite(Entry entry) {
@@ -66,8 +66,8 @@ final class SimulatedGroupClient {
      *     majority
      */
     PendingCommand startWrite(Op op, String key, String value, boolean leaderAckOnly, long timeoutMs) {
-        byte[] write =
-                WriteCommand.encode(Request.Write.of(op, FIXED_REQUEST_ID, Bytes.of(key), 0, Bytes.of(value)), 0);
+        byte[] write = WriteCommand.encode(
+                Request.Write.of(op, FIXED_REQUEST_ID, Bytes.fromText(key), 0, Bytes.fromText(value)), 0);
         byte[] command = ByteBuffer.allocate(Long.BYTES + write.length)
                 .putLong(++writeCount)
                 .put(write)
@@ -76,7 +76,7 @@ final class SimulatedGroupClient {
             @Override
             void send(SimNode node, CompletionCallback callback) {
                 mayHaveTakenEffect = true;
-                node.execute(raft -> {
+                node.submitClientRequest(raft -> {
                     if (leaderAckOnly) {
                         raft.proposeWithLeaderOnlyAck(GROUP_ID, command, callback);
                     } else {
@@ -96,22 +96,22 @@ final class SimulatedGroupClient {
         return new RetryingRequest("get '" + key + "'", targetNodeId, timeoutMs, node -> readLocalValue(node, key)) {
             @Override
             void send(SimNode node, CompletionCallback callback) {
-                node.execute(raft -> raft.readOnAnyReplica(GROUP_ID, callback));
+                node.submitClientRequest(raft -> raft.readLinearizableOnAnyReplica(GROUP_ID, callback));
             }
         };
     }
 
     /** Reads the value of a key from the log entries that a node has applied, without contacting other nodes. */
     CommandResult readLocalValue(SimNode node, String key) {
-        if (!node.isRunning()) {
+        if (!node.isUpAndNotPaused()) {
             return errorResult(ExitCode.UNREACHABLE, "n" + node.nodeId() + " does not respond.");
         }
         String value = null;
         long applied = node.status(GROUP_ID).lastApplied();
         for (Entry entry : node.replicas().lastEntries(GROUP_ID, Integer.MAX_VALUE)) {
             Request.Write write =
-                    entry.kind() == Entry.Kind.COMMAND && entry.index() <= applied ? decodeWrite(entry) : null;
-            if (write != null && Arrays.equals(write.key(), Bytes.of(key))) {
+                    entry.kind() == Entry.EntryKind.COMMAND && entry.index() <= applied ? decodeWrite(entry) : null;
+            if (write != null && Arrays.equals(write.key(), Bytes.fromText(key))) {
                 String before = write.op() == Op.APPEND && value != null ? value : "";
                 value = write.op() == Op.DELETE ? null : before + Bytes.toText(write.value());
             }
@@ -168,7 +168,7 @@ final class SimulatedGroupClient {
 
                 @Override
                 public void onFailure(Failure failure) {
-                    mayHaveTakenEffect &= !failure.isDefinite();
+                    mayHaveTakenEffect &= !failure.isDefinitelyNotApplied();
                     contactedNodeId = 0;
                 }
             });

@@ -43,7 +43,7 @@ final class SimulatedLessonCluster implements LessonCluster {
     }
 
     @Override
-    public CommandResult run(String command, RunMode mode) {
+    public CommandResult runCommand(String command, CommandRunMode mode) {
         CommandResult[] completed = new CommandResult[1];
         simulation.submitCommand(command, TIMEOUT_MS, result -> completed[0] = result);
         while (completed[0] == null && !isCancelled) {
@@ -75,7 +75,7 @@ final class SimulatedLessonCluster implements LessonCluster {
     }
 
     @Override
-    public boolean await(BooleanSupplier condition) {
+    public boolean awaitCondition(BooleanSupplier condition) {
         long deadlineMs = simulation.raftGroup().nowMs() + TIMEOUT_MS;
         while (!condition.getAsBoolean()) {
             if (simulation.raftGroup().nowMs() >= deadlineMs) {
@@ -87,7 +87,7 @@ final class SimulatedLessonCluster implements LessonCluster {
     }
 
     @Override
-    public void cancel() {
+    public void cancelRunningCommand() {
         isCancelled = !isCleaningUp;
     }
 

@@ -74,12 +74,12 @@ final class SimulatedRaftGroup {
             RaftStatus before = status;
             status = node.isUp() ? node.status(GROUP_ID) : null;
             if (before != null && status != null) {
-                eventLog.recordStateChange(before, status, node.nowMs());
+                eventLog.recordElectionEvents(before, status, node.nowMs());
             }
         }
 
         ClusterSnapshot.ObservedNode captureState() {
-            if (node.isRunning()) {
+            if (node.isUpAndNotPaused()) {
                 RaftStatus current = node.status(GROUP_ID);
                 long writes = node.stateMachine(GROUP_ID).state().commands();
                 NodeSight.Replica replica =
@@ -87,7 +87,7 @@ final class SimulatedRaftGroup {
                 diagnostics = new NodeSight(node.nodeId(), nowMs(), List.of(replica), List.of());
                 entries = node.replicas().lastEntries(GROUP_ID, REPORTED_ENTRY_COUNT).stream()
                         .map(entry -> new EntryText(
-                                GROUP_ID, entry.index(), entry.term(), SimulatedGroupClient.describeEntry(entry)))
+                                GROUP_ID, entry.index(), entry.term(), SimulatedGroupClient.describeLogEntry(entry)))
                         .toList();
             }
             return new ClusterSnapshot.ObservedNode(state, diagnostics, faults(), List.of(), entries);
@@ -109,7 +109,7 @@ final class SimulatedRaftGroup {
         RaftConfig.Limits noCompaction = defaults.limits().withSnapshotThresholds(Integer.MAX_VALUE, 1L << 40, 0);
         cluster = new SimCluster(
                 new Simulation(seed),
-                new SimCluster.Options(
+                new SimCluster.ClusterOptions(
                         NODE_COUNT,
                         1,
                         defaults.heartbeatMs(),
@@ -236,11 +236,11 @@ final class SimulatedRaftGroup {
     private void applyFaultsToNetwork() {
         slowFactor = SlowMotion.factor(faults.values());
         long[][] delaysUs = new long[NODE_COUNT + 1][NODE_COUNT + 1];
-        cluster.heal();
+        cluster.healAllLinks();
         for (FaultStatus fault : faults.values()) {
             for (FaultStatus.Rule rule : fault.rules()) {
                 if (rule.fault() instanceof Fault.Cut cut) {
-                    cluster.network().cut(cut.from(), cut.to());
+                    cluster.network().cutLink(cut.from(), cut.to());
                 } else if (rule.fault() instanceof Fault.Delay delay) {
                     delaysUs[delay.from()][delay.to()] += delay.delayMs() * 1000L / slowFactor;
                 }

@@ -65,7 +65,7 @@ public record Lesson(String name, String title, List<Step> steps, List<String> c
      * Loads the lessons for a cluster whose nodes run the external example program
      * {@code examples/programs/mistakes.py}.
      */
-    public static List<Lesson> loadProgramLessons() {
+    public static List<Lesson> loadExternalProgramLessons() {
         return parse(readResource("program-lessons.txt"));
     }
 

@@ -56,9 +56,9 @@ final class LessonAssertion {
                             match.group(1),
                             replica -> state.logs.lastCommittedIndex(replica)
                                     == replica.lastIndex() - Long.parseLong(match.group(2)))),
-            Map.entry("(\\S+) needs a snapshot", (state, match) -> state.needsSnapshot(match.group(1))),
+            Map.entry("(\\S+) needs a snapshot", (state, match) -> state.needsInstallSnapshot(match.group(1))),
             Map.entry("kvctl finds no problem", (state, match) -> !state.hasProgramWarnings),
-            Map.entry("all logs are equal", (state, match) -> state.areAllLogsEqual()),
+            Map.entry("all logs are equal", (state, match) -> state.areAllLogsEqualAndCommitted()),
             Map.entry(
                     "a majority has (\\S+)",
                     (state, match) -> state.countReplicasWithLatestWrite(match.group(1)) >= state.group.majority()),
@@ -124,7 +124,7 @@ final class LessonAssertion {
         return leader != null && !name.equals(node) && leader.termAt(leader.commitIndex()) == leader.term();
     }
 
-    private boolean needsSnapshot(String node) {
+    private boolean needsInstallSnapshot(String node) {
         Replica leader = logs.leader();
         return leader != null
                 && leader.peers().stream()
@@ -132,7 +132,7 @@ final class LessonAssertion {
                                 && peer.matchIndex() + 1 < leader.firstIndex());
     }
 
-    private boolean areAllLogsEqual() {
+    private boolean areAllLogsEqualAndCommitted() {
         return replicas.size() == group.nodeIds().size()
                 && replicas.values().stream()
                         .allMatch(each -> each.lastIndex() == logs.commitIndex()

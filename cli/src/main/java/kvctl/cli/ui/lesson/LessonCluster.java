@@ -17,7 +17,7 @@ public interface LessonCluster extends AutoCloseable {
     long TIMEOUT_MS = 45_000;
 
     /** Specifies how a lesson runs a command. */
-    enum RunMode {
+    enum CommandRunMode {
         /** The command is shown to the students, and Ctrl-C cancels it. */
         VISIBLE,
         /**
@@ -43,7 +43,7 @@ public interface LessonCluster extends AutoCloseable {
         }
     }
 
-    CommandResult run(String command, RunMode mode);
+    CommandResult runCommand(String command, CommandRunMode mode);
 
     /** Returns the latest shard map, or null if no node provides one. */
     @Nullable
@@ -65,7 +65,7 @@ public interface LessonCluster extends AutoCloseable {
      *
      * @return false if the wait timed out
      */
-    boolean await(BooleanSupplier condition);
+    boolean awaitCondition(BooleanSupplier condition);
 
     /**
      * Checks that the given nodes support the queries that lessons use.
@@ -75,10 +75,10 @@ public interface LessonCluster extends AutoCloseable {
     default void requireCompatibleRelease(List<Integer> nodeIds) {}
 
     /** Cancels the running command, unless it is part of the cleanup. May be called from any thread. */
-    void cancel();
+    void cancelRunningCommand();
 
     /**
-     * Runs the cleanup steps of a lesson, even after {@link #cancel}, and ignores their errors. Does nothing if the
+     * Runs the cleanup steps of a lesson, even after {@link #cancelRunningCommand}, and ignores their errors. Does nothing if the
      * cluster has been shut down.
      */
     void runCleanup(Runnable steps);

@@ -61,14 +61,14 @@ public final class LessonCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         boolean isProgramCluster = shell.targetsExternalProgram();
-        List<Lesson> lessons = isProgramCluster ? Lesson.loadProgramLessons() : Lesson.loadStandardLessons();
+        List<Lesson> lessons = isProgramCluster ? Lesson.loadExternalProgramLessons() : Lesson.loadStandardLessons();
         if (name == null) {
             try (RowWriter rows = shell.openRowWriter("lesson-list", Column.ofText("name"), Column.ofText("title"))) {
                 lessons.forEach(lesson -> rows.writeRow(lesson.name(), lesson.title()));
             }
             return 0;
         }
-        if (lessonNames(isProgramCluster ? Lesson.loadStandardLessons() : Lesson.loadProgramLessons())
+        if (lessonNames(isProgramCluster ? Lesson.loadStandardLessons() : Lesson.loadExternalProgramLessons())
                 .anyMatch(name::equals)) {
             throw new UserException(
                     ExitCode.CONFLICT,
@@ -107,7 +107,8 @@ public final class LessonCommand implements Callable<Integer> {
     static final class LessonNameCandidates implements Iterable<String> {
         @Override
         public Iterator<String> iterator() {
-            return Stream.concat(lessonNames(Lesson.loadStandardLessons()), lessonNames(Lesson.loadProgramLessons()))
+            return Stream.concat(
+                            lessonNames(Lesson.loadStandardLessons()), lessonNames(Lesson.loadExternalProgramLessons()))
                     .iterator();
         }
     }

@@ -6,8 +6,8 @@ import java.util.function.BooleanSupplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
-import kvctl.cli.ui.lesson.LessonCluster.RunMode;
-import kvctl.cli.ui.lesson.LessonView.Navigation;
+import kvctl.cli.ui.lesson.LessonCluster.CommandRunMode;
+import kvctl.cli.ui.lesson.LessonView.NavigationChoice;
 import kvctl.cluster.SlowMotion;
 import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
@@ -29,7 +29,7 @@ public final class LessonRunner {
     private final Lesson lesson;
     private final LessonView view;
     private final BooleanSupplier isStopped;
-    private final LessonFixture fixture;
+    private final LessonEnvironment fixture;
     private LessonVariables variables;
     private int guessCount;
     private int correctCount;
@@ -44,7 +44,7 @@ public final class LessonRunner {
         this.lesson = lesson;
         this.view = view;
         this.isStopped = isStopped;
-        this.fixture = new LessonFixture(cluster);
+        this.fixture = new LessonEnvironment(cluster);
     }
 
     /**
@@ -54,12 +54,12 @@ public final class LessonRunner {
      * @throws UserException if the cluster is unsuitable for the lesson or does not behave as the lesson expects
      */
     public @Nullable String run() {
-        Navigation navigation;
+        NavigationChoice navigation;
         do {
             guessCount = 0;
             correctCount = 0;
-            navigation = prepareCluster() ? runOnce() : Navigation.QUIT;
-        } while (navigation == Navigation.RESTART);
+            navigation = prepareCluster() ? runLessonOnce() : NavigationChoice.QUIT;
+        } while (navigation == NavigationChoice.RESTART);
         return guessCount == 0 ? null : correctCount + " of " + guessCount + " right.";
     }
 
@@ -88,7 +88,7 @@ public final class LessonRunner {
         }
     }
 
-    private Navigation runOnce() {
+    private NavigationChoice runLessonOnce() {
         List<String> cleanupCommands = new ArrayList<>(List.of("delete " + LessonVariables.LESSON_KEY));
         try {
             addTemporaryGroupIfNeeded(cleanupCommands);
@@ -98,12 +98,12 @@ public final class LessonRunner {
                     lesson.cleanupCommands().stream()
                             .map(variables::expandInCommand)
                             .toList());
-            fixture.setSlowFactor(fixture.defaultSlowFactor());
-            fixture.recordExpectedFailures();
-            view.startLesson(lesson.title(), variables.groupId());
-            Navigation navigation = Navigation.CONTINUE;
-            for (int i = 0; i < lesson.steps().size() && navigation == Navigation.CONTINUE; i++) {
-                view.startStep(i + 1, lesson.steps().size());
+            fixture.setSlowMotionFactor(fixture.defaultSlowMotionFactor());
+            fixture.recordCurrentFaultsAsExpected();
+            view.onLessonStarted(lesson.title(), variables.groupId());
+            NavigationChoice navigation = NavigationChoice.CONTINUE;
+            for (int i = 0; i < lesson.steps().size() && navigation == NavigationChoice.CONTINUE; i++) {
+                view.onStepStarted(i + 1, lesson.steps().size());
                 navigation = runStep(lesson.steps().get(i));
             }
             return navigation;
@@ -121,25 +121,25 @@ public final class LessonRunner {
             view.showText("This lesson needs two groups. A second one joins, and leaves again at the end.\n");
             String second = map.group("g2") == null ? "g2" : "g3";
             cleanupCommands.addAll(List.of("wait migrated", "leave " + second + " --wait"));
-            fixture.setSlowFactor(1);
-            fixture.runOrThrow("join " + second + " " + nodes + " --wait");
+            fixture.setSlowMotionFactor(1);
+            fixture.runCommandOrThrow("join " + second + " " + nodes + " --wait");
         }
     }
 
-    private Navigation runStep(Lesson.Step step) {
-        narrate(step.narration());
+    private NavigationChoice runStep(Lesson.Step step) {
+        showNarration(step.narration());
         Integer guess = null;
         List<String> choices =
                 step.choices().stream().map(variables::expandInText).toList();
         if (!step.question().isEmpty()) {
             LessonView.QuestionReply reply = view.askQuestion(variables.expandInText(step.question()), choices);
-            if (reply.navigation() != Navigation.CONTINUE) {
+            if (reply.navigation() != NavigationChoice.CONTINUE) {
                 return reply.navigation();
             }
             guess = reply.guess();
         }
         if (!isStopped.getAsBoolean()) {
-            fixture.undoUnexpectedFailures(view);
+            fixture.healUnexpectedFaults(view);
         }
         for (String action : step.actions()) {
             if (!isStopped.getAsBoolean()) {
@@ -147,9 +147,9 @@ public final class LessonRunner {
             }
         }
         if (isStopped.getAsBoolean()) {
-            return Navigation.QUIT;
+            return NavigationChoice.QUIT;
         }
-        fixture.recordExpectedFailures();
+        fixture.recordCurrentFaultsAsExpected();
         if (!step.question().isEmpty()) {
             boolean isRight = guess != null && guess == step.correctChoice();
             guessCount += guess == null ? 0 : 1;
@@ -159,11 +159,11 @@ public final class LessonRunner {
                     choices.get(step.correctChoice() - 1),
                     isRight ? "Right." : guess == null ? "" : WRONG_GUESS_VERDICT);
         }
-        narrate(step.explanation());
+        showNarration(step.explanation());
         return view.awaitNextStep();
     }
 
-    private void narrate(String text) {
+    private void showNarration(String text) {
         if (!text.isEmpty()) {
             view.showText(variables.expandInText(text));
         }
@@ -177,7 +177,7 @@ public final class LessonRunner {
         } else {
             view.showWaitingFor(variables.expandInText(line));
             String assertion = variables.expandInCommand(line);
-            if (!cluster.await(() -> isStopped.getAsBoolean()
+            if (!cluster.awaitCondition(() -> isStopped.getAsBoolean()
                     || LessonAssertion.evaluate(assertion, cluster.captureState(), variables.groupId()))) {
                 throw unexpectedBehaviorError("the nodes do not confirm that " + variables.expandInText(line) + ".");
             }
@@ -193,14 +193,16 @@ public final class LessonRunner {
                     // leader yet.
                     fixture.repairCluster();
                 }
-                fixture.runOrThrow(variables.expandInCommand("transfer {group} {leader}"));
+                fixture.runCommandOrThrow(variables.expandInCommand("transfer {group} {leader}"));
             }
-            case "quick" -> fixture.setSlowFactor(1);
+            case "quick" -> fixture.setSlowMotionFactor(1);
             case "watch" ->
-                fixture.setSlowFactor(
-                        view.hasVisualization() ? LessonFixture.DEMO_SLOW_FACTOR : fixture.defaultSlowFactor());
-            case "slow" -> fixture.setSlowFactor(LessonFixture.DEMO_SLOW_FACTOR);
-            case "still" -> fixture.setSlowFactor(SlowMotion.FACTOR_MOST);
+                fixture.setSlowMotionFactor(
+                        view.hasVisualization()
+                                ? LessonEnvironment.DEMO_SLOW_FACTOR
+                                : fixture.defaultSlowMotionFactor());
+            case "slow" -> fixture.setSlowMotionFactor(LessonEnvironment.DEMO_SLOW_FACTOR);
+            case "still" -> fixture.setSlowMotionFactor(SlowMotion.FACTOR_MOST);
             case "hold" -> view.freezeVisualization();
             case "shards" -> view.showShards();
             default -> throw new IllegalArgumentException("unknown directive: " + directive);
@@ -213,8 +215,8 @@ public final class LessonRunner {
         String command = parts.group(2);
         view.showCommand(command);
         String name = parts.group(4);
-        RunMode mode = parts.group(1) == null ? RunMode.VISIBLE : RunMode.OTHER_CLIENT;
-        LessonCluster.CommandResult result = cluster.run(name == null ? command : command + " -o json", mode);
+        CommandRunMode mode = parts.group(1) == null ? CommandRunMode.VISIBLE : CommandRunMode.OTHER_CLIENT;
+        LessonCluster.CommandResult result = cluster.runCommand(name == null ? command : command + " -o json", mode);
         view.showCommandResult(
                 name == null ? result.output() : storeVersionInVariable(name, result.output()), result.errorSummary());
         int expectedCode = parts.group(3) == null ? 0 : Integer.parseInt(parts.group(3));

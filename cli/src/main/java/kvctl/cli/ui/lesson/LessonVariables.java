@@ -34,7 +34,7 @@ final class LessonVariables {
     private static final Set<String> COMMA_SEPARATED_VARIABLES = Set.of("half", "rest", "minority");
 
     private final LessonCluster cluster;
-    private final LessonFixture fixture;
+    private final LessonEnvironment fixture;
     private final ShardMap.@Nullable Group group;
     private final Map<String, List<String>> bindings = new HashMap<>();
 
@@ -43,11 +43,11 @@ final class LessonVariables {
      *
      * @throws UserException if the group that stores the lesson key is too small or has no leader
      */
-    LessonVariables(LessonCluster cluster, LessonFixture fixture) {
+    LessonVariables(LessonCluster cluster, LessonEnvironment fixture) {
         this.cluster = cluster;
         this.fixture = fixture;
         ShardMap map = cluster.shardMap();
-        int shard = Shards.forKey(Bytes.of(LESSON_KEY), map.shardGroups().length);
+        int shard = Shards.forKey(Bytes.fromText(LESSON_KEY), map.shardGroups().length);
         group = map.group(map.shardGroups()[shard]);
         String leader = group == null || group.nodeIds().size() < MIN_GROUP_SIZE ? null : awaitLeader();
         if (leader == null) {
@@ -145,7 +145,7 @@ final class LessonVariables {
     /** Waits until the group has a leader and returns its name, or null if none is elected in time. */
     private @Nullable String awaitLeader() {
         String[] found = new String[1];
-        cluster.await(() -> {
+        cluster.awaitCondition(() -> {
             ClusterSnapshot snapshot = cluster.captureState();
             int leaderId = snapshot.leaderId(group.groupId());
             found[0] = leaderId == 0 ? null : snapshot.map().nodeName(leaderId);

@@ -11,7 +11,7 @@ public interface LessonView {
     /**
      * The user's choice to continue, restart or quit the lesson, made after a step or instead of answering a question.
      */
-    enum Navigation {
+    enum NavigationChoice {
         CONTINUE,
         RESTART,
         QUIT
@@ -23,7 +23,8 @@ public interface LessonView {
      * @param guess the 1-based number of the selected choice, 0 if the input was not a choice, or null if the user did
      *     not guess
      */
-    record QuestionReply(Navigation navigation, @Nullable Integer guess) {}
+    record QuestionReply(
+            NavigationChoice navigation, @Nullable Integer guess) {}
 
     /**
      * Asks the user for permission to repair the cluster before the lesson starts.
@@ -37,14 +38,14 @@ public interface LessonView {
      *
      * @param groupId the id of the group that the lesson is about
      */
-    void startLesson(String title, int groupId);
+    void onLessonStarted(String title, int groupId);
 
     /**
      * Signals the start of a step.
      *
      * @param number the 1-based number of the step
      */
-    void startStep(int number, int stepCount);
+    void onStepStarted(int number, int stepCount);
 
     void showText(String text);
 
@@ -69,7 +70,7 @@ public interface LessonView {
     void revealAnswer(int number, String choice, String verdict);
 
     /** Waits until the user has finished the current step, and returns what to do next. */
-    Navigation awaitNextStep();
+    NavigationChoice awaitNextStep();
 
     /** Returns whether this view shows the cluster visualization, in which case elections run in slow motion. */
     default boolean hasVisualization() {

@@ -13,8 +13,8 @@ import kvctl.cli.core.monitor.NodePollResult;
 import kvctl.cli.core.monitor.NodeState;
 import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.output.Console;
+import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.CommandRunner;
-import kvctl.cli.core.shell.Connection;
 import kvctl.cli.core.shell.ScriptPosition;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.Tokenizer;
@@ -49,8 +49,8 @@ public final class ShellLessonCluster implements LessonCluster {
     }
 
     @Override
-    public CommandResult run(String command, RunMode mode) {
-        if (mode == RunMode.QUIET) {
+    public CommandResult runCommand(String command, CommandRunMode mode) {
+        if (mode == CommandRunMode.QUIET) {
             shell.errorReporter().setMuted(true);
             try {
                 return runCapturingOutput(shell, commands, command);
@@ -59,9 +59,9 @@ public final class ShellLessonCluster implements LessonCluster {
             }
         }
         // Do not install a SIGINT handler in the REPL, which handles Ctrl-C itself.
-        boolean handlesSigint = !shell.isRepl() && shell.console().mayHandleSignals();
+        boolean handlesSigint = !shell.isRepl() && shell.console().ownsProcessStreams();
         Object previousHandler = handlesSigint ? Signals.register("INT", shell::cancel) : null;
-        try (Shell other = mode == RunMode.OTHER_CLIENT ? new Shell(shell.console(), shell.settings()) : null) {
+        try (Shell other = mode == CommandRunMode.OTHER_CLIENT ? new Shell(shell.console(), shell.settings()) : null) {
             CommandResult result = other == null
                     ? runCapturingOutput(shell, commands, command)
                     : runCapturingOutput(other, commands.withShell(other), command);
@@ -80,7 +80,7 @@ public final class ShellLessonCluster implements LessonCluster {
         Console console = shell.console();
         ByteArrayOutputStream output = new ByteArrayOutputStream();
         Console.OutputDestination previousTarget =
-                console.redirectOutput(new Console.OutputDestination(output, console.outIsTty()));
+                console.redirectOutput(new Console.OutputDestination(output, console.isStdoutTty()));
         ScriptPosition line = shell.scriptPosition();
         shell.setScriptPosition(
                 null); // Do not attribute the errors of a lesson's commands to a line of the calling script.
@@ -111,7 +111,7 @@ public final class ShellLessonCluster implements LessonCluster {
 
     @Override
     public ClusterSnapshot captureState() {
-        Connection connection = shell.connection();
+        ClusterConnection connection = shell.connection();
         ShardMap map = connection.fetchShardMapOrCached();
         Map<Integer, ClusterSnapshot.ObservedNode> nodeStates = new HashMap<>();
         NodePollResult.pollAll(
@@ -127,7 +127,7 @@ public final class ShellLessonCluster implements LessonCluster {
                                             pollResult.diagnostics(),
                                             List.of(),
                                             List.of(),
-                                            connection.sendAndAwait(client -> LogEntryTextIndex.fetch(
+                                            connection.sendAndAwait(client -> LogEntryTextIndex.fetchRecentEntries(
                                                     client, id, LessonAssertion.INSPECTED_ENTRY_COUNT))));
                 });
         return new ClusterSnapshot(connection.targetCluster().name(), map, nodeStates, List.of());
@@ -150,12 +150,12 @@ public final class ShellLessonCluster implements LessonCluster {
     }
 
     @Override
-    public boolean await(BooleanSupplier condition) {
+    public boolean awaitCondition(BooleanSupplier condition) {
         return shell.pollUntil(shell.settings().requestTimeoutMs(), POLL_INTERVAL_MS, condition::getAsBoolean);
     }
 
     @Override
-    public synchronized void cancel() {
+    public synchronized void cancelRunningCommand() {
         if (!isCleaningUp) {
             shell.cancel();
         }

@@ -49,7 +49,7 @@ final class TerminalLessonView implements LessonView {
      */
     @Override
     public boolean confirmRepair(String problem) {
-        if (isUnattended || !console.inIsTty()) {
+        if (isUnattended || !console.isStdinTty()) {
             printLine(problem + " Repairing it first.\n");
             return true;
         }
@@ -59,33 +59,33 @@ final class TerminalLessonView implements LessonView {
     }
 
     @Override
-    public void startLesson(String title, int groupId) {
+    public void onLessonStarted(String title, int groupId) {
         printLine(console.colorize(Color.BOLD, title));
     }
 
     @Override
-    public void startStep(int number, int stepCount) {
+    public void onStepStarted(int number, int stepCount) {
         stepLines.clear();
     }
 
     @Override
     public void showText(String text) {
-        printAndRecord("");
-        int columns = console.outIsTty() ? console.widthOrDefault() : Integer.MAX_VALUE;
+        printAndSaveForRepeat("");
+        int columns = console.isStdoutTty() ? console.widthOrDefault() : Integer.MAX_VALUE;
         boolean fits = text.lines().allMatch(line -> line.length() <= columns);
-        (fits ? text.lines().toList() : TextWidth.wrap(text, columns)).forEach(this::printAndRecord);
+        (fits ? text.lines().toList() : TextWidth.wrap(text, columns)).forEach(this::printAndSaveForRepeat);
     }
 
     @Override
     public QuestionReply askQuestion(String question, List<String> choices) {
         showText(question);
         for (int i = 0; i < choices.size(); i++) {
-            printAndRecord("  " + (i + 1) + "  " + choices.get(i));
+            printAndSaveForRepeat("  " + (i + 1) + "  " + choices.get(i));
         }
         String input;
         do {
             input = promptForInput("Your guess, 1 to " + choices.size() + ":");
-        } while (input != null && console.inIsTty() && isInvalidChoice(input, choices.size()));
+        } while (input != null && console.isStdinTty() && isInvalidChoice(input, choices.size()));
         return new QuestionReply(parseNavigation(input), input == null ? null : parseChoice(input));
     }
 
@@ -95,24 +95,26 @@ final class TerminalLessonView implements LessonView {
     }
 
     private static boolean isInvalidChoice(String input, int choices) {
-        return parseNavigation(input) == Navigation.CONTINUE
+        return parseNavigation(input) == NavigationChoice.CONTINUE
                 && (parseChoice(input) == 0 || parseChoice(input) > choices);
     }
 
-    private static Navigation parseNavigation(String input) {
-        return "a".equals(input) ? Navigation.RESTART : "q".equals(input) ? Navigation.QUIT : Navigation.CONTINUE;
+    private static NavigationChoice parseNavigation(String input) {
+        return "a".equals(input)
+                ? NavigationChoice.RESTART
+                : "q".equals(input) ? NavigationChoice.QUIT : NavigationChoice.CONTINUE;
     }
 
     @Override
     public void showCommand(String command) {
-        printAndRecord("");
-        printAndRecord("  " + console.colorize(Color.CYAN, "kvctl " + command));
+        printAndSaveForRepeat("");
+        printAndSaveForRepeat("  " + console.colorize(Color.CYAN, "kvctl " + command));
     }
 
     /** Prints only the command's output, because the command has already reported its own error. */
     @Override
     public void showCommandResult(String output, @Nullable String error) {
-        output.lines().forEach(each -> printAndRecord("  " + each));
+        output.lines().forEach(each -> printAndSaveForRepeat("  " + each));
     }
 
     @Override
@@ -124,7 +126,7 @@ final class TerminalLessonView implements LessonView {
     }
 
     @Override
-    public Navigation awaitNextStep() {
+    public NavigationChoice awaitNextStep() {
         String input = promptForInput(NEXT_STEP_PROMPT);
         while ("b".equals(input)) {
             stepLines.forEach(this::printLine);
@@ -144,10 +146,10 @@ final class TerminalLessonView implements LessonView {
         if (isUnattended) {
             return null;
         }
-        if (console.inIsTty()) {
+        if (console.isStdinTty()) {
             shell.printInfo("\n" + question);
         }
-        while (console.inIsTty() && !isInputAvailable()) {
+        while (console.isStdinTty() && !isInputAvailable()) {
             shell.sleep(INPUT_POLL_INTERVAL_MS); // Poll for input, because Ctrl-C cannot interrupt a blocking read.
             if (isStopped.getAsBoolean()) {
                 return "q";
@@ -171,7 +173,7 @@ final class TerminalLessonView implements LessonView {
         }
     }
 
-    private void printAndRecord(String text) {
+    private void printAndSaveForRepeat(String text) {
         stepLines.add(text);
         printLine(text);
     }

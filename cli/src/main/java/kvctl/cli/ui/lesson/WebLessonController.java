@@ -29,8 +29,8 @@ public final class WebLessonController {
         this.eventSink = eventSink;
         JsonWriter lessonList = new JsonWriter().beginContainer('[');
         for (Lesson lesson : lessons) {
-            lessonList.beginContainer('{').fieldName("name").stringValue(lesson.name());
-            lessonList.fieldName("title").stringValue(lesson.title()).endContainer('}');
+            lessonList.beginContainer('{').writeFieldName("name").writeString(lesson.name());
+            lessonList.writeFieldName("title").writeString(lesson.title()).endContainer('}');
         }
         eventSink.accept("lessons", lessonList.endContainer(']').toString());
     }
@@ -55,17 +55,17 @@ public final class WebLessonController {
         } catch (UserException e) {
             JsonWriter json = new JsonWriter()
                     .beginContainer('{')
-                    .fieldName("code")
-                    .numberValue(e.code().code());
-            return json.fieldName("err")
-                    .stringValue(e.getMessage())
+                    .writeFieldName("code")
+                    .writeNumber(e.code().code());
+            return json.writeFieldName("err")
+                    .writeString(e.getMessage())
                     .endContainer('}')
                     .toString();
         }
     }
 
     private synchronized void startLesson(Lesson lesson) {
-        stopAndJoin();
+        stopLessonAndJoinThread();
         WebLessonView view = new WebLessonView(lesson, slide -> eventSink.accept("lesson", slide));
         LessonCluster cluster = clusterFactory.get();
         Thread thread = new Thread(() -> runLesson(lesson, view, cluster), "kvctl-lesson");
@@ -76,12 +76,12 @@ public final class WebLessonController {
 
     private static void runLesson(Lesson lesson, WebLessonView view, LessonCluster cluster) {
         try (cluster) {
-            String score = new LessonRunner(cluster, lesson, view, view::isStopped).run();
-            if (!view.isStopped()) {
+            String score = new LessonRunner(cluster, lesson, view, view::isStopRequested).run();
+            if (!view.isStopRequested()) {
                 view.showFinalSlide("done", "The lesson is over" + (score == null ? "." : ": " + score));
             }
         } catch (RuntimeException e) {
-            if (!view.isStopped()) {
+            if (!view.isStopRequested()) {
                 view.showFinalSlide("failed", e.getMessage() == null ? e.toString() : e.getMessage());
             }
         }
@@ -89,16 +89,16 @@ public final class WebLessonController {
 
     /** Ends the running lesson, if any, and blocks until the cluster has been repaired. */
     public synchronized void endLesson() {
-        stopAndJoin();
+        stopLessonAndJoinThread();
         eventSink.accept("lesson", "null");
     }
 
-    private void stopAndJoin() {
+    private void stopLessonAndJoinThread() {
         if (activeLesson == null) {
             return;
         }
         activeLesson.view().stop();
-        activeLesson.cluster().cancel();
+        activeLesson.cluster().cancelRunningCommand();
         try {
             if (activeLesson.thread().isAlive()) {
                 // This join cannot block forever, because every command of a lesson has a timeout.

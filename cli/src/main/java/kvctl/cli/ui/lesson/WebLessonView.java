@@ -74,7 +74,7 @@ final class WebLessonView implements LessonView {
         }
     }
 
-    boolean isStopped() {
+    boolean isStopRequested() {
         return isStopped;
     }
 
@@ -84,7 +84,7 @@ final class WebLessonView implements LessonView {
      * @param outcome {@code done} or {@code failed}, or empty if the lesson was stopped
      */
     synchronized void showFinalSlide(String outcome, String sentence) {
-        startStep(0, 0);
+        onStepStarted(0, 0);
         text = sentence;
         command = "";
         result = "";
@@ -118,12 +118,12 @@ final class WebLessonView implements LessonView {
     }
 
     @Override
-    public void startLesson(String title, int groupId) {
+    public void onLessonStarted(String title, int groupId) {
         visualizationId = Integer.toString(groupId);
     }
 
     @Override
-    public void startStep(int number, int stepCount) {
+    public void onStepStarted(int number, int stepCount) {
         step = number;
         choices = List.of();
         guess = 0;
@@ -145,7 +145,8 @@ final class WebLessonView implements LessonView {
         guess = input.matches("[1-9]") ? Integer.parseInt(input) : 0;
         isFrozen = false;
         publishSlide();
-        return new QuestionReply(isStopped ? Navigation.QUIT : Navigation.CONTINUE, guess == 0 ? null : guess);
+        return new QuestionReply(
+                isStopped ? NavigationChoice.QUIT : NavigationChoice.CONTINUE, guess == 0 ? null : guess);
     }
 
     @Override
@@ -173,13 +174,13 @@ final class WebLessonView implements LessonView {
     }
 
     @Override
-    public Navigation awaitNextStep() {
+    public NavigationChoice awaitNextStep() {
         awaitReply("next");
         if (step == lesson.steps().size()) {
             isFrozen = false;
             showText("Repairing the cluster …");
         }
-        return isStopped ? Navigation.QUIT : Navigation.CONTINUE;
+        return isStopped ? NavigationChoice.QUIT : NavigationChoice.CONTINUE;
     }
 
     @Override
@@ -205,26 +206,35 @@ final class WebLessonView implements LessonView {
 
     private synchronized void publishSlide() {
         JsonWriter json = new JsonWriter().beginContainer('{');
-        json.fieldName("name").stringValue(lesson.name()).fieldName("title").stringValue(lesson.title());
-        json.fieldName("step")
-                .numberValue(step)
-                .fieldName("steps")
-                .numberValue(lesson.steps().size());
-        json.fieldName("view").stringValue(visualizationId).fieldName("holds").booleanValue(isFrozen);
-        json.fieldName("text").stringValue(text).fieldName("choices").beginContainer('[');
-        choices.forEach(json::stringValue);
+        json.writeFieldName("name")
+                .writeString(lesson.name())
+                .writeFieldName("title")
+                .writeString(lesson.title());
+        json.writeFieldName("step")
+                .writeNumber(step)
+                .writeFieldName("steps")
+                .writeNumber(lesson.steps().size());
+        json.writeFieldName("view")
+                .writeString(visualizationId)
+                .writeFieldName("holds")
+                .writeBoolean(isFrozen);
+        json.writeFieldName("text").writeString(text).writeFieldName("choices").beginContainer('[');
+        choices.forEach(json::writeString);
         json.endContainer(']')
-                .fieldName("guess")
-                .numberValue(guess)
-                .fieldName("answer")
-                .numberValue(answer);
-        json.fieldName("verdict")
-                .stringValue(verdict)
-                .fieldName("command")
-                .stringValue(command)
-                .fieldName("result")
-                .stringValue(awaitedCondition == null ? result : "waiting until " + awaitedCondition + " …");
-        json.fieldName("waits").stringValue(promptState).fieldName("turn").numberValue(promptNumber);
+                .writeFieldName("guess")
+                .writeNumber(guess)
+                .writeFieldName("answer")
+                .writeNumber(answer);
+        json.writeFieldName("verdict")
+                .writeString(verdict)
+                .writeFieldName("command")
+                .writeString(command)
+                .writeFieldName("result")
+                .writeString(awaitedCondition == null ? result : "waiting until " + awaitedCondition + " …");
+        json.writeFieldName("waits")
+                .writeString(promptState)
+                .writeFieldName("turn")
+                .writeNumber(promptNumber);
         slides.accept(json.endContainer('}').toString());
     }
 }

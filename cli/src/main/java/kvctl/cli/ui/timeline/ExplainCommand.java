@@ -8,9 +8,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import kvctl.cli.core.monitor.NodePollResult;
 import kvctl.cli.core.output.Column;
-import kvctl.cli.core.output.KeyText;
+import kvctl.cli.core.output.KeyTextCodec;
 import kvctl.cli.core.output.RowWriter;
-import kvctl.cli.core.shell.Connection;
+import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.ConsistencyLevels;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CommandTable;
@@ -120,15 +120,15 @@ public final class ExplainCommand {
         keyArg = keyText;
         valueArg = valueText;
         shell.rejectRawFormat("explain");
-        byte[] key = KeyText.parse(keyArg);
-        byte[] value = valueArg == null ? null : Bytes.of(valueArg);
+        byte[] key = KeyTextCodec.parse(keyArg);
+        byte[] value = valueArg == null ? null : Bytes.fromText(valueArg);
         ShardMap map = shell.connection().fetchShardMap();
         ShardMap.Group group = map.group(map.shardGroups()[Shards.forKey(key, map.shardGroups().length)]);
-        int followers = countTracingNodes(map, group) - 1;
+        int followers = countNodesSupportingTracing(map, group) - 1;
 
         long traceId = ThreadLocalRandom.current().nextLong() | 1;
         AtomicLong endNs = new AtomicLong();
-        Connection connection = shell.keyValueConnection();
+        ClusterConnection connection = shell.keyValueConnection();
         warmUp(connection, key);
         long startNs = System.nanoTime();
         CompletableFuture<Result> response = connection.sendAndAwait(
@@ -138,7 +138,7 @@ public final class ExplainCommand {
         try {
             result = value == null ? connection.await(response) : connection.awaitWrite(operation, key, response);
         } catch (KvException e) {
-            throw explainFailure(e, traceId, map, group);
+            throw buildFailureException(e, traceId, map, group);
         }
         Way trace = fetchTrace(result.nodeId(), traceId, followers);
         printResult(
@@ -154,7 +154,7 @@ public final class ExplainCommand {
     }
 
     /** Performs one untraced read first, so that JVM class loading is not included in the measured time. */
-    private static void warmUp(Connection connection, byte[] key) {
+    private static void warmUp(ClusterConnection connection, byte[] key) {
         connection.sendAndAwait(client -> Ways.send(client, 0, "get", key, null)
                 .handle((result, error) -> true)
                 .completeOnTimeout(true, WARMUP_TIMEOUT_MS, TimeUnit.MILLISECONDS));
@@ -167,7 +167,7 @@ public final class ExplainCommand {
      * @throws UserException if a node runs a release without tracing. That node would close the connection and leave
      *     the outcome of a write unknown, so the request must not be sent.
      */
-    private int countTracingNodes(ShardMap map, ShardMap.Group group) {
+    private int countNodesSupportingTracing(ShardMap map, ShardMap.Group group) {
         List<Integer> ids = group.nodeIds();
         List<KvException> problems = NodePollResult.queryNodes(
                 shell.connection(),
@@ -214,14 +214,14 @@ public final class ExplainCommand {
         if (shell.isTableOutput()) {
             String outcome = trace.index() != 0
                     ? "entry " + trace.index() + " of term " + trace.term()
-                    : result.value() == null ? "nothing" : KeyText.formatForMessage(result.value());
+                    : result.value() == null ? "nothing" : KeyTextCodec.formatForMessage(result.value());
             String leader = (result.relaxed() == null ? "leader " : "") + result.node();
             printTrace(key, List.of("shard " + result.shardId(), group, leader, outcome), map, spans);
             if (result.attempts() > 1) {
                 shell.printInfo("The request was sent " + result.attempts() + " times; '" + TraceRenderer.NETWORK_LABEL
                         + "' includes the time of all attempts.");
             }
-            ConsistencyLevels.printFreshness(shell, result);
+            ConsistencyLevels.printReadFreshness(shell, result);
             return;
         }
         try (RowWriter rows = shell.openRowWriter(
@@ -252,7 +252,7 @@ public final class ExplainCommand {
     }
 
     private void printTrace(byte[] key, List<String> route, ShardMap map, List<TraceRenderer.Span> spans) {
-        shell.console().println(KeyText.formatForMessage(key) + " -> " + String.join(" -> ", route));
+        shell.console().println(KeyTextCodec.formatForMessage(key) + " -> " + String.join(" -> ", route));
         new TraceRenderer(shell.console(), map)
                 .render(spans, valueArg != null)
                 .forEach(line -> shell.console().println(line));
@@ -263,7 +263,8 @@ public final class ExplainCommand {
      * Builds the exception for a failed request. If a node appended a log entry for the request, adds that entry's
      * replication status to the message and, in table output, prints the partial trace.
      */
-    private RuntimeException explainFailure(KvException error, long traceId, ShardMap map, ShardMap.Group group) {
+    private RuntimeException buildFailureException(
+            KvException error, long traceId, ShardMap map, ShardMap.Group group) {
         List<Way> traces = NodePollResult.queryNodes(
                 shell.connection(),
                 group.nodeIds(),
@@ -281,9 +282,9 @@ public final class ExplainCommand {
             int nodeId = group.nodeIds().get(newest);
             String entry = "entry " + trace.index() + " of term " + trace.term();
             List<TraceRenderer.Span> spans = TraceRenderer.toSpans(trace, nodeId, -1);
-            printTrace(KeyText.parse(keyArg), List.of(group.name(), map.nodeName(nodeId), entry), map, spans);
+            printTrace(KeyTextCodec.parse(keyArg), List.of(group.name(), map.nodeName(nodeId), entry), map, spans);
         }
-        String entryStatus = PendingEntryDiagnostics.describeEntryStatus(
+        String entryStatus = PendingLogEntryDiagnostics.describeEntryStatus(
                 group,
                 trace,
                 NodePollResult.pollAll(shell.connection(), map, id -> Long.MAX_VALUE, DIAGNOSIS_TIMEOUT_MS));

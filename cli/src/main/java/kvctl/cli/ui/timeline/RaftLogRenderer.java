@@ -53,12 +53,14 @@ final class RaftLogRenderer {
      */
     List<String> render(Map<ShardMap.Node, NodePollResult> pollResults, List<String> selectedNodes) {
         List<String> lines = new ArrayList<>();
-        ReplicaLogComparison logs = LogCommand.collectGroupLogs(group, pollResults);
+        ReplicaLogComparison logs = RaftLogCommand.collectGroupLogs(group, pollResults);
         long last = 0;
         int nameWidth = 0;
         for (Map.Entry<ShardMap.Node, NodePollResult> each : pollResults.entrySet()) {
             Replica replica = each.getValue().replica(group.groupId());
-            if (replica != null && isNodeShown(each.getKey(), selectedNodes) && !isProgramWithoutEntries(replica)) {
+            if (replica != null
+                    && isNodeShown(each.getKey(), selectedNodes)
+                    && !isExternalProgramWithoutEntries(replica)) {
                 last = Math.max(last, replica.lastIndex());
             }
             nameWidth = Math.max(nameWidth, each.getKey().name().length());
@@ -132,7 +134,7 @@ final class RaftLogRenderer {
      * Returns whether the replica is an external program that reports no entries, either because its log is empty or
      * because it does not expose its log.
      */
-    private boolean isProgramWithoutEntries(Replica replica) {
+    private boolean isExternalProgramWithoutEntries(Replica replica) {
         return map.isOfPrograms() && replica.stretches().isEmpty();
     }
 
@@ -166,7 +168,7 @@ final class RaftLogRenderer {
         }
         String state = replica.role()
                 + (logs.leader() != null && replica.term() < logs.leader().term() ? ", term " + replica.term() : "");
-        if (isProgramWithoutEntries(replica)) {
+        if (isExternalProgramWithoutEntries(replica)) {
             return replica.is(Role.UNTOLD) ? "  reports no role and no log" : "  " + state + ", reports no entries";
         }
         if (replica.lastIndex() < first) {
@@ -181,15 +183,15 @@ final class RaftLogRenderer {
             String cell = "";
             Color color = Color.PLAIN;
             if (index < replica.firstIndex()) {
-                cell = formatMarkedCell("", "=", "= in the snapshot");
+                cell = formatCellAndUpdateLegend("", "=", "= in the snapshot");
                 color = Color.DIM;
             } else if (index <= replica.lastIndex()) {
                 String term = Long.toString(replica.termAt(index));
                 if (lostFrom != 0 && index >= lostFrom) {
-                    cell = formatMarkedCell(term, "x", "x will be overwritten");
+                    cell = formatCellAndUpdateLegend(term, "x", "x will be overwritten");
                     color = Color.RED;
                 } else if (index > committed) {
-                    cell = formatMarkedCell(term, "?", "? not committed");
+                    cell = formatCellAndUpdateLegend(term, "?", "? not committed");
                     color = Color.YELLOW;
                 } else {
                     cell = term + " ";
@@ -200,7 +202,7 @@ final class RaftLogRenderer {
         return row + "  " + state;
     }
 
-    private String formatMarkedCell(String term, String symbol, String meaning) {
+    private String formatCellAndUpdateLegend(String term, String symbol, String meaning) {
         legend.putIfAbsent(symbol, meaning);
         return term + symbol;
     }

@@ -2,15 +2,15 @@ package kvctl.cli.ui.timeline;
 
 import java.util.ArrayList;
 import java.util.List;
-import kvctl.cli.core.monitor.ExternalProgramHistory.TimelineMarker;
+import kvctl.cli.core.monitor.ExternalProgramLogs.TimelineMarker;
 import kvctl.cli.core.monitor.MessageFilter;
 import kvctl.cli.core.monitor.MessageFormatter;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.TextWidth;
 import kvctl.node.external.ExternalProgramDiagnostic;
-import kvctl.node.external.LoggedMessage;
-import kvctl.node.external.LoggedMessage.Outcome;
+import kvctl.node.external.MessageLogEntry;
+import kvctl.node.external.MessageLogEntry.Outcome;
 
 /**
  * Renders messages as a sequence diagram for a terminal. Each message is one line, with an arrow from the sender's
@@ -71,7 +71,7 @@ final class SequenceDiagramRenderer {
         return laneColumns.get(lanes.indexOf(lane));
     }
 
-    List<String> render(LoggedMessage message) {
+    List<String> render(MessageLogEntry message) {
         int from = laneColumnOf(message.from());
         int to = laneColumnOf(message.to());
         StringBuilder bars = new StringBuilder(" ".repeat(laneColumns.get(laneColumns.size() - 1) + 2));
@@ -112,7 +112,7 @@ final class SequenceDiagramRenderer {
      *
      * @param distance the receiver's column minus the sender's; negative if the arrow points left
      */
-    private static String formatArrow(LoggedMessage message, int distance) {
+    private static String formatArrow(MessageLogEntry message, int distance) {
         boolean isHeld = message.outcome() == Outcome.HELD;
         String tip = MessageFormatter.isLost(message) ? "x" : distance > 0 ? ">" : "<";
         String shaft = (isHeld ? "." : "-").repeat(Math.max(0, Math.abs(distance) - 2));

@@ -13,7 +13,7 @@ import kvctl.cli.core.monitor.NodePollResult;
 import kvctl.cli.core.options.DurationConverter;
 import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.output.Column;
-import kvctl.cli.core.output.Format;
+import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.local.ClusterDir;
@@ -91,7 +91,7 @@ public final class TimelineCommand implements Callable<Integer> {
     private boolean follow;
 
     @Mixin
-    private final MessageOptions messages = new MessageOptions();
+    private final MessageTimelineOptions messages = new MessageTimelineOptions();
 
     public TimelineCommand(Shell shell) {
         this.shell = shell;
@@ -102,14 +102,14 @@ public final class TimelineCommand implements Callable<Integer> {
         if (count != null && count < 1) {
             throw UserException.usage("-n must be 1 or more, not " + count + ".", null);
         }
-        if (follow && shell.settings().format() == Format.JSON) {
+        if (follow && shell.settings().outputFormat() == OutputFormat.JSON) {
             throw UserException.usage(
                     "'timeline --follow' never stops, so it can't be one JSON document.", "-o ndjson");
         }
         messages.validate(follow);
         if (messages.showMessages) {
             boolean useDefaultCount = count == null && sinceMs == null && shell.isTableOutput();
-            MessageTimeline timeline = new MessageTimeline(shell, messages, sinceMs, follow);
+            MessageTimelinePrinter timeline = new MessageTimelinePrinter(shell, messages, sinceMs, follow);
             if (name != null && !name.equals(Program.GROUP)) {
                 throw UserException.usage(
                         "A cluster of external programs has only the group " + Program.GROUP + ", not '" + name + "'.",
@@ -192,7 +192,7 @@ public final class TimelineCommand implements Callable<Integer> {
                         id -> lastEventNumbers.getOrDefault(id, 0L),
                         NodePollResult.SHORT_TIMEOUT_MS)
                 .forEach((node, pollResult) -> {
-                    reportMissingEvents(node, pollResult);
+                    reportWhyEventsAreUnavailable(node, pollResult);
                     List<NodeSight.Event> events = pollResult.diagnostics() == null
                             ? List.of()
                             : pollResult.diagnostics().events();
@@ -232,7 +232,7 @@ public final class TimelineCommand implements Callable<Integer> {
     }
 
     /** Prints why a node provides no events, unless the same reason was printed last time. */
-    private void reportMissingEvents(ShardMap.Node node, NodePollResult pollResult) {
+    private void reportWhyEventsAreUnavailable(ShardMap.Node node, NodePollResult pollResult) {
         String problem = pollResult.isOlderRelease()
                 ? " runs an older release, which does not record events."
                 : pollResult.diagnostics() != null

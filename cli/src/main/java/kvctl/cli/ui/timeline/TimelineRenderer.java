@@ -91,7 +91,7 @@ final class TimelineRenderer {
 
     private List<String> renderEvent(NodeEvent each, String time) {
         Event event = each.event();
-        String text = Bytes.toPrintable(Bytes.of(EventFormatter.format(map, event)), false);
+        String text = Bytes.toPrintable(Bytes.fromText(EventFormatter.format(map, event)), false);
         if (EventFormatter.isFaultEvent(event) || EventFormatter.isProgramWarning(event)) {
             // Do not add the node's name: the text of a fault or an external program's warning already names its nodes.
             Color color = EventFormatter.isProgramWarning(event) ? Color.RED : Color.YELLOW;

@@ -84,7 +84,7 @@ final class FullScreenTerminal implements AutoCloseable {
         }
         TerminalSettings modes = new TerminalSettings();
         try {
-            Terminal terminal = TerminalSettings.openTerminal(KvctlHome.resolve(console.env()));
+            Terminal terminal = TerminalSettings.openTerminal(KvctlHome.locate(console.env()));
             if (!isDumb(terminal)) {
                 return new FullScreenTerminal(console, terminal, modes);
             }

@@ -8,7 +8,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.shell.CommandRunner;
-import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
@@ -23,7 +23,7 @@ final class HotkeyCommandRunner implements AutoCloseable {
 
     private final Shell parentShell;
     private final CommandRunner commands;
-    private final Settings settings;
+    private final GlobalSettings settings;
     private final String commandPrefix;
     private final ExecutorService executor = Executors.newSingleThreadExecutor(HotkeyCommandRunner::newDaemonThread);
     private final List<CommandStatus> recentCommands = new ArrayList<>();
@@ -45,7 +45,7 @@ final class HotkeyCommandRunner implements AutoCloseable {
      * @param settings the settings that select the cluster
      * @param commandPrefix the start of a shell command that addresses this cluster, such as {@code kvctl -c demo}
      */
-    HotkeyCommandRunner(Shell parentShell, CommandRunner commands, Settings settings, String commandPrefix) {
+    HotkeyCommandRunner(Shell parentShell, CommandRunner commands, GlobalSettings settings, String commandPrefix) {
         this.parentShell = parentShell;
         this.commands = commands;
         this.settings = settings;
@@ -90,7 +90,7 @@ final class HotkeyCommandRunner implements AutoCloseable {
                 discarded, discarded, parentShell.console().env());
         try (Shell shell = new Shell(console, settings)) {
             runningShell = shell;
-            shell.reserveStdin();
+            shell.reserveStdinForCommands();
             int code = commands.withShell(shell).run(args);
             UserException error = shell.errorReporter().takeLastError();
             String reason = error == null ? "exit code " + code : error.getMessage();

@@ -8,9 +8,9 @@ import kvctl.cli.core.monitor.ClusterPoller;
 import kvctl.cli.core.monitor.ClusterSnapshot;
 import kvctl.cli.core.monitor.NodeState;
 import kvctl.cli.core.output.Console;
-import kvctl.cli.core.output.Format;
+import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.shell.CommandRunner;
-import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.Target;
 import kvctl.cli.core.syntax.CliText;
@@ -71,22 +71,22 @@ public final class TopCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         Console console = shell.console();
-        Format format = shell.settings().format();
-        if (format != Format.AUTO && format != Format.TABLE) {
+        OutputFormat format = shell.settings().outputFormat();
+        if (format != OutputFormat.AUTO && format != OutputFormat.TABLE) {
             throw UserException.usage(
                     "'top' is a full-screen command and has no " + format.optionValue() + " output.",
                     alternativeCommandsHint());
         }
-        if (!console.inIsTty() || !console.outIsTty()) {
+        if (!console.isStdinTty() || !console.isStdoutTty()) {
             throw terminalRequiredError();
         }
         shell.connection().fetchShardMap(); // Fails with a descriptive error if no node responds.
         Target target = shell.connection().targetCluster();
-        Settings settings = shell.settings().withCluster(target.name()).withFormat(Format.AUTO);
+        GlobalSettings settings = shell.settings().withCluster(target.name()).withFormat(OutputFormat.AUTO);
         latest = null;
         try (ClusterPoller cluster = new ClusterPoller(() -> Target.resolve(console.env(), settings));
-                HotkeyCommandRunner runner =
-                        new HotkeyCommandRunner(shell, commands, settings, commandPrefix(console.env(), target))) {
+                HotkeyCommandRunner runner = new HotkeyCommandRunner(
+                        shell, commands, settings, cliPrefixForCluster(console.env(), target))) {
             cluster.setListener(snapshot -> latest = new ReceivedSnapshot(snapshot, System.nanoTime()));
             while (latest == null) {
                 shell.sleep(REDRAW_INTERVAL_MS / 10);
@@ -120,9 +120,9 @@ public final class TopCommand implements Callable<Integer> {
      * Returns the start of a command that addresses the same cluster from another shell: {@code "kvctl"} for the
      * default cluster, and otherwise {@code "kvctl -c NAME"}.
      */
-    private static String commandPrefix(Map<String, String> env, Target target) {
+    private static String cliPrefixForCluster(Map<String, String> env, Target target) {
         try {
-            if (Target.resolve(env, Settings.fromEnvironment(env)).name().equals(target.name())) {
+            if (Target.resolve(env, GlobalSettings.fromEnvironment(env)).name().equals(target.name())) {
                 return "kvctl";
             }
         } catch (UserException e) {
@@ -155,7 +155,7 @@ public final class TopCommand implements Callable<Integer> {
     }
 
     /** Pauses, resumes, kills, starts or isolates the selected node, depending on the key. */
-    private void handleNodeKey(String key, HotkeyCommandRunner runner, ClusterSnapshot snapshot) {
+    private void handleKeyForSelectedNode(String key, HotkeyCommandRunner runner, ClusterSnapshot snapshot) {
         if (selectedNodeId == 0) {
             return;
         }
@@ -188,7 +188,7 @@ public final class TopCommand implements Callable<Integer> {
             case "left" -> firstGroup = Math.max(0, firstGroup - 1);
             case "right" ->
                 firstGroup = Math.min(firstGroup + 1, snapshot.map().groups().size() - 1);
-            case "p", "k", "s", "c" -> handleNodeKey(key, runner, snapshot);
+            case "p", "k", "s", "c" -> handleKeyForSelectedNode(key, runner, snapshot);
             case "h" -> runner.submit("heal");
             case "ctrl-c", "q", "esc", "end" -> {
                 isInterrupted = key.equals("ctrl-c");

@@ -115,7 +115,7 @@ public final class TopRenderer {
         List<ShardMap.Group> shownGroups = visibleItems(groups, viewState.firstGroup(), groupLines);
         hasHiddenGroups = shownGroups.size() < groups.size();
         shownGroups.forEach(group -> lines.add(renderGroupRow(group)));
-        addHiddenCountLine(lines, groups.size() - shownGroups.size(), "group", "Left or Right");
+        addOmittedItemCountLine(lines, groups.size() - shownGroups.size(), "group", "Left or Right");
         lines.add("");
         int selected = 0;
         while (selected < nodes.size() - 1 && nodes.get(selected).nodeId() != viewState.selectedNodeId()) {
@@ -123,7 +123,7 @@ public final class TopRenderer {
         }
         List<ShardMap.Node> shownNodes = visibleItems(nodes, selected - Math.max(0, nodeLines - 2), nodeLines);
         addNodeTable(lines, shownNodes);
-        addHiddenCountLine(lines, nodes.size() - shownNodes.size(), "node", "Up or Down");
+        addOmittedItemCountLine(lines, nodes.size() - shownNodes.size(), "node", "Up or Down");
         lines.add("");
         int events = rows - lines.size() - COMMAND_LINES - 2;
         lines.addAll(renderEvents(Math.max(0, events)));
@@ -152,7 +152,7 @@ public final class TopRenderer {
         return all.subList(from, from + shown);
     }
 
-    private void addHiddenCountLine(List<String> lines, int hidden, String noun, String keys) {
+    private void addOmittedItemCountLine(List<String> lines, int hidden, String noun, String keys) {
         if (hidden > 0) {
             String more = hidden + " more " + noun + (hidden == 1 ? "" : "s") + ": press " + keys;
             lines.add(console.colorize(Color.DIM, TextWidth.truncate("  " + more, columns)));
@@ -373,7 +373,7 @@ public final class TopRenderer {
                         ? Color.RED
                         : EventFormatter.isNodeLevelEvent(event) ? Color.YELLOW : Color.PLAIN;
         String time = TIME_FORMAT.format(Instant.ofEpochMilli(event.atMs()).atZone(ZoneId.systemDefault()));
-        String shown = Bytes.toPrintable(Bytes.of(text), false);
+        String shown = Bytes.toPrintable(Bytes.fromText(text), false);
         return console.colorize(Color.DIM, time)
                 + " ".repeat(COLUMN_GAP)
                 + console.colorize(color, TextWidth.truncate(shown, columns - time.length() - COLUMN_GAP));
@@ -392,7 +392,7 @@ public final class TopRenderer {
         String problem = last.isEmpty() ? null : last.get(last.size() - 1).error();
         if (problem != null) {
             lines.add(console.colorize(
-                    Color.RED, TextWidth.truncate("  " + Bytes.toPrintable(Bytes.of(problem), false), columns)));
+                    Color.RED, TextWidth.truncate("  " + Bytes.toPrintable(Bytes.fromText(problem), false), columns)));
         }
         return lines.subList(Math.max(0, lines.size() - COMMAND_LINES), lines.size());
     }

@@ -14,8 +14,8 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
-import kvctl.cli.core.monitor.ExternalProgramHistory;
-import kvctl.cli.core.monitor.ExternalProgramHistory.TimelineMarker;
+import kvctl.cli.core.monitor.ExternalProgramLogs;
+import kvctl.cli.core.monitor.ExternalProgramLogs.TimelineMarker;
 import kvctl.cli.core.monitor.MessageFilter;
 import kvctl.cli.core.monitor.MessageFormatter;
 import kvctl.cli.core.monitor.MessageLogReader;
@@ -23,7 +23,7 @@ import kvctl.cli.core.output.JsonWriter;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.ProgramHostDir;
 import kvctl.node.external.ExternalProgramDiagnostic;
-import kvctl.node.external.LoggedMessage;
+import kvctl.node.external.MessageLogEntry;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
 
@@ -49,7 +49,7 @@ final class SequenceDiagramPager {
      */
     private record DiagramRow(
             long atUs,
-            @Nullable LoggedMessage message,
+            @Nullable MessageLogEntry message,
             @Nullable TimelineMarker mark) {}
 
     /**
@@ -74,27 +74,27 @@ final class SequenceDiagramPager {
             if (!ProgramHostDir.existsIn(clusterDir)) {
                 return errorJson("Only a cluster of external programs on this machine has a message log.");
             }
-            return buildResponse(new ExternalProgramHistory(clusterDir), parseQuery(query));
+            return buildResponse(new ExternalProgramLogs(clusterDir), parseQuery(query));
         } catch (UserException | IllegalArgumentException | UncheckedIOException e) {
             return errorJson(e.getMessage());
         }
     }
 
-    private String buildResponse(ExternalProgramHistory history, Map<String, Set<String>> params) {
+    private String buildResponse(ExternalProgramLogs history, Map<String, Set<String>> params) {
         List<String> nodes = history.nodeNames();
-        MessageLogReader files = history.messages();
-        scanNewMessages(files, nodes);
+        MessageLogReader files = history.messageLogReader();
+        scanForNewMessageTypes(files, nodes);
         MessageFilter filter =
                 new MessageFilter(nodes, params.getOrDefault("node", Set.of()), params.getOrDefault("type", Set.of()));
         int maxRows = Math.max(1, Math.min(MAX_ROWS, Integer.parseInt(paramOrDefault(params, "rows", "1"))));
         long atUs = params.containsKey("until")
-                ? history.parseEndTimeUs(paramOrDefault(params, "until", ""))
+                ? history.parseTimeOfDayUs(paramOrDefault(params, "until", ""))
                 : Long.parseLong(paramOrDefault(params, "at", Long.toString(System.currentTimeMillis() * 1000)));
-        long position = files.findPosition(atUs + 1);
+        long position = files.findPositionByTime(atUs + 1);
         List<DiagramRow> before = new ArrayList<>();
         List<DiagramRow> after = new ArrayList<>();
-        files.readBackward(position, 0, filter, collectRowsInto(before, maxRows));
-        files.readForward(position, MessageLogReader.END, filter, collectRowsInto(after, maxRows));
+        files.readBackward(position, 0, filter, newRowCollector(before, maxRows));
+        files.readForward(position, MessageLogReader.END, filter, newRowCollector(after, maxRows));
         Collections.reverse(before);
         for (TimelineMarker mark : history.readTimelineMarkers()) {
             (mark.atUs() <= atUs ? before : after).add(new DiagramRow(mark.atUs(), null, mark));
@@ -104,39 +104,39 @@ final class SequenceDiagramPager {
 
         JsonWriter json = new JsonWriter()
                 .beginContainer('{')
-                .fieldName("at")
-                .numberValue(atUs)
-                .fieldName("time")
-                .stringValue(ExternalProgramDiagnostic.formatTimeOfDay(atUs / 1000));
-        LoggedMessage first = files.firstMessage();
-        LoggedMessage last = files.lastMessage();
-        json.fieldName("first").numberValue(first == null ? atUs : first.loggedUs());
-        json.fieldName("last").numberValue(last == null ? atUs : last.loggedUs());
-        json.fieldName("lanes").beginContainer('[').stringValue(MessageFilter.CLIENTS);
-        nodes.forEach(json::stringValue);
+                .writeFieldName("at")
+                .writeNumber(atUs)
+                .writeFieldName("time")
+                .writeString(ExternalProgramDiagnostic.formatTimeOfDay(atUs / 1000));
+        MessageLogEntry first = files.firstMessage();
+        MessageLogEntry last = files.lastMessage();
+        json.writeFieldName("first").writeNumber(first == null ? atUs : first.loggedUs());
+        json.writeFieldName("last").writeNumber(last == null ? atUs : last.loggedUs());
+        json.writeFieldName("lanes").beginContainer('[').writeString(MessageFilter.CLIENTS);
+        nodes.forEach(json::writeString);
         if (hasServices) {
-            json.stringValue(MessageFilter.SERVICES);
+            json.writeString(MessageFilter.SERVICES);
         }
-        json.endContainer(']').fieldName("types").beginContainer('[');
+        json.endContainer(']').writeFieldName("types").beginContainer('[');
         types.forEach(type -> json.beginContainer('[')
-                .stringValue(type)
-                .stringValue(MessageFormatter.escape(type))
+                .writeString(type)
+                .writeString(MessageFormatter.escape(type))
                 .endContainer(']'));
-        json.endContainer(']').fieldName("before").beginContainer('[');
+        json.endContainer(']').writeFieldName("before").beginContainer('[');
         before.subList(Math.max(0, before.size() - maxRows), before.size()).forEach(row -> writeRow(json, nodes, row));
-        json.endContainer(']').fieldName("after").beginContainer('[');
+        json.endContainer(']').writeFieldName("after").beginContainer('[');
         after.stream().limit(maxRows).forEach(row -> writeRow(json, nodes, row));
         return json.endContainer(']').endContainer('}').toString();
     }
 
-    private void scanNewMessages(MessageLogReader files, List<String> nodes) {
+    private void scanForNewMessageTypes(MessageLogReader files, List<String> nodes) {
         if (scannedPosition > files.endPosition()) { // The message log has shrunk, so the cluster was recreated.
             scannedPosition = 0;
             hasServices = false;
             types.clear();
         }
         MessageFilter serviceFilter = new MessageFilter(nodes, Set.of(MessageFilter.SERVICES), Set.of());
-        Predicate<LoggedMessage> recordType = message -> {
+        Predicate<MessageLogEntry> recordType = message -> {
             if (types.size() < MAX_MESSAGE_TYPES) {
                 types.add(message.type());
             }
@@ -148,35 +148,35 @@ final class SequenceDiagramPager {
         scannedPosition = files.readForward(scannedPosition, MessageLogReader.END, recordType, message -> true);
     }
 
-    private static Predicate<LoggedMessage> collectRowsInto(List<DiagramRow> rows, int maxRows) {
+    private static Predicate<MessageLogEntry> newRowCollector(List<DiagramRow> rows, int maxRows) {
         return message -> rows.add(new DiagramRow(message.loggedUs(), message, null)) && rows.size() < maxRows;
     }
 
     private static void writeRow(JsonWriter json, List<String> nodes, DiagramRow row) {
         json.beginContainer('{')
-                .fieldName("at")
-                .numberValue(row.atUs())
-                .fieldName("time")
-                .stringValue(ExternalProgramDiagnostic.formatTimeOfDay(row.atUs() / 1000));
-        LoggedMessage message = row.message();
+                .writeFieldName("at")
+                .writeNumber(row.atUs())
+                .writeFieldName("time")
+                .writeString(ExternalProgramDiagnostic.formatTimeOfDay(row.atUs() / 1000));
+        MessageLogEntry message = row.message();
         if (message == null) {
-            json.fieldName("text")
-                    .stringValue(row.mark().text())
-                    .fieldName("wrong")
-                    .booleanValue(row.mark().isWarning());
+            json.writeFieldName("text")
+                    .writeString(row.mark().text())
+                    .writeFieldName("wrong")
+                    .writeBoolean(row.mark().isWarning());
         } else {
-            json.fieldName("from").stringValue(MessageFilter.diagramLaneOf(nodes, message.from()));
-            json.fieldName("to").stringValue(MessageFilter.diagramLaneOf(nodes, message.to()));
-            json.fieldName("way").stringValue(MessageFormatter.escape(message.from() + " → " + message.to()));
-            json.fieldName("type").stringValue(MessageFormatter.escape(message.type()));
-            json.fieldName("kind")
-                    .stringValue(
+            json.writeFieldName("from").writeString(MessageFilter.diagramLaneOf(nodes, message.from()));
+            json.writeFieldName("to").writeString(MessageFilter.diagramLaneOf(nodes, message.to()));
+            json.writeFieldName("way").writeString(MessageFormatter.escape(message.from() + " → " + message.to()));
+            json.writeFieldName("type").writeString(MessageFormatter.escape(message.type()));
+            json.writeFieldName("kind")
+                    .writeString(
                             MessageFormatter.isLost(message)
                                     ? "lost"
                                     : message.outcome().label());
-            json.fieldName("fate").stringValue(MessageFormatter.formatDeliveryStatus(message));
-            json.fieldName("gist").stringValue(MessageFormatter.bodyWithoutType(message));
-            json.fieldName("body").stringValue(MessageFormatter.escape(message.body()));
+            json.writeFieldName("fate").writeString(MessageFormatter.formatDeliveryStatus(message));
+            json.writeFieldName("gist").writeString(MessageFormatter.bodyWithoutType(message));
+            json.writeFieldName("body").writeString(MessageFormatter.escape(message.body()));
         }
         json.endContainer('}');
     }
@@ -198,8 +198,8 @@ final class SequenceDiagramPager {
     private static String errorJson(String text) {
         return new JsonWriter()
                 .beginContainer('{')
-                .fieldName("err")
-                .stringValue(text)
+                .writeFieldName("err")
+                .writeString(text)
                 .endContainer('}')
                 .toString();
     }

@@ -6,10 +6,10 @@ import java.util.concurrent.Callable;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import kvctl.cli.core.output.Column;
-import kvctl.cli.core.output.Format;
+import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.CommandRunner;
-import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.Target;
 import kvctl.cli.core.syntax.CliText;
@@ -90,19 +90,20 @@ public final class UiCommand implements Callable<Integer> {
         shell.connection().shardMap(); // Fails with a helpful error if the cluster is unreachable.
         Target target = shell.connection().targetCluster();
         if (webUi == null
-                || port != 0 && port != webUi.ownerServer().port()
+                || port != 0 && port != webUi.fullAccessServer().port()
                 || !target.name().equals(servedClusterName)) {
             closeWebUi();
-            Settings settings = shell.settings().withCluster(target.name()).withFormat(Format.AUTO);
+            GlobalSettings settings =
+                    shell.settings().withCluster(target.name()).withFormat(OutputFormat.AUTO);
             String commandPrefix =
                     shell.settings().cluster() == null ? "kvctl" : "kvctl -c " + CliText.quote(target.name());
             webUi = new WebUi(commands, settings, shell.console().env(), commandPrefix, port);
             servedClusterName = target.name();
         }
         try {
-            printUrls(webUi.ownerServer().url(), shareAddress == null ? null : webUi.shareReadOnly(shareAddress));
+            printUrls(webUi.fullAccessServer().url(), shareAddress == null ? null : webUi.shareReadOnly(shareAddress));
             if (!shell.isRepl()) {
-                if (shell.console().outIsTty()) {
+                if (shell.console().isStdoutTty()) {
                     shell.printInfo("Open " + (shareAddress == null ? "this" : "the first")
                             + " address in a browser. Ctrl-C stops the server.");
                 }
@@ -124,7 +125,7 @@ public final class UiCommand implements Callable<Integer> {
         InetSocketAddress address = shareAddress == null ? new InetSocketAddress("127.0.0.1", port) : shareAddress;
         try (WebUiServer server = WebUiServer.startForSimulation(address)) {
             printUrls(server.url(), null);
-            if (shell.console().outIsTty()) {
+            if (shell.console().isStdoutTty()) {
                 shell.printInfo("Open this address in a browser. Ctrl-C stops the server.");
             }
             shell.sleep(Long.MAX_VALUE);
@@ -155,12 +156,12 @@ public final class UiCommand implements Callable<Integer> {
      * @param spectatorUrl the read-only URL, or null if the UI is not shared
      */
     private void printUrls(String url, @Nullable String spectatorUrl) {
-        if (shell.settings().format() == Format.AUTO) {
+        if (shell.settings().outputFormat() == OutputFormat.AUTO) {
             shell.console().println(url);
             if (spectatorUrl != null) {
                 shell.console()
                         .println(spectatorUrl
-                                + (shell.console().outIsTty() ? "  (for others: they can only watch)" : ""));
+                                + (shell.console().isStdoutTty() ? "  (for others: they can only watch)" : ""));
             }
         } else if (spectatorUrl == null) {
             try (RowWriter rows = shell.openSingleRowWriter("ui", Column.ofText("address"))) {

@@ -8,9 +8,9 @@ import java.util.Map;
 import kvctl.cli.core.output.CapturedOutput;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.JsonWriter;
+import kvctl.cli.core.shell.CommandLineExecutor;
 import kvctl.cli.core.shell.CommandRunner;
-import kvctl.cli.core.shell.LineExecutor;
-import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CommandTable;
 import kvctl.cli.core.syntax.Tokenizer;
@@ -24,7 +24,7 @@ final class WebCommandRunner {
     private static final String TRUNCATION_NOTICE = "... (truncated; run the command in a terminal to see all of it)";
 
     private final CommandRunner commands;
-    private final Settings settings;
+    private final GlobalSettings settings;
     private final Map<String, String> env;
 
     /**
@@ -32,7 +32,7 @@ final class WebCommandRunner {
      *
      * @param settings the settings that select the cluster
      */
-    WebCommandRunner(CommandRunner commands, Settings settings, Map<String, String> env) {
+    WebCommandRunner(CommandRunner commands, GlobalSettings settings, Map<String, String> env) {
         this.commands = commands;
         this.settings = settings;
         this.env = env;
@@ -49,7 +49,7 @@ final class WebCommandRunner {
 
     private Shell openShell(OutputStream out, OutputStream err) {
         Shell shell = new Shell(Console.withCapturedOutput(out, err, env), settings);
-        shell.reserveStdin();
+        shell.reserveStdinForCommands();
         return shell;
     }
 
@@ -65,27 +65,28 @@ final class WebCommandRunner {
         try (Shell shell = openShell(out, err)) {
             try {
                 String[] args = parseCommandLine(text);
-                isReadCommand = CommandTable.lookup(args).effect() == CommandTable.Effect.READS;
+                isReadCommand = CommandTable.lookup(args).effect() == CommandTable.ClusterEffect.READS;
                 code = commands.withShell(shell).run(args);
             } catch (UserException e) {
                 code = shell.errorReporter().report(e);
             }
         }
-        JsonWriter json = new JsonWriter().beginContainer('{').fieldName("code").numberValue(code);
+        JsonWriter json =
+                new JsonWriter().beginContainer('{').writeFieldName("code").writeNumber(code);
         if (isReadCommand) {
-            json.fieldName("out")
-                    .stringValue(out.toString(StandardCharsets.UTF_8) + (out.isTruncated() ? TRUNCATION_NOTICE : ""));
+            json.writeFieldName("out")
+                    .writeString(out.toString(StandardCharsets.UTF_8) + (out.isTruncated() ? TRUNCATION_NOTICE : ""));
         }
-        return json.fieldName("err")
-                .stringValue(err.toString(StandardCharsets.UTF_8))
+        return json.writeFieldName("err")
+                .writeString(err.toString(StandardCharsets.UTF_8))
                 .endContainer('}')
                 .toString();
     }
 
     private String[] parseCommandLine(String text) {
-        Tokenizer.Line line = Tokenizer.tokenize(text);
-        String[] args = LineExecutor.stripPastePrefix(line.args());
-        if (line.state() != Tokenizer.State.COMPLETE || line.pipe() != null) {
+        Tokenizer.TokenizedLine line = Tokenizer.tokenize(text);
+        String[] args = CommandLineExecutor.stripPastedPrompt(line.args());
+        if (line.state() != Tokenizer.LineState.COMPLETE || line.pipe() != null) {
             String problem =
                     line.error() == null ? "The command is not complete: is a quote still open?" : line.error();
             throw UserException.usage(line.pipe() == null ? problem : "Pipes work only in a terminal.", null);

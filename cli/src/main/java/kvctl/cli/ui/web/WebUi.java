@@ -8,7 +8,7 @@ import java.util.function.UnaryOperator;
 import kvctl.cli.core.monitor.ClusterPoller;
 import kvctl.cli.core.output.JsonWriter;
 import kvctl.cli.core.shell.CommandRunner;
-import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Target;
 import kvctl.cli.ui.lesson.Lesson;
 import kvctl.cli.ui.lesson.WebLessonController;
@@ -43,15 +43,15 @@ final class WebUi implements AutoCloseable {
      * @param port the port to listen on, or 0 for any free port
      * @throws UserException if the port cannot be bound
      */
-    WebUi(CommandRunner commands, Settings settings, Map<String, String> env, String commandPrefix, int port) {
+    WebUi(CommandRunner commands, GlobalSettings settings, Map<String, String> env, String commandPrefix, int port) {
         cluster = new ClusterPoller(() -> Target.resolve(env, settings));
         cluster.webUiBroadcaster()
                 .publishAndRetain(
-                        "prefix", new JsonWriter().stringValue(commandPrefix).toString());
+                        "prefix", new JsonWriter().writeString(commandPrefix).toString());
         WebCommandRunner shell = new WebCommandRunner(commands, settings, env);
         lessons = new WebLessonController(
                 ProgramHostDir.existsIn(cluster.clusterDir())
-                        ? Lesson.loadProgramLessons()
+                        ? Lesson.loadExternalProgramLessons()
                         : Lesson.loadStandardLessons(),
                 shell::openLessonCluster,
                 cluster.webUiBroadcaster()::publishAndRetain);
@@ -85,7 +85,7 @@ final class WebUi implements AutoCloseable {
     }
 
     @Nullable
-    WebUiServer ownerServer() {
+    WebUiServer fullAccessServer() {
         return ownerServer;
     }
 

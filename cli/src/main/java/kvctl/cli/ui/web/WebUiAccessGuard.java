@@ -83,10 +83,10 @@ final class WebUiAccessGuard {
         String pathWithSlash = path + "/"; // Users often omit the trailing slash when they type the URL.
         String candidate = pathWithSlash.substring(
                 0, Math.min(pathWithSlash.length(), secretPathPrefix().length()));
-        return MessageDigest.isEqual(toUtf8(candidate), toUtf8(secretPathPrefix()));
+        return MessageDigest.isEqual(toUtf8Bytes(candidate), toUtf8Bytes(secretPathPrefix()));
     }
 
-    private static byte[] toUtf8(String text) {
+    private static byte[] toUtf8Bytes(String text) {
         return text.getBytes(StandardCharsets.UTF_8);
     }
 }

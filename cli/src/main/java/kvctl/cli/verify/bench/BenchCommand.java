@@ -13,8 +13,8 @@ import kvctl.cli.core.options.ResultFiles;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.StopSignalHandler;
 import kvctl.cli.verify.workload.ClusterMonitor;
+import kvctl.cli.verify.workload.ClusterTimeline;
 import kvctl.cli.verify.workload.SystemUnderTest;
-import kvctl.cli.verify.workload.Timeline;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.protocol.NodeStatus;
@@ -95,7 +95,7 @@ public final class BenchCommand implements Callable<Integer> {
     public Integer call() throws InterruptedException {
         BenchPlan plan = options.toPlan();
         ResultFiles.checkWritable(options.report);
-        return runBenchmark(plan, new BenchResultWriter(shell, read.resolve(shell), ack.resolve(shell)));
+        return runBenchmark(plan, new BenchResultWriter(shell, read.resolveReadMode(shell), ack.resolveAckMode(shell)));
     }
 
     private int runBenchmark(BenchPlan plan, BenchResultWriter report) throws InterruptedException {
@@ -105,11 +105,13 @@ public final class BenchCommand implements Callable<Integer> {
             KeySpace keys =
                     KeySpace.forDataset(plan.dataset(), cluster.shardMap().shardGroups().length);
             for (int i = 0; i < plan.connections(); i++) {
-                connections.add(cluster.connect().with(read.resolve(shell)).with(ack.resolve(shell)));
+                connections.add(
+                        cluster.openClient().with(read.resolveReadMode(shell)).with(ack.resolveAckMode(shell)));
             }
-            warmUp(plan, keys, connections, stop);
-            TimeSeries timeSeries =
-                    options.report == null ? null : new TimeSeries(shell.clock().nowNs());
+            preloadKeysAndWarmUp(plan, keys, connections, stop);
+            BenchTimeSeries timeSeries = options.report == null
+                    ? null
+                    : new BenchTimeSeries(shell.clock().nowNs());
             try (ClusterMonitor monitor = timeSeries == null ? null : new ClusterMonitor(cluster)) {
                 LoadGenerator load = LoadGenerator.start(plan, keys, connections, shell.clock(), timeSeries);
                 // In an open-loop run, requests scheduled just before the end may still be waiting for a free client.
@@ -123,8 +125,8 @@ public final class BenchCommand implements Callable<Integer> {
                                 report.describeSettings(plan, cluster.shardMap(), node),
                                 result,
                                 timeSeries,
-                                monitor.finish(timeSeries.startNs()));
-                int code = reportOutcome(plan, load.statistics(), result, stop);
+                                monitor.stopAndBuildTimeline(timeSeries.startNs()));
+                int code = reportFailuresAndGetExitCode(plan, load.statistics(), result, stop);
                 return code == 0 && !written ? ExitCode.OUTPUT.code() : code;
             }
         } finally {
@@ -132,13 +134,13 @@ public final class BenchCommand implements Callable<Integer> {
         }
     }
 
-    private void warmUp(BenchPlan plan, KeySpace keys, List<KvClient> connections, StopSignalHandler stop)
+    private void preloadKeysAndWarmUp(BenchPlan plan, KeySpace keys, List<KvClient> connections, StopSignalHandler stop)
             throws InterruptedException {
         if (plan.workload().ycsb() != null) {
-            if (shell.console().errIsTty()) {
+            if (shell.console().isStderrTty()) {
                 shell.printInfo("Storing " + plan.dataset().keys() + " keys first.");
             }
-            LoadGenerator load = LoadGenerator.start(plan.toFillPlan(), keys, connections, shell.clock(), null);
+            LoadGenerator load = LoadGenerator.start(plan.toPreloadPlan(), keys, connections, shell.clock(), null);
             runLoad(load, 0, stop, true);
             if (load.statistics().lastFailure() != null && !stop.isStopRequested()) {
                 printFailures("while storing the keys: ", load.statistics());
@@ -162,11 +164,11 @@ public final class BenchCommand implements Callable<Integer> {
      * @return false if the file could not be written
      */
     private boolean writeHtmlReport(
-            List<String> settings, BenchResult result, TimeSeries timeSeries, Timeline timeline) {
+            List<String> settings, BenchResult result, BenchTimeSeries timeSeries, ClusterTimeline timeline) {
         timeSeries.close();
-        List<BenchIncident> incidents = BenchIncident.fromTimeline(timeline, timeSeries);
+        List<ClusterIncident> incidents = ClusterIncident.fromTimeline(timeline, timeSeries);
         timeSeries.mergeSparseBuckets();
-        BenchPage page = new BenchPage(settings, result, timeSeries, incidents);
+        BenchHtmlReport page = new BenchHtmlReport(settings, result, timeSeries, incidents);
         return ResultFiles.write(shell, "The report", options.report, file -> Files.writeString(file, page.render()));
     }
 
@@ -196,7 +198,7 @@ public final class BenchCommand implements Callable<Integer> {
         long seconds = 0;
         BenchResult previous = null;
         long waitMs = durationMs == 0 ? POLL_INTERVAL_MS : Math.min(durationMs, POLL_INTERVAL_MS);
-        while (waitMs > 0 && !stop.isStopRequested() && !load.await(waitMs)) {
+        while (waitMs > 0 && !stop.isStopRequested() && !load.awaitCompletion(waitMs)) {
             long nowNs = shell.clock().nowNs();
             if (showProgress && nowNs - startNs >= (seconds + 1) * SECOND_NS) {
                 BenchResult current = load.statistics().snapshot(nowNs);
@@ -208,11 +210,11 @@ public final class BenchCommand implements Callable<Integer> {
             waitMs = durationMs == 0 ? POLL_INTERVAL_MS : Math.min(remainingMs, POLL_INTERVAL_MS);
         }
         load.stop();
-        load.await(shell.settings().requestTimeoutMs() + DRAIN_TIMEOUT_MS);
+        load.awaitCompletion(shell.settings().requestTimeoutMs() + DRAIN_TIMEOUT_MS);
     }
 
     private void printProgress(long second, @Nullable BenchResult previous, BenchResult current) {
-        if (!shell.console().errIsTty()) {
+        if (!shell.console().isStderrTty()) {
             return;
         }
         long count =
@@ -235,7 +237,8 @@ public final class BenchCommand implements Callable<Integer> {
         }
     }
 
-    private int reportOutcome(BenchPlan plan, BenchStatistics statistics, BenchResult result, StopSignalHandler stop) {
+    private int reportFailuresAndGetExitCode(
+            BenchPlan plan, BenchStatistics statistics, BenchResult result, StopSignalHandler stop) {
         if (result.unsent() > 0 && !stop.isStopRequested()) {
             shell.printInfo(result.unsent() + " requests were never sent: the cluster is slower than --rate.");
         }

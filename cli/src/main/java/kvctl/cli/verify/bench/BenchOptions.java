@@ -199,12 +199,13 @@ final class BenchOptions {
         }
     }
 
-    private Workload buildWorkload(BenchPlan.Dataset dataset) {
+    private BenchWorkload buildWorkload(BenchPlan.Dataset dataset) {
         if (ycsb != null && mix != null) {
             throw UserException.usage("Give either --ycsb or --mix: a YCSB workload has its own mix.", null);
         }
-        Workload workload =
-                ycsb != null ? Workload.forYcsb(ycsb) : Workload.parseMix(fill ? "0/100" : mix == null ? "50/50" : mix);
+        BenchWorkload workload = ycsb != null
+                ? BenchWorkload.forYcsb(ycsb)
+                : BenchWorkload.parseMix(fill ? "0/100" : mix == null ? "50/50" : mix);
         if (dataset.keys() == BenchPlan.Dataset.RANDOM_KEYS) {
             if (workload.readPercent() == 100) {
                 throw UserException.usage(
@@ -215,7 +216,7 @@ final class BenchOptions {
         }
         return distribution == null
                 ? workload
-                : workload.withDistribution(Workload.KeyDistribution.parse(distribution));
+                : workload.withDistribution(BenchWorkload.KeyDistribution.parse(distribution));
     }
 
     private static int defaultConnectionCount(int clients) {

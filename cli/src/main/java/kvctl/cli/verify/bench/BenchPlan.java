@@ -26,7 +26,7 @@ record BenchPlan(
         long durationMs,
         long warmupMs,
         boolean fill,
-        Workload workload,
+        BenchWorkload workload,
         Dataset dataset) {
     static final int MAX_CLIENTS = 16_384;
     static final int MAX_CONNECTIONS = 64;
@@ -113,7 +113,7 @@ record BenchPlan(
     }
 
     /** Returns a plan that writes every key once, as fast as possible. */
-    BenchPlan toFillPlan() {
+    BenchPlan toPreloadPlan() {
         return new BenchPlan(clients, connections, 0, dataset.keys(), 0, 0, true, workload, dataset);
     }
 

@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
 public record BenchResult(
         long durationNs,
         LatencySummary all,
-        Map<Workload.OperationType, LatencySummary> ops,
+        Map<BenchWorkload.OperationType, LatencySummary> ops,
         long notFound,
         long errors,
         long unknown,

@@ -4,12 +4,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Collectors;
 import kvctl.cli.core.output.Column;
-import kvctl.cli.core.output.Format;
-import kvctl.cli.core.output.HtmlText;
+import kvctl.cli.core.output.HtmlFormatter;
+import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.ConsistencyLevels;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.verify.bench.Workload.OperationType;
+import kvctl.cli.verify.bench.BenchWorkload.OperationType;
 import kvctl.client.Reads;
 import kvctl.protocol.Ack;
 import kvctl.protocol.NodeStatus;
@@ -41,7 +41,7 @@ final class BenchResultWriter {
         this.shell = shell;
         this.read = ConsistencyLevels.format(reads);
         this.ack = ConsistencyLevels.format(ack);
-        if (shell.settings().format() == Format.RAW) {
+        if (shell.settings().outputFormat() == OutputFormat.RAW) {
             throw UserException.usage(
                     "'" + OUTPUT_KIND + "' cannot be written as raw.", "choose table, json, ndjson, csv or tsv");
         }
@@ -61,7 +61,7 @@ final class BenchResultWriter {
         } else {
             addMetricColumns(result);
             addSettingColumns(plan);
-            addExtendedColumns(plan, result);
+            addColumnsOfLaterReleases(plan, result);
             addNumberColumn("nodes", map.nodes().size());
             addNumberColumn("groups", map.dataGroups().size());
             addColumn(
@@ -78,7 +78,7 @@ final class BenchResultWriter {
     /** Returns short descriptions of the workload and the cluster for the HTML report. */
     List<String> describeSettings(BenchPlan plan, ShardMap map, @Nullable NodeStatus node) {
         BenchPlan.Dataset dataset = plan.dataset();
-        Workload workload = plan.workload();
+        BenchWorkload workload = plan.workload();
         List<String> descriptions = new ArrayList<>();
         if (plan.fill()) {
             descriptions.add("every key stored once");
@@ -89,18 +89,19 @@ final class BenchResultWriter {
         }
         descriptions.add(
                 plan.isOpenLoop()
-                        ? HtmlText.formatCount(plan.rate(), "request") + " per second, measured from the scheduled time"
-                        : HtmlText.formatCount(plan.clients(), "client"));
+                        ? HtmlFormatter.formatCount(plan.rate(), "request")
+                                + " per second, measured from the scheduled time"
+                        : HtmlFormatter.formatCount(plan.clients(), "client"));
         descriptions.add(keyCountCell(plan) + " keys that begin with " + dataset.prefix() + ", values of "
-                + HtmlText.formatCount(dataset.valueBytes(), "byte"));
+                + HtmlFormatter.formatCount(dataset.valueBytes(), "byte"));
         if (read != null) {
             descriptions.add("reads: " + read);
         }
         if (ack != null) {
             descriptions.add("writes acknowledged by the " + ack);
         }
-        descriptions.add(HtmlText.formatCount(map.nodes().size(), "node") + ", "
-                + HtmlText.formatCount(map.dataGroups().size(), "group"));
+        descriptions.add(HtmlFormatter.formatCount(map.nodes().size(), "node") + ", "
+                + HtmlFormatter.formatCount(map.dataGroups().size(), "group"));
         if (node != null) {
             descriptions.add(node.store().lasts() ? "data on disk" : "data in memory");
         }
@@ -199,7 +200,7 @@ final class BenchResultWriter {
      * Adds the result columns that were introduced in later releases. They follow the original columns, so that the
      * positions that scripts rely on do not change.
      */
-    private void addExtendedColumns(BenchPlan plan, BenchResult result) {
+    private void addColumnsOfLaterReleases(BenchPlan plan, BenchResult result) {
         for (OperationType op : List.of(OperationType.SCAN, OperationType.RMW)) {
             addNumberColumn(op.label() + "s", result.ops().get(op).count());
             addLatencyColumns(op.label() + "_", result.ops().get(op));

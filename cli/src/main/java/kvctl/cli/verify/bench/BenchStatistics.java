@@ -18,7 +18,8 @@ import org.jspecify.annotations.Nullable;
 final class BenchStatistics {
     private static final long MAX_LATENCY_US = TimeUnit.HOURS.toMicros(24);
 
-    private final Map<Workload.OperationType, Histogram> latencies = new EnumMap<>(Workload.OperationType.class);
+    private final Map<BenchWorkload.OperationType, Histogram> latencies =
+            new EnumMap<>(BenchWorkload.OperationType.class);
     private final Map<KvException.Code, Long> failureCounts = new EnumMap<>(KvException.Code.class);
     private final long startNs;
     private @Nullable KvException lastFailure;
@@ -34,7 +35,7 @@ final class BenchStatistics {
 
     BenchStatistics(long startNs) {
         this.startNs = startNs;
-        for (Workload.OperationType op : Workload.OperationType.values()) {
+        for (BenchWorkload.OperationType op : BenchWorkload.OperationType.values()) {
             latencies.put(op, new Histogram(MAX_LATENCY_US, 3));
         }
     }
@@ -45,7 +46,7 @@ final class BenchStatistics {
      * @param found false for a read of a missing key, which still counts as a success
      * @param sentNs when the request was sent or, in an open-loop run, when it was scheduled to be sent
      */
-    synchronized void recordSuccess(Workload.OperationType op, boolean found, long sentNs, long nowNs) {
+    synchronized void recordSuccess(BenchWorkload.OperationType op, boolean found, long sentNs, long nowNs) {
         latencies.get(op).recordValue(Math.min(MAX_LATENCY_US, Math.max(0, nowNs - sentNs) / 1_000));
         notFound += found ? 0 : 1;
         long atNs = ended && nowNs - endNs > 0 ? endNs : nowNs;
@@ -88,7 +89,8 @@ final class BenchStatistics {
     synchronized BenchResult snapshot(long nowNs) {
         long untilNs = ended ? endNs : nowNs;
         Histogram all = new Histogram(MAX_LATENCY_US, 3);
-        Map<Workload.OperationType, BenchResult.LatencySummary> ops = new EnumMap<>(Workload.OperationType.class);
+        Map<BenchWorkload.OperationType, BenchResult.LatencySummary> ops =
+                new EnumMap<>(BenchWorkload.OperationType.class);
         latencies.forEach((op, latency) -> {
             all.add(latency);
             ops.put(op, BenchResult.LatencySummary.fromHistogram(latency));

@@ -43,7 +43,7 @@ final class KeySpace {
      * @throws UserException a usage error, if a selected shard does not exist or the key length allows too few keys
      */
     static KeySpace forDataset(BenchPlan.Dataset dataset, int shardCount) {
-        KeySpace space = new KeySpace(dataset, selectShards(dataset, shardCount));
+        KeySpace space = new KeySpace(dataset, buildShardMask(dataset, shardCount));
         while (space.keys.size() < dataset.keys()) {
             if (!space.generateNextKey()) {
                 throw UserException.usage(
@@ -55,7 +55,7 @@ final class KeySpace {
         return space;
     }
 
-    private static boolean[] selectShards(BenchPlan.Dataset dataset, int shardCount) {
+    private static boolean[] buildShardMask(BenchPlan.Dataset dataset, int shardCount) {
         boolean[] selectedShards = new boolean[shardCount];
         for (int shard : dataset.shards()) {
             if (shard >= shardCount) {
@@ -146,7 +146,7 @@ final class KeySpace {
     }
 
     /** Picks the index of an existing key according to the given distribution. Returns 0 if there are no keys yet. */
-    int chooseIndex(Workload.KeyDistribution distribution, SplittableRandom random) {
+    int chooseIndex(BenchWorkload.KeyDistribution distribution, SplittableRandom random) {
         int keyCount = Math.max(1, availableKeyCount());
         return switch (distribution) {
             case UNIFORM -> random.nextInt(keyCount);
@@ -155,12 +155,11 @@ final class KeySpace {
                 (int) Math.floorMod(hash64(ZipfDistribution.HUGE.sampleRank(random.nextDouble())), (long)
                         Math.max(1, dataset.keys()));
             case LATEST ->
-                (int) Math.max(
-                        0, keyCount - 1 - recencyDistributionFor(keyCount).sampleRank(random.nextDouble()));
+                (int) Math.max(0, keyCount - 1 - zipfOverRecentKeys(keyCount).sampleRank(random.nextDouble()));
         };
     }
 
-    private synchronized ZipfDistribution recencyDistributionFor(int keyCount) {
+    private synchronized ZipfDistribution zipfOverRecentKeys(int keyCount) {
         if (recencyDistribution.count() < keyCount) {
             recencyDistribution = recencyDistribution.extendTo(keyCount);
         }

@@ -35,7 +35,7 @@ public final class LoadGenerator {
     private final Time time;
     private final long startNs;
     private final BenchStatistics statistics;
-    private final @Nullable TimeSeries timeSeries;
+    private final @Nullable BenchTimeSeries timeSeries;
     private final AtomicInteger activeClients;
     private final CompletableFuture<Void> done = new CompletableFuture<>();
     private final AtomicReference<Throwable> fatalError = new AtomicReference<>();
@@ -47,7 +47,7 @@ public final class LoadGenerator {
     private long requestLimit;
     private boolean dispatchScheduled;
 
-    private LoadGenerator(BenchPlan plan, KeySpace keys, Time time, @Nullable TimeSeries timeSeries) {
+    private LoadGenerator(BenchPlan plan, KeySpace keys, Time time, @Nullable BenchTimeSeries timeSeries) {
         this.plan = plan;
         this.keys = keys;
         this.values = new ValueGenerator(plan.dataset().seed(), plan.dataset().valueBytes());
@@ -68,11 +68,15 @@ public final class LoadGenerator {
      * @param timeSeries a time series that starts now and receives every completed request, or null if none is needed
      */
     static LoadGenerator start(
-            BenchPlan plan, KeySpace keys, List<KvClient> connections, Time time, @Nullable TimeSeries timeSeries) {
+            BenchPlan plan,
+            KeySpace keys,
+            List<KvClient> connections,
+            Time time,
+            @Nullable BenchTimeSeries timeSeries) {
         LoadGenerator load = new LoadGenerator(plan, keys, time, timeSeries);
         SplittableRandom random = new SplittableRandom(plan.dataset().seed());
         for (int i = 0; i < plan.clients(); i++) {
-            load.markIdle(load.new Client(connections.get(i % connections.size()), random.split()));
+            load.markClientIdle(load.new Client(connections.get(i % connections.size()), random.split()));
         }
         return load;
     }
@@ -81,7 +85,7 @@ public final class LoadGenerator {
         return statistics;
     }
 
-    /** Stops sending new requests. Use {@link #await} to wait for those that are still in flight. */
+    /** Stops sending new requests. Use {@link #awaitCompletion} to wait for those that are still in flight. */
     void stop() {
         long nowNs = time.nowNs();
         synchronized (idleClients) {
@@ -97,7 +101,7 @@ public final class LoadGenerator {
      *
      * @return false if that has not happened within {@code timeoutMs}
      */
-    boolean await(long timeoutMs) throws InterruptedException {
+    boolean awaitCompletion(long timeoutMs) throws InterruptedException {
         boolean isDone = time.await(done, timeoutMs);
         if (fatalError.get() != null) {
             throw new IllegalStateException("a benchmark client failed unexpectedly", fatalError.get());
@@ -105,7 +109,7 @@ public final class LoadGenerator {
         return isDone;
     }
 
-    private void markIdle(Client client) {
+    private void markClientIdle(Client client) {
         synchronized (idleClients) {
             idleClients.add(client);
         }
@@ -137,7 +141,7 @@ public final class LoadGenerator {
             if (sequence < 0) {
                 markClientFinished();
             } else {
-                client.send((int) sequence, dueNs);
+                client.sendNextRequest((int) sequence, dueNs);
             }
         }
     }
@@ -179,7 +183,7 @@ public final class LoadGenerator {
      *
      * @param insertedIndex the index of the new key that the request inserts, or -1 if it is not an insert
      */
-    private record PendingRequest(Workload.OperationType op, byte[] key, int insertedIndex, long dueNs) {}
+    private record PendingRequest(BenchWorkload.OperationType op, byte[] key, int insertedIndex, long dueNs) {}
 
     /**
      * The result of a successful benchmark request.
@@ -210,17 +214,18 @@ public final class LoadGenerator {
          *
          * @param dueNs the time from which the request's latency is measured
          */
-        void send(int sequence, long dueNs) {
+        void sendNextRequest(int sequence, long dueNs) {
             try {
-                Workload workload = plan.workload();
-                Workload.OperationType op =
-                        plan.fill() ? Workload.OperationType.WRITE : workload.chooseOperation(random.nextInt(100));
-                boolean inserts = op == Workload.OperationType.WRITE && !plan.fill() && workload.inserts();
+                BenchWorkload workload = plan.workload();
+                BenchWorkload.OperationType op =
+                        plan.fill() ? BenchWorkload.OperationType.WRITE : workload.chooseOperation(random.nextInt(100));
+                boolean inserts = op == BenchWorkload.OperationType.WRITE && !plan.fill() && workload.inserts();
                 int keyIndex = plan.fill()
                         ? sequence
                         : inserts ? keys.startInsert() : keys.chooseIndex(workload.distribution(), random);
                 PendingRequest request = new PendingRequest(op, keys.keyAt(keyIndex), inserts ? keyIndex : -1, dueNs);
-                execute(op, request.key()).whenComplete((response, error) -> onCompletion(request, response, error));
+                executeOperation(op, request.key())
+                        .whenComplete((response, error) -> onCompletion(request, response, error));
             } catch (RuntimeException | Error e) {
                 // Abort the benchmark explicitly: the calling future would swallow the exception, and the run would
                 // never finish.
@@ -228,7 +233,7 @@ public final class LoadGenerator {
             }
         }
 
-        private CompletableFuture<RequestResult> execute(Workload.OperationType op, byte[] key) {
+        private CompletableFuture<RequestResult> executeOperation(BenchWorkload.OperationType op, byte[] key) {
             return switch (op) {
                 case READ ->
                     client.getAsync(key).thenApply(result -> RequestResult.fromClientResult(result, result.done()));
@@ -253,19 +258,19 @@ public final class LoadGenerator {
                     keys.completeInsert(request.insertedIndex());
                 }
                 if (timeSeries != null) {
-                    boolean writes =
-                            request.op() == Workload.OperationType.WRITE || request.op() == Workload.OperationType.RMW;
+                    boolean writes = request.op() == BenchWorkload.OperationType.WRITE
+                            || request.op() == BenchWorkload.OperationType.RMW;
                     RequestResult servedBy = error == null ? response : RequestResult.NONE;
-                    TimeSeries.RequestSample sample =
-                            new TimeSeries.RequestSample(request.dueNs(), nowNs, servedBy.node(), servedBy.groupId());
+                    BenchTimeSeries.RequestSample sample = new BenchTimeSeries.RequestSample(
+                            request.dueNs(), nowNs, servedBy.node(), servedBy.groupId());
                     timeSeries.recordRequest(writes ? keys.shardOf(request.key()) : -1, sample, error == null);
                 }
                 if (error == null) {
                     statistics.recordSuccess(request.op(), response.found(), request.dueNs(), nowNs);
-                    markIdle(this);
+                    markClientIdle(this);
                 } else {
                     statistics.recordFailure(KvClient.failure(error));
-                    time.later(FAILURE_BACKOFF_MS, () -> markIdle(this));
+                    time.later(FAILURE_BACKOFF_MS, () -> markClientIdle(this));
                 }
             } catch (RuntimeException | Error e) {
                 // Abort explicitly: the CompletableFuture would swallow the exception, and the run would never finish.

@@ -7,9 +7,9 @@
  * clients are busy. Their latency is measured from the scheduled time, so a stall appears as thousands of slow
  * responses. Clients have no threads of their own; they are chains of futures that share a few connections.
  *
- * <p>Start with {@link kvctl.cli.verify.bench.BenchCommand}, then read {@link LoadGenerator} (the clients), {@link Workload} and
+ * <p>Start with {@link kvctl.cli.verify.bench.BenchCommand}, then read {@link LoadGenerator} (the clients), {@link BenchWorkload} and
  * {@link KeySpace} (the request mix and the keys), {@link BenchStatistics} (the measurements) and {@link BenchResultWriter} (the
- * output). For the HTML report of {@code --report}, {@link TimeSeries} records the load over time, and {@link BenchIncident}
+ * output). For the HTML report of {@code --report}, {@link BenchTimeSeries} records the load over time, and {@link ClusterIncident}
  * uses it to determine how faults, elections and shard migrations delayed writes. The statistics classes take
  * timestamps as arguments and do not read a clock.
  */

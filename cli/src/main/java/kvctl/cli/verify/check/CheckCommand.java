@@ -20,10 +20,10 @@ import kvctl.cli.core.shell.ConsistencyLevels;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.StopSignalHandler;
 import kvctl.cli.core.syntax.CliText;
+import kvctl.cli.verify.workload.ClusterTimeline;
 import kvctl.cli.verify.workload.HistoryChecker;
 import kvctl.cli.verify.workload.LinearizabilityWorkload;
 import kvctl.cli.verify.workload.SystemUnderTest;
-import kvctl.cli.verify.workload.Timeline;
 import kvctl.client.Reads;
 import kvctl.node.external.ExternalProgramDiagnostic;
 import kvctl.protocol.Ack;
@@ -86,7 +86,7 @@ public final class CheckCommand implements Callable<Integer> {
 
     private final Shell shell;
     private final Supplier<SystemUnderTest> clusterFactory;
-    private @Nullable CheckRun backgroundRun;
+    private @Nullable ConsistencyCheckRun backgroundRun;
     private RunSettings backgroundSettings;
 
     @Parameters(
@@ -159,8 +159,12 @@ public final class CheckCommand implements Callable<Integer> {
 
     // --- Running a workload ---
 
-    private CheckRun startCheck(
-            CheckOptions options, RunSettings settings, NemesisOptions nemesis, @Nullable String kinds, long forMs) {
+    private ConsistencyCheckRun startCheck(
+            ConsistencyCheckOptions options,
+            RunSettings settings,
+            NemesisOptions nemesis,
+            @Nullable String kinds,
+            long forMs) {
         LinearizabilityWorkload.Options load = options.toWorkloadOptions(settings.findings());
         ResultFiles.checkWritable(settings.history());
         ResultFiles.checkWritable(settings.report());
@@ -181,7 +185,7 @@ public final class CheckCommand implements Callable<Integer> {
         // are.
         Reads reads = options.txn && settings.reads() == null ? Reads.LINEARIZABLE : settings.reads();
         Ack ack = options.txn ? Ack.QUORUM : settings.ack();
-        return new CheckRun(
+        return new ConsistencyCheckRun(
                 cluster, load, options.txn, client -> client.with(reads).with(ack), schedule, shell::printInfo);
     }
 
@@ -205,11 +209,11 @@ public final class CheckCommand implements Callable<Integer> {
         }
     }
 
-    private RunSettings resolveSettings(CheckOptions options) {
+    private RunSettings resolveSettings(ConsistencyCheckOptions options) {
         boolean externalProgram = shell.targetsExternalProgram();
         options.applyDefaults(externalProgram);
-        Reads reads = options.read.resolve(shell);
-        options.validateTxnOption(externalProgram, reads, options.ack.resolve(shell));
+        Reads reads = options.read.resolveReadMode(shell);
+        options.validateTxnOption(externalProgram, reads, options.ack.resolveAckMode(shell));
         return new RunSettings(
                 options.report,
                 options.history,
@@ -220,11 +224,11 @@ public final class CheckCommand implements Callable<Integer> {
                         ? Reads.LINEARIZABLE.from(Reads.EACH)
                         // For an external program, read from every node, because each one must return correct values.
                         : reads,
-                options.ack.resolve(shell),
+                options.ack.resolveAckMode(shell),
                 externalProgram ? new ExternalProgramReporter(shell) : null);
     }
 
-    private int checkAndReport(CheckRun.Recording recording, RunSettings settings) {
+    private int checkAndReport(ConsistencyCheckRun.Recording recording, RunSettings settings) {
         boolean written = ResultFiles.write(shell, "The history", settings.history(), file -> {
             try (Writer out = Files.newBufferedWriter(file)) {
                 if (recording.txns() != null) {
@@ -236,7 +240,7 @@ public final class CheckCommand implements Callable<Integer> {
             }
         });
         long fromNs = System.nanoTime();
-        MinimumLoad minimumLoad = computeMinimumLoad(recording, settings);
+        MinimumLoad minimumLoad = computeMinimumLoadForVerdict(recording, settings);
         TxnCheck.Finding txnFinding =
                 recording.txns() == null ? null : TxnHistoryChecker.check(recording.txns(), minimumLoad);
         Verdict verdict = txnFinding == null
@@ -272,14 +276,15 @@ public final class CheckCommand implements Callable<Integer> {
             writeReproScript(
                     txnFinding == null
                             ? verdict
-                            : TxnHistoryChecker.toVerdictWithFailingWindow(txnFinding, recording.txns()),
+                            : TxnHistoryChecker.toVerdictWithViolatingTxns(txnFinding, recording.txns()),
                     recording,
                     settings);
         }
         return exitCodeFor(verdict, written);
     }
 
-    private static MinimumLoad computeMinimumLoad(CheckRun.Recording recording, RunSettings settings) {
+    private static MinimumLoad computeMinimumLoadForVerdict(
+            ConsistencyCheckRun.Recording recording, RunSettings settings) {
         // A conclusive verdict requires some operations during each fault, with three exceptions: a fault that another
         // process starts before the workload or ends after it, which may barely overlap it; a fault that is short
         // enough to pass while all clients are idle, or throughout which a client was blocked; and any fault of a
@@ -301,10 +306,10 @@ public final class CheckCommand implements Callable<Integer> {
         return new MinimumLoad(settings.minOps() / 4, writes, 0, spans, 1);
     }
 
-    private void writeReproScript(Verdict verdict, CheckRun.Recording recording, RunSettings settings) {
+    private void writeReproScript(Verdict verdict, ConsistencyCheckRun.Recording recording, RunSettings settings) {
         Path script = ReproScript.defaultPath(settings.report(), settings.seed());
         // With --keep-going, the reproduction script continues even if one of its faults cannot be injected again.
-        String command = shell.commandPrefix() + " -f " + CliText.quote(script.toString()) + " --keep-going";
+        String command = shell.suggestedCommandPrefix() + " -f " + CliText.quote(script.toString()) + " --keep-going";
         ReproScript reproScript =
                 ReproScript.forViolation(verdict, recording.timeline(), settings.workloadArgs(), command);
         if (reproScript == null) {
@@ -321,7 +326,7 @@ public final class CheckCommand implements Callable<Integer> {
     }
 
     private boolean writeHtmlReport(
-            Path reportFile, Verdict verdict, History history, @Nullable Timeline timeline, String title) {
+            Path reportFile, Verdict verdict, History history, @Nullable ClusterTimeline timeline, String title) {
         return ResultFiles.write(
                 shell, "The report", reportFile, file -> ReportPage.write(file, verdict, history, timeline, title));
     }
@@ -348,14 +353,14 @@ public final class CheckCommand implements Callable<Integer> {
             Verdict verdict,
             TxnCheck.@Nullable Finding txnFinding,
             History history,
-            CheckRun.@Nullable Recording recording,
+            ConsistencyCheckRun.@Nullable Recording recording,
             long seed,
             long checkTimeMs) {
         long failed = history.operations().stream()
                 .filter(operation -> operation.outcome() == Operation.Outcome.FAILED)
                 .count();
         ReportTimeRange span = ReportTimeRange.fromHistory(history, recording == null ? null : recording.timeline());
-        String reason = verdict.reason() == null ? null : span.formatTimestampsIn(verdict.reason());
+        String reason = verdict.reason() == null ? null : span.reformatTimestampSuffix(verdict.reason());
         // The verdict's explanation is too long to fit in a table column.
         boolean reasonBelowTable = reason != null && shell.isTableOutput();
         try (RowWriter rows = shell.openSingleRowWriter(
@@ -389,10 +394,10 @@ public final class CheckCommand implements Callable<Integer> {
                     reasonBelowTable ? null : reason);
         }
         if (reasonBelowTable) {
-            shell.console().println(Bytes.toPrintable(Bytes.of(reason), false));
+            shell.console().println(Bytes.toPrintable(Bytes.fromText(reason), false));
         }
         List<?> evidence = txnFinding == null ? verdict.window() : txnFinding.seen();
-        evidence.forEach(operation -> shell.printInfo("  " + span.formatTimestampsIn(operation.toString())));
+        evidence.forEach(operation -> shell.printInfo("  " + span.reformatTimestampSuffix(operation.toString())));
     }
 
     /** Implements {@code check run}, which runs the workload until the time is up or the user presses Ctrl-C. */
@@ -410,7 +415,7 @@ public final class CheckCommand implements Callable<Integer> {
                 "  Check transactions and keys with a TTL:",
                 "    kvctl check run --txn --nemesis kill,move"
             })
-    final class Run implements Callable<Integer> {
+    final class RunSubcommand implements Callable<Integer> {
         @Option(
                 names = "--for",
                 paramLabel = "TIME",
@@ -421,14 +426,14 @@ public final class CheckCommand implements Callable<Integer> {
         @Option(
                 names = "--nemesis",
                 paramLabel = "FAULTS",
-                completionCandidates = NemesisSchedule.FaultTypeCandidates.class,
+                completionCandidates = NemesisSchedule.FaultTypeCompletions.class,
                 description = "The faults to inject, separated by commas: kill, pause, partition, isolate,"
                         + " one-way, delay, drop, duplicate, reorder, clog, disk, clock, move; cut means"
                         + " partition, isolate and one-way; or all.")
         private String kinds;
 
         @Mixin
-        private final CheckOptions options = new CheckOptions();
+        private final ConsistencyCheckOptions options = new ConsistencyCheckOptions();
 
         @Mixin
         private final NemesisOptions nemesis = new NemesisOptions();
@@ -438,17 +443,18 @@ public final class CheckCommand implements Callable<Integer> {
             long forMs = Durations.parseMs(time);
             RunSettings settings = resolveSettings(options);
             try (StopSignalHandler stop = new StopSignalHandler(shell);
-                    CheckRun check = startCheck(options, settings, nemesis, kinds, forMs)) {
+                    ConsistencyCheckRun check = startCheck(options, settings, nemesis, kinds, forMs)) {
                 long elapsedMs = 0;
                 while (elapsedMs < forMs
                         && !shouldStopEarly(check, settings, elapsedMs)
                         && !stop.awaitStop(Math.min(POLL_INTERVAL_MS, forMs - elapsedMs))) {
                     elapsedMs = Math.min(elapsedMs + POLL_INTERVAL_MS, forMs);
-                    if (shell.console().errIsTty() && (elapsedMs % PROGRESS_INTERVAL_MS == 0 || elapsedMs == forMs)) {
+                    if (shell.console().isStderrTty()
+                            && (elapsedMs % PROGRESS_INTERVAL_MS == 0 || elapsedMs == forMs)) {
                         shell.printInfo(Durations.format(elapsedMs) + "  " + check.formatProgress());
                     }
                 }
-                CheckRun.Recording recording = check.finish();
+                ConsistencyCheckRun.Recording recording = check.finish();
                 int code = checkAndReport(recording, settings);
                 return stop.isStopRequested() && code == 0 ? stop.exitCode() : code;
             }
@@ -462,16 +468,16 @@ public final class CheckCommand implements Callable<Integer> {
             name = "start",
             header = "Start a workload in the background.",
             footer = {"  Start it (in the REPL or in a script):", "    check start --clients 8"})
-    final class Start implements Callable<Integer> {
+    final class StartSubcommand implements Callable<Integer> {
         @Option(
                 names = "--nemesis",
                 paramLabel = "FAULTS",
-                completionCandidates = NemesisSchedule.FaultTypeCandidates.class,
+                completionCandidates = NemesisSchedule.FaultTypeCompletions.class,
                 description = "The faults to inject, as for 'check run'.")
         private String kinds;
 
         @Mixin
-        private final CheckOptions options = new CheckOptions();
+        private final ConsistencyCheckOptions options = new ConsistencyCheckOptions();
 
         @Mixin
         private final NemesisOptions nemesis = new NemesisOptions();
@@ -493,7 +499,7 @@ public final class CheckCommand implements Callable<Integer> {
             name = "status",
             header = "Show the progress of the background workload.",
             footer = {"  Show the progress:", "    check status"})
-    final class Status implements Callable<Integer> {
+    final class StatusSubcommand implements Callable<Integer> {
         @Override
         public Integer call() {
             shell.console().println(requireBackgroundRun().formatProgress());
@@ -506,10 +512,10 @@ public final class CheckCommand implements Callable<Integer> {
             name = "stop",
             header = "Stop the background workload and check its history.",
             footer = {"  Stop the workload and check it:", "    check stop"})
-    final class Stop implements Callable<Integer> {
+    final class StopSubcommand implements Callable<Integer> {
         @Override
         public Integer call() throws Exception {
-            CheckRun check = requireBackgroundRun();
+            ConsistencyCheckRun check = requireBackgroundRun();
             backgroundRun = null;
             try (check) {
                 return checkAndReport(check.finish(), backgroundSettings);
@@ -522,14 +528,14 @@ public final class CheckCommand implements Callable<Integer> {
      * author is waiting for the first bug, which usually appears soon. The history is checked only during the first
      * minute, because later checks would take too long.
      */
-    private static boolean shouldStopEarly(CheckRun check, RunSettings settings, long elapsedMs) {
+    private static boolean shouldStopEarly(ConsistencyCheckRun check, RunSettings settings, long elapsedMs) {
         boolean isCheckDue =
                 elapsedMs > 0 && elapsedMs <= INTERIM_CHECKS_UNTIL_MS && elapsedMs % PROGRESS_INTERVAL_MS == 0;
         return settings.firstRaftViolation() != null
-                || settings.findings() != null && isCheckDue && check.hasViolation();
+                || settings.findings() != null && isCheckDue && check.hasLinearizabilityViolation();
     }
 
-    private CheckRun requireBackgroundRun() {
+    private ConsistencyCheckRun requireBackgroundRun() {
         if (backgroundRun == null) {
             throw new UserException(
                     ExitCode.CONFLICT,

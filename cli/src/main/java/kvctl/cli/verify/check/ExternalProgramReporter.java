@@ -15,13 +15,13 @@ import kvctl.cli.core.monitor.MessageLogReader;
 import kvctl.cli.core.output.TextWidth;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
-import kvctl.cli.verify.workload.Timeline;
+import kvctl.cli.verify.workload.ClusterTimeline;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.ProgramHostDir;
 import kvctl.cluster.local.StoredTopology;
 import kvctl.cluster.process.ExternalProgramCommand;
 import kvctl.node.external.ExternalProgramDiagnostic;
-import kvctl.node.external.LoggedMessage;
+import kvctl.node.external.MessageLogEntry;
 import kvctl.node.topology.Topology;
 import org.jspecify.annotations.Nullable;
 
@@ -53,15 +53,15 @@ final class ExternalProgramReporter {
         this.messageLog = new MessageLogReader(hostDir.root());
         Topology topology = StoredTopology.read(dir);
         this.persistsData = topology.program().keepsData();
-        ExternalProgramCommand.findModifiedFile(dir, topology)
+        ExternalProgramCommand.findFileModifiedSinceStart(dir, topology)
                 .ifPresent(file -> shell.printInfo(file + " has changed since the nodes were started; "
-                        + shell.commandPrefix() + " restart all runs the new one."));
+                        + shell.suggestedCommandPrefix() + " restart all runs the new one."));
     }
 
     /**
      * Returns a new run number on each call, so that each linearizability check of this cluster uses different keys.
      */
-    long nextRunNumber() {
+    long allocateCheckRunNumber() {
         try {
             return hostDir.allocateConsistencyCheckId(startMs / 1000);
         } catch (IOException e) {
@@ -101,13 +101,14 @@ final class ExternalProgramReporter {
      * Prints the remaining diagnostics of the user's external program, notes on how conclusive the verdict is, and the
      * messages that led to a violation.
      */
-    void printDiagnostics(Verdict verdict, ExternalProgramDiagnostic raftViolation, CheckRun.Recording recording) {
+    void printDiagnostics(
+            Verdict verdict, ExternalProgramDiagnostic raftViolation, ConsistencyCheckRun.Recording recording) {
         Stream.concat(hostDir.readDiagnostics(0).stream(), hostDir.readDiagnostics(startMs).stream())
                 .distinct()
                 .filter(diagnostic -> !diagnostic.formatWithTime().equals(verdict.reason()))
                 .forEach(diagnostic -> shell.printInfo(
                         (diagnostic.atMs() < startMs ? "Before this check: " : "") + diagnostic.formatWithTime()));
-        Timeline timeline = recording.timeline();
+        ClusterTimeline timeline = recording.timeline();
         if (verdict.kind() == Verdict.Kind.OK) {
             String elections = timeline.elections().isEmpty()
                     ? ""
@@ -137,7 +138,7 @@ final class ExternalProgramReporter {
             if (raftViolation != null) {
                 printLastMessages(raftViolation.node(), raftViolation.atMs() * 1000 + 1000, List.of());
             } else if (!verdict.operations().isEmpty()) {
-                List<LoggedMessage> exchange = findRequestAndReply(
+                List<MessageLogEntry> exchange = findRequestAndReply(
                         verdict.operations().get(verdict.operations().size() - 1));
                 if (!exchange.isEmpty()) {
                     printLastMessages(exchange.get(1).from(), exchange.get(1).loggedUs(), exchange);
@@ -151,22 +152,22 @@ final class ExternalProgramReporter {
     /**
      * Returns the logged request and reply of an operation, or an empty list if the message log does not contain them.
      */
-    private List<LoggedMessage> findRequestAndReply(Operation operation) {
+    private List<MessageLogEntry> findRequestAndReply(Operation operation) {
         long toUs = toWallClockUs(operation.endNs() == Operation.OPEN ? operation.startNs() : operation.endNs())
                 + CLOCK_TOLERANCE_US;
         String type = operation.kind() == Operation.Kind.GET
                 ? "read"
                 : operation.kind() == Operation.Kind.PUT ? "write" : "cas";
-        List<LoggedMessage> candidates = new ArrayList<>();
+        List<MessageLogEntry> candidates = new ArrayList<>();
         messageLog.readForward(
-                messageLog.findPosition(toWallClockUs(operation.startNs()) - CLOCK_TOLERANCE_US),
+                messageLog.findPositionByTime(toWallClockUs(operation.startNs()) - CLOCK_TOLERANCE_US),
                 message -> message.loggedUs() <= toUs && candidates.add(message));
         candidates.removeIf(message -> !isClientMessage(message));
         // Search newest first, because nodes that the client tried earlier may have rejected the request.
         Collections.reverse(candidates);
-        for (LoggedMessage request : candidates) {
+        for (MessageLogEntry request : candidates) {
             if (request.type().equals(type) && request.body().contains("\"key\":" + operation.key() + ",")) {
-                for (LoggedMessage reply : candidates) {
+                for (MessageLogEntry reply : candidates) {
                     if (isReplyTo(reply, request) && reply.body().contains(Objects.toString(operation.value(), ""))) {
                         return List.of(request, reply);
                     }
@@ -176,7 +177,7 @@ final class ExternalProgramReporter {
         return List.of();
     }
 
-    private static boolean isReplyTo(LoggedMessage reply, LoggedMessage request) {
+    private static boolean isReplyTo(MessageLogEntry reply, MessageLogEntry request) {
         return reply.to().equals(request.from())
                 && reply.body().matches("(?s).*\"in_reply_to\"\\s*:\\s*" + request.number() + "\\b.*");
     }
@@ -186,13 +187,13 @@ final class ExternalProgramReporter {
      *
      * @param clientMessages the client messages to include; all other client messages are omitted
      */
-    private void printLastMessages(String node, long untilUs, List<LoggedMessage> clientMessages) {
-        ArrayDeque<LoggedMessage> last = new ArrayDeque<>();
-        messageLog.readBackward(messageLog.findPosition(untilUs + 1), message -> {
+    private void printLastMessages(String node, long untilUs, List<MessageLogEntry> clientMessages) {
+        ArrayDeque<MessageLogEntry> last = new ArrayDeque<>();
+        messageLog.readBackward(messageLog.findPositionByTime(untilUs + 1), message -> {
             boolean isRelevant = (message.from().equals(node) || message.to().equals(node))
-                    && message.outcome() != LoggedMessage.Outcome.HELD
+                    && message.outcome() != MessageLogEntry.Outcome.HELD
                     && (!isClientMessage(message) || clientMessages.contains(message));
-            if (isRelevant && (last.isEmpty() || !isDuplicate(message, last.getFirst()))) {
+            if (isRelevant && (last.isEmpty() || !isDuplicateMessage(message, last.getFirst()))) {
                 last.addFirst(message);
             }
             return last.size() < MAX_MESSAGES_SHOWN;
@@ -200,19 +201,19 @@ final class ExternalProgramReporter {
         if (!last.isEmpty()) {
             shell.printInfo("The last messages of " + node + " until then:");
             last.forEach(message -> shell.printInfo("  " + formatMessage(message)));
-            shell.printInfo("More of them: " + shell.commandPrefix() + " timeline --messages --until "
+            shell.printInfo("More of them: " + shell.suggestedCommandPrefix() + " timeline --messages --until "
                     + ExternalProgramDiagnostic.formatTimeOfDay(untilUs / 1000));
         }
     }
 
-    private static boolean isDuplicate(LoggedMessage message, LoggedMessage other) {
+    private static boolean isDuplicateMessage(MessageLogEntry message, MessageLogEntry other) {
         return message.from().equals(other.from())
                 && message.to().equals(other.to())
                 && message.outcome() == other.outcome()
                 && message.body().equals(other.body());
     }
 
-    private static String formatMessage(LoggedMessage message) {
+    private static String formatMessage(MessageLogEntry message) {
         String fate = MessageFormatter.isLost(message) ? message.outcome().label() : "";
         String route = "%3s > %-3s %-7s %s ".formatted(message.from(), message.to(), fate, message.type());
         return ExternalProgramDiagnostic.formatTimeOfDay(message.loggedUs() / 1000) + "  "
@@ -220,8 +221,8 @@ final class ExternalProgramReporter {
                         MessageFormatter.escape(route) + MessageFormatter.bodyWithoutType(message), MAX_LINE_WIDTH);
     }
 
-    private static boolean isClientMessage(LoggedMessage message) {
-        return LoggedMessage.isClient(message.from()) || LoggedMessage.isClient(message.to());
+    private static boolean isClientMessage(MessageLogEntry message) {
+        return MessageLogEntry.isClientName(message.from()) || MessageLogEntry.isClientName(message.to());
     }
 
     private long toWallClockUs(long timeNs) {

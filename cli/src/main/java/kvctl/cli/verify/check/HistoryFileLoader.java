@@ -96,7 +96,7 @@ final class HistoryFileLoader {
     }
 
     private InputStream open(Path file) {
-        if (isStdin(file) && shell.isStdinReserved()) {
+        if (isStdin(file) && shell.isStdinReservedForCommands()) {
             throw UserException.usage(
                     "The commands are read from standard input, so the history can't be read from it too.",
                     "check FILE");

@@ -51,7 +51,7 @@ public final class NemesisCommand {
         @Option(
                 names = "--faults",
                 paramLabel = "FAULTS",
-                completionCandidates = NemesisSchedule.FaultTypeCandidates.class,
+                completionCandidates = NemesisSchedule.FaultTypeCompletions.class,
                 defaultValue = "kill,pause,partition,one-way,delay,drop",
                 description = "The faults to inject, separated by commas: kill, pause, partition, isolate,"
                         + " one-way, delay, drop, duplicate, reorder, clog, disk, clock, move; cut means"
@@ -103,7 +103,7 @@ public final class NemesisCommand {
             name = "run",
             header = "Inject faults for a while; all are removed at the end or on Ctrl-C.",
             footer = {"  Inject faults for 30 seconds:", "    kvctl nemesis run --for 30s"})
-    final class Run implements Callable<Integer> {
+    final class RunSubcommand implements Callable<Integer> {
         @Mixin
         private final Options options = new Options();
 
@@ -138,7 +138,7 @@ public final class NemesisCommand {
             name = "start",
             header = "Start injecting faults in the background.",
             footer = {"  Start it (in the REPL or in a script):", "    nemesis start --faults kill"})
-    final class Start implements Callable<Integer> {
+    final class StartSubcommand implements Callable<Integer> {
         @Mixin
         private final Options options = new Options();
 
@@ -157,7 +157,7 @@ public final class NemesisCommand {
             name = "stop",
             header = "Stop the nemesis and remove all faults.",
             footer = {"  Stop it:", "    nemesis stop"})
-    final class Stop implements Callable<Integer> {
+    final class StopSubcommand implements Callable<Integer> {
         @Override
         public Integer call() {
             if (backgroundNemesis == null) {

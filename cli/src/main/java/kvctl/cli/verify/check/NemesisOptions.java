@@ -39,7 +39,7 @@ final class NemesisOptions {
             throw UserException.usage("--every must be 500ms or more, not " + every + ".", null);
         }
         List<String> nodes = map.nodes().stream().map(ShardMap.Node::name).toList();
-        List<String> groups = cluster.runsProgramWithoutRoleReporting()
+        List<String> groups = cluster.runsExternalProgramWithoutRoleReports()
                 ? List.of()
                 : map.dataGroups().stream().map(ShardMap.Group::name).toList();
         NemesisSchedule.ClusterLayout layout =
@@ -49,7 +49,7 @@ final class NemesisOptions {
                     seed, NemesisSchedule.parseFaultTypes(kinds), layout, durationMs, intervalMs, keepQuorum);
         }
         List<NemesisSchedule.FaultType> supportedKinds =
-                NemesisSchedule.parseFaultTypesForProgram(kinds, cluster.runsTcpProgram());
+                NemesisSchedule.parseExternalProgramFaultTypes(kinds, cluster.runsExternalTcpProgram());
         NemesisSchedule schedule =
                 NemesisSchedule.generate(seed, supportedKinds, layout, durationMs, intervalMs, keepQuorum);
         return nodes.size() < 3 ? schedule : schedule.withElectionStress(layout, intervalMs, seed);

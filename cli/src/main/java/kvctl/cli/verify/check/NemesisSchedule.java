@@ -80,7 +80,7 @@ record NemesisSchedule(List<ScheduledFault> faults) {
     record ClusterLayout(List<String> nodes, List<String> groups, int shards) {}
 
     /** Supplies the names of the fault types for tab completion. */
-    static final class FaultTypeCandidates implements Iterable<String> {
+    static final class FaultTypeCompletions implements Iterable<String> {
         @Override
         public Iterator<String> iterator() {
             return Stream.concat(Stream.of(FaultType.values()).map(FaultType::optionName), Stream.of("cut", "all"))
@@ -120,7 +120,7 @@ record NemesisSchedule(List<ScheduledFault> faults) {
      * @param hasStreams whether the program's links carry raw byte streams, which rules out faults that act on
      *     individual messages
      */
-    static List<FaultType> parseFaultTypesForProgram(String names, boolean hasStreams) {
+    static List<FaultType> parseExternalProgramFaultTypes(String names, boolean hasStreams) {
         List<FaultType> messageFaults =
                 hasStreams ? List.of(FaultType.DROP, FaultType.DUPLICATE, FaultType.REORDER) : List.of();
         List<FaultType> unsupported = new ArrayList<>(List.of(FaultType.DISK, FaultType.CLOCK, FaultType.MOVE));
@@ -234,7 +234,7 @@ record NemesisSchedule(List<ScheduledFault> faults) {
             case KILL -> "kill " + (!keepQuorum && random.nextInt(4) == 0 ? "all" : node);
             case PAUSE -> "pause " + (!keepQuorum && random.nextInt(4) == 0 ? "all" : node);
             case PARTITION ->
-                "partition " + (keepQuorum ? pickRandom(layout, random) : "halves --seed " + random.nextInt(1000));
+                "partition " + (keepQuorum ? pickRandomNode(layout, random) : "halves --seed " + random.nextInt(1000));
             case ISOLATE -> "isolate " + node;
             case ONE_WAY -> random.nextBoolean() ? "cut " + node + ">all" : "cut all>" + node;
             case DELAY -> "delay all " + (5 + random.nextInt(60)) + "ms --jitter 5ms --seed " + random.nextInt(1000);
@@ -244,7 +244,7 @@ record NemesisSchedule(List<ScheduledFault> faults) {
             case CLOG -> "clog " + node + ">all";
             case DISK -> "disk " + node + " slow " + (5 + random.nextInt(96)) + "ms";
             case CLOCK -> "clock " + node + " " + randomClockFault(random);
-            case MOVE -> "move " + random.nextInt(layout.shards()) + " " + pickRandom(layout.groups(), random);
+            case MOVE -> "move " + random.nextInt(layout.shards()) + " " + pickRandomName(layout.groups(), random);
         };
     }
 
@@ -262,15 +262,15 @@ record NemesisSchedule(List<ScheduledFault> faults) {
      */
     private static String randomTarget(ClusterLayout layout, RandomGenerator random) {
         return random.nextBoolean() && !layout.groups().isEmpty()
-                ? "leader(" + pickRandom(layout.groups(), random) + ")"
-                : pickRandom(layout, random);
+                ? "leader(" + pickRandomName(layout.groups(), random) + ")"
+                : pickRandomNode(layout, random);
     }
 
-    private static String pickRandom(ClusterLayout layout, RandomGenerator random) {
-        return pickRandom(layout.nodes(), random);
+    private static String pickRandomNode(ClusterLayout layout, RandomGenerator random) {
+        return pickRandomName(layout.nodes(), random);
     }
 
-    private static String pickRandom(List<String> names, RandomGenerator random) {
+    private static String pickRandomName(List<String> names, RandomGenerator random) {
         return names.get(random.nextInt(names.size()));
     }
 

@@ -11,9 +11,9 @@ import java.util.stream.Stream;
 import kvctl.check.History;
 import kvctl.check.Operation;
 import kvctl.check.Verdict;
-import kvctl.cli.core.output.HtmlText;
+import kvctl.cli.core.output.HtmlFormatter;
 import kvctl.cli.core.output.JsonWriter;
-import kvctl.cli.verify.workload.Timeline;
+import kvctl.cli.verify.workload.ClusterTimeline;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -32,18 +32,18 @@ final class ReportData {
 
     private final Verdict verdict;
     private final History history;
-    private final @Nullable Timeline timeline;
+    private final @Nullable ClusterTimeline timeline;
     private final ReportTimeRange span;
-    private final FailingWindow window;
+    private final ViolatingOperations window;
     private final List<String> omissions = new ArrayList<>();
     private int remainingBytes;
 
-    ReportData(Verdict verdict, History history, @Nullable Timeline timeline, int maxBytes) {
+    ReportData(Verdict verdict, History history, @Nullable ClusterTimeline timeline, int maxBytes) {
         this.verdict = verdict;
         this.history = history;
         this.timeline = timeline;
         this.span = ReportTimeRange.fromHistory(history, timeline);
-        this.window = FailingWindow.fromVerdict(verdict);
+        this.window = ViolatingOperations.fromVerdict(verdict);
         this.remainingBytes = maxBytes - 1_000;
         if (history.operations().stream()
                 .flatMap(op -> Stream.of(op.key(), op.argument(), op.value()))
@@ -62,7 +62,7 @@ final class ReportData {
 
     String toJson() {
         String header =
-                encodeHeader() + ",\"window\":" + encodeFailingWindow() + ",\"load\":" + encodeOperationCounts();
+                encodeHeader() + ",\"window\":" + encodeViolatingOperations() + ",\"load\":" + encodeOperationCounts();
         remainingBytes -= header.length();
         Map<String, List<Operation>> keys = new LinkedHashMap<>();
         for (Operation op : history.operations()) {
@@ -81,25 +81,25 @@ final class ReportData {
 
     private String encodeHeader() {
         JsonWriter json = new JsonWriter().beginContainer('{');
-        json.fieldName("from").numberValue(span.toRelativeNs(span.fromNs()));
-        json.fieldName("to").numberValue(span.toRelativeNs(span.toNs()));
-        json.fieldName("verdict").stringValue(verdict.kind().name());
-        json.fieldName("focus").booleanValue(verdict.key() != null);
-        String object = HtmlText.toEmbeddedJson(json);
+        json.writeFieldName("from").writeNumber(span.toRelativeNs(span.fromNs()));
+        json.writeFieldName("to").writeNumber(span.toRelativeNs(span.toNs()));
+        json.writeFieldName("verdict").writeString(verdict.kind().name());
+        json.writeFieldName("focus").writeBoolean(verdict.key() != null);
+        String object = HtmlFormatter.toEmbeddedJson(json);
         return object.substring(1);
     }
 
-    private String encodeFailingWindow() {
+    private String encodeViolatingOperations() {
         JsonWriter json = new JsonWriter().beginContainer('[');
-        for (FailingWindow.Row row : window.rows()) {
+        for (ViolatingOperations.OperationRow row : window.rows()) {
             json.beginContainer('[')
-                    .numberValue(row.step())
-                    .booleanValue(row.stuck())
-                    .stringValue(row.keyState());
+                    .writeNumber(row.step())
+                    .writeBoolean(row.stuck())
+                    .writeString(row.keyState());
             writeOperation(json, row.operation(), window.maxValueChars());
-            json.booleanValue(row.resultIgnored()).endContainer(']');
+            json.writeBoolean(row.resultIgnored()).endContainer(']');
         }
-        return HtmlText.toEmbeddedJson(json.endContainer(']'));
+        return HtmlFormatter.toEmbeddedJson(json.endContainer(']'));
     }
 
     /**
@@ -119,15 +119,15 @@ final class ReportData {
             counts[op.outcome().ordinal()][(int) ((atNs - span.fromNs()) / bucketNs)]++;
         }
         JsonWriter json =
-                new JsonWriter().beginContainer('{').fieldName("bucket").numberValue(bucketNs);
+                new JsonWriter().beginContainer('{').writeFieldName("bucket").writeNumber(bucketNs);
         for (Operation.Outcome outcome : Operation.Outcome.values()) {
-            json.fieldName(outcome.name().toLowerCase(Locale.ROOT)).beginContainer('[');
+            json.writeFieldName(outcome.name().toLowerCase(Locale.ROOT)).beginContainer('[');
             for (int count : counts[outcome.ordinal()]) {
-                json.numberValue(count);
+                json.writeNumber(count);
             }
             json.endContainer(']');
         }
-        return HtmlText.toEmbeddedJson(json.endContainer('}'));
+        return HtmlFormatter.toEmbeddedJson(json.endContainer('}'));
     }
 
     private String encodeTimeline(int maxBytes) {
@@ -135,37 +135,37 @@ final class ReportData {
             omissions.add("This history has no timeline of faults, leaders and shards.");
             return "\"faults\":[],\"leaders\":[],\"owners\":[]";
         }
-        String faults = encodeRows("faults", timeline.faults(), maxBytes / 3, (json, row) -> {
-            json.stringValue(HtmlText.formatValue(row.text(), 300));
-            json.numberValue(span.toRelativeNs(row.fromNs())).numberValue(span.toRelativeNs(row.toNs()));
+        String faults = encodeTimelineEntries("faults", timeline.faults(), maxBytes / 3, (json, row) -> {
+            json.writeString(HtmlFormatter.formatValue(row.text(), 300));
+            json.writeNumber(span.toRelativeNs(row.fromNs())).writeNumber(span.toRelativeNs(row.toNs()));
         });
-        String leaders = encodeRows("leaders", timeline.leaders(), maxBytes / 3, (json, row) -> {
-            json.stringValue(HtmlText.formatValue(row.group(), 100));
-            json.stringValue(row.node() == null ? null : HtmlText.formatValue(row.node(), 100));
-            json.numberValue(row.term())
-                    .numberValue(span.toRelativeNs(row.fromNs()))
-                    .numberValue(span.toRelativeNs(row.toNs()));
+        String leaders = encodeTimelineEntries("leaders", timeline.leaders(), maxBytes / 3, (json, row) -> {
+            json.writeString(HtmlFormatter.formatValue(row.group(), 100));
+            json.writeString(row.node() == null ? null : HtmlFormatter.formatValue(row.node(), 100));
+            json.writeNumber(row.term())
+                    .writeNumber(span.toRelativeNs(row.fromNs()))
+                    .writeNumber(span.toRelativeNs(row.toNs()));
         });
-        String owners = encodeRows("owners", timeline.owners(), maxBytes / 3, (json, row) -> {
-            json.numberValue(row.shard())
-                    .stringValue(row.group() == null ? null : HtmlText.formatValue(row.group(), 100));
-            json.numberValue(span.toRelativeNs(row.fromNs())).numberValue(span.toRelativeNs(row.toNs()));
+        String owners = encodeTimelineEntries("owners", timeline.owners(), maxBytes / 3, (json, row) -> {
+            json.writeNumber(row.shard())
+                    .writeString(row.group() == null ? null : HtmlFormatter.formatValue(row.group(), 100));
+            json.writeNumber(span.toRelativeNs(row.fromNs())).writeNumber(span.toRelativeNs(row.toNs()));
         });
         return faults + "," + leaders + "," + owners;
     }
 
     /** Writes one timeline entry, such as a fault or a leader's term, as the elements of a JSON array. */
-    private interface RowWriter<T> {
+    private interface TimelineEntryWriter<T> {
         void write(JsonWriter json, T row);
     }
 
-    private <T> String encodeRows(String name, List<T> rows, int maxBytes, RowWriter<T> writer) {
+    private <T> String encodeTimelineEntries(String name, List<T> rows, int maxBytes, TimelineEntryWriter<T> writer) {
         List<String> written = new ArrayList<>();
         int bytes = 0;
         for (T row : rows) {
             JsonWriter json = new JsonWriter().beginContainer('[');
             writer.write(json, row);
-            String encoded = HtmlText.toEmbeddedJson(json.endContainer(']'));
+            String encoded = HtmlFormatter.toEmbeddedJson(json.endContainer(']'));
             bytes += encoded.length() + 1;
             if (bytes > maxBytes) {
                 omissions.add(String.format(
@@ -213,7 +213,7 @@ final class ReportData {
 
     private void encodeOtherKeyHistories(Map<String, List<Operation>> keys, List<String> written) {
         List<List<Operation>> order = new ArrayList<>(keys.values());
-        order.sort(Comparator.comparing(ReportData::allSucceeded));
+        order.sort(Comparator.comparing(ReportData::allOperationsSucceeded));
         int completeKeys = 0;
         int visitedKeys = 0;
         for (List<Operation> operations : order) {
@@ -245,7 +245,7 @@ final class ReportData {
         }
     }
 
-    private static boolean allSucceeded(List<Operation> operations) {
+    private static boolean allOperationsSucceeded(List<Operation> operations) {
         return operations.stream().allMatch(op -> op.outcome() == Operation.Outcome.DONE);
     }
 
@@ -257,8 +257,9 @@ final class ReportData {
         for (int i = 0; i < operations.size(); i += sampleInterval) {
             sample.add(operations.get(i));
         }
-        omissions.add("Of " + HtmlText.formatCount(operations.size(), "operation") + " on '"
-                + HtmlText.formatValue(operations.get(0).key(), 100) + "', one in " + sampleInterval + " is included.");
+        omissions.add("Of " + HtmlFormatter.formatCount(operations.size(), "operation") + " on '"
+                + HtmlFormatter.formatValue(operations.get(0).key(), 100) + "', one in " + sampleInterval
+                + " is included.");
         return encodeKeyHistory(operations, sortByStartTime(sample), sampleInterval);
     }
 
@@ -270,16 +271,16 @@ final class ReportData {
 
     private String encodeKeyHistory(List<Operation> all, List<Operation> shown, int sampleInterval) {
         JsonWriter json = new JsonWriter().beginContainer('[');
-        json.stringValue(HtmlText.formatValue(all.get(0).key(), MAX_VALUE_CHARS));
-        json.numberValue(all.size()).numberValue(sampleInterval).beginContainer('[');
+        json.writeString(HtmlFormatter.formatValue(all.get(0).key(), MAX_VALUE_CHARS));
+        json.writeNumber(all.size()).writeNumber(sampleInterval).beginContainer('[');
         shown.forEach(op -> writeOperation(json, op, MAX_VALUE_CHARS));
-        return HtmlText.toEmbeddedJson(json.endContainer(']').endContainer(']'));
+        return HtmlFormatter.toEmbeddedJson(json.endContainer(']').endContainer(']'));
     }
 
     private int encodedSize(Operation op) {
         JsonWriter json = new JsonWriter();
         writeOperation(json, op, MAX_VALUE_CHARS);
-        return HtmlText.toEmbeddedJson(json).length() + 1;
+        return HtmlFormatter.toEmbeddedJson(json).length() + 1;
     }
 
     /**
@@ -287,15 +288,16 @@ final class ReportData {
      * change.
      */
     private void writeOperation(JsonWriter json, Operation op, int maxChars) {
-        Consumer<String> text = value -> json.stringValue(value == null ? null : HtmlText.formatValue(value, maxChars));
-        json.beginContainer('[').numberValue(op.process()).numberValue(op.kind().ordinal());
-        json.numberValue(span.toRelativeNs(op.startNs()));
-        json.numberValue(op.endNs() == Operation.OPEN ? -1 : op.endNs() - op.startNs());
-        json.numberValue(op.outcome().ordinal());
+        Consumer<String> text =
+                value -> json.writeString(value == null ? null : HtmlFormatter.formatValue(value, maxChars));
+        json.beginContainer('[').writeNumber(op.process()).writeNumber(op.kind().ordinal());
+        json.writeNumber(span.toRelativeNs(op.startNs()));
+        json.writeNumber(op.endNs() == Operation.OPEN ? -1 : op.endNs() - op.startNs());
+        json.writeNumber(op.outcome().ordinal());
         text.accept(op.argument());
-        json.stringValue(ReportFormatter.formatCasExpectation(op, maxChars));
+        json.writeString(ReportFormatter.formatCasExpectation(op, maxChars));
         text.accept(op.value());
-        json.numberValue(op.version()).numberValue(op.effective() ? 1 : 0);
-        json.numberValue(op.groupId()).numberValue(op.index()).endContainer(']');
+        json.writeNumber(op.version()).writeNumber(op.effective() ? 1 : 0);
+        json.writeNumber(op.groupId()).writeNumber(op.index()).endContainer(']');
     }
 }

@@ -2,7 +2,7 @@ package kvctl.cli.verify.check;
 
 import java.util.Locale;
 import kvctl.check.Operation;
-import kvctl.cli.core.output.HtmlText;
+import kvctl.cli.core.output.HtmlFormatter;
 import org.jspecify.annotations.Nullable;
 
 /** Formats operations, their results and timestamps as text for the check report. This class is stateless. */
@@ -49,6 +49,6 @@ final class ReportFormatter {
     }
 
     static String quote(String value, int maxChars) {
-        return '"' + HtmlText.formatValue(value, maxChars) + '"';
+        return '"' + HtmlFormatter.formatValue(value, maxChars) + '"';
     }
 }

@@ -7,9 +7,9 @@ import java.nio.file.Path;
 import java.util.Map;
 import kvctl.check.History;
 import kvctl.check.Verdict;
+import kvctl.cli.core.output.HtmlFormatter;
 import kvctl.cli.core.output.HtmlTemplate;
-import kvctl.cli.core.output.HtmlText;
-import kvctl.cli.verify.workload.Timeline;
+import kvctl.cli.verify.workload.ClusterTimeline;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -29,17 +29,17 @@ final class ReportPage {
      * @param timeline the cluster events during the run, or null if only the history is available
      * @throws IOException if the file cannot be written
      */
-    static void write(Path file, Verdict verdict, History history, @Nullable Timeline timeline, String title)
+    static void write(Path file, Verdict verdict, History history, @Nullable ClusterTimeline timeline, String title)
             throws IOException {
         Files.writeString(file, render(verdict, history, timeline, title));
     }
 
-    static String render(Verdict verdict, History history, Timeline timeline, String title) throws IOException {
+    static String render(Verdict verdict, History history, ClusterTimeline timeline, String title) throws IOException {
         HtmlTemplate template = HtmlTemplate.load(ReportPage.class, "report.html");
         ReportSummary summary = new ReportSummary(verdict, history, timeline);
-        String escapedTitle = HtmlText.escapeHtml(HtmlText.formatValue(title, 200));
+        String escapedTitle = HtmlFormatter.escapeHtml(HtmlFormatter.formatValue(title, 200));
         String verdictPart = summary.renderVerdict();
-        String windowPart = summary.renderFailingWindow();
+        String windowPart = summary.renderViolatingOperations();
         int reservedBytes = template.text().length()
                 + 2 * escapedTitle.length()
                 + utf8Length(verdictPart)

@@ -8,8 +8,8 @@ import java.util.stream.Stream;
 import kvctl.check.History;
 import kvctl.check.Operation;
 import kvctl.check.Verdict;
-import kvctl.cli.core.output.HtmlText;
-import kvctl.cli.verify.workload.Timeline;
+import kvctl.cli.core.output.HtmlFormatter;
+import kvctl.cli.verify.workload.ClusterTimeline;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -27,16 +27,16 @@ final class ReportSummary {
 
     private final Verdict verdict;
     private final History history;
-    private final @Nullable Timeline timeline;
+    private final @Nullable ClusterTimeline timeline;
     private final ReportTimeRange span;
-    private final FailingWindow window;
+    private final ViolatingOperations window;
 
-    ReportSummary(Verdict verdict, History history, @Nullable Timeline timeline) {
+    ReportSummary(Verdict verdict, History history, @Nullable ClusterTimeline timeline) {
         this.verdict = verdict;
         this.history = history;
         this.timeline = timeline;
         this.span = ReportTimeRange.fromHistory(history, timeline);
-        this.window = FailingWindow.fromVerdict(verdict);
+        this.window = ViolatingOperations.fromVerdict(verdict);
     }
 
     String renderVerdict() {
@@ -52,12 +52,12 @@ final class ReportSummary {
                 : "For each key there is an order of its operations that explains all results.";
         String reason = verdict.reason() == null
                 ? defaultReason
-                : HtmlText.formatValue(span.formatTimestampsIn(verdict.reason()), 1_500);
+                : HtmlFormatter.formatValue(span.reformatTimestampSuffix(verdict.reason()), 1_500);
         return "<p class=\"badge " + cssClass + "\">" + badge + "</p>\n<p class=\"reason\">"
-                + HtmlText.escapeHtml(reason) + "</p>\n" + renderCounts();
+                + HtmlFormatter.escapeHtml(reason) + "</p>\n" + renderCheckStatistics();
     }
 
-    private String renderCounts() {
+    private String renderCheckStatistics() {
         Verdict.Counts counts = verdict.counts();
         long failed = history.operations().stream()
                 .filter(op -> op.outcome() == Operation.Outcome.FAILED)
@@ -75,7 +75,7 @@ final class ReportSummary {
                 + formatNumber(counts.bySearch());
         appendStatistic(out, "keys checked by", keysByMethod, "log / versions / search");
         appendStatistic(
-                out, "time", history.operations().isEmpty() ? "–" : HtmlText.formatDuration(span.lengthNs()), "");
+                out, "time", history.operations().isEmpty() ? "–" : HtmlFormatter.formatDuration(span.lengthNs()), "");
         if (timeline != null) {
             appendStatistic(out, "faults", formatNumber(timeline.faults().size()), "");
             appendStatistic(
@@ -102,7 +102,7 @@ final class ReportSummary {
      * Renders the HTML section for the failing window (the operations that demonstrate the violation), or returns an
      * empty string if there is no violation.
      */
-    String renderFailingWindow() {
+    String renderViolatingOperations() {
         if (window.isEmpty()) {
             return "";
         }
@@ -112,25 +112,26 @@ final class ReportSummary {
                         ? "Whatever the key held before, no order of them explains the results."
                         : "They are the first operations on the key, and no order of them explains the" + " results.";
         StringBuilder out = new StringBuilder("<section id=\"failing\">\n<h2>The smallest failing window</h2>\n<p>");
-        out.append(HtmlText.formatCount(window.totalOperations(), "operation")).append(" on <code>");
-        out.append(HtmlText.escapeHtml(HtmlText.formatValue(verdict.key(), 200)))
+        out.append(HtmlFormatter.formatCount(window.totalOperations(), "operation"))
+                .append(" on <code>");
+        out.append(HtmlFormatter.escapeHtml(HtmlFormatter.formatValue(verdict.key(), 200)))
                 .append("</code>, starting at ");
         out.append(span.formatTime(window.startTimeNs())).append(" and lasting ");
-        out.append(HtmlText.formatDuration(window.endTimeNs() - window.startTimeNs()))
+        out.append(HtmlFormatter.formatDuration(window.endTimeNs() - window.startTimeNs()))
                 .append(". ");
         out.append(explanation).append("</p>\n");
         out.append("<div id=\"windowDrawing\"></div>\n");
         appendOperationTable(out);
-        appendNearbyEvents(out);
+        appendEventsNearViolation(out);
         return out.append("</section>\n").toString();
     }
 
     private void appendOperationTable(StringBuilder out) {
         out.append("<div class=\"scroll\"><table>\n<thead><tr><th>order<th>process<th>called<th>took<th>operation");
         out.append("<th>result<th>then the key holds<th>");
-        out.append(window.rows().stream().anyMatch(ReportSummary::hasLogPosition) ? "log" : "")
+        out.append(window.rows().stream().anyMatch(ReportSummary::hasRaftLogPosition) ? "log" : "")
                 .append("</tr></thead>\n<tbody>\n");
-        for (FailingWindow.Row row : window.rows()) {
+        for (ViolatingOperations.OperationRow row : window.rows()) {
             Operation op = row.operation();
             out.append(row.stuck() ? "<tr class=\"stuck\">" : row.step() > 0 ? "<tr>" : "<tr class=\"loose\">");
             appendCell(out, row.stuck() ? "✗" : row.step() > 0 ? String.valueOf(row.step()) : "–");
@@ -140,7 +141,7 @@ final class ReportSummary {
                     out,
                     op.endNs() == Operation.OPEN
                             ? "never answered"
-                            : HtmlText.formatDuration(op.endNs() - op.startNs()));
+                            : HtmlFormatter.formatDuration(op.endNs() - op.startNs()));
             appendCell(out, ReportFormatter.formatInvocation(op, window.maxValueChars()));
             appendCell(
                     out,
@@ -152,7 +153,7 @@ final class ReportSummary {
                     row.stuck()
                             ? "impossible here" + (keyState.isEmpty() ? "" : ": the key holds " + keyState)
                             : keyState);
-            appendCell(out, hasLogPosition(row) ? "group " + op.groupId() + " #" + op.index() : "");
+            appendCell(out, hasRaftLogPosition(row) ? "group " + op.groupId() + " #" + op.index() : "");
             out.append("</tr>\n");
         }
         out.append("</tbody></table></div>\n<p class=\"note\">");
@@ -163,45 +164,45 @@ final class ReportSummary {
         out.append("The numbers show the longest valid order. ✗ cannot come next");
         boolean hasUnorderedRows = window.rows().stream().anyMatch(row -> row.step() == 0);
         out.append(hasUnorderedRows ? "; – is not part of that order." : ".");
-        if (window.rows().stream().anyMatch(FailingWindow.Row::resultIgnored)) {
+        if (window.rows().stream().anyMatch(ViolatingOperations.OperationRow::resultIgnored)) {
             out.append(" Not used: the violation does not depend on the results of operations at the edges of the"
                     + " window.");
         }
         out.append("</p>\n");
     }
 
-    private static boolean hasLogPosition(FailingWindow.Row row) {
+    private static boolean hasRaftLogPosition(ViolatingOperations.OperationRow row) {
         Operation op = row.operation();
         return op.index() != Operation.NO_INDEX && op.groupId() != Operation.NO_GROUP;
     }
 
     private static void appendCell(StringBuilder out, String text) {
-        out.append("<td>").append(HtmlText.escapeHtml(text));
+        out.append("<td>").append(HtmlFormatter.escapeHtml(text));
     }
 
     /**
      * Appends the list of faults, elections and shard migrations that happened during or shortly before the operations
      * that demonstrate the violation.
      */
-    private void appendNearbyEvents(StringBuilder out) {
+    private void appendEventsNearViolation(StringBuilder out) {
         if (timeline == null) {
             return;
         }
         long fromNs = window.startTimeNs() - LOOKBACK_NS;
         long toNs = window.endTimeNs();
-        List<Event> events = new ArrayList<>();
-        for (Timeline.FaultInterval fault : timeline.faults()) {
+        List<TimelineEvent> events = new ArrayList<>();
+        for (ClusterTimeline.FaultInterval fault : timeline.faults()) {
             if (fault.fromNs() <= toNs && fault.toNs() >= fromNs) {
                 String until =
                         fault.toNs() >= timeline.endNs() ? "to the end" : "until " + span.formatTime(fault.toNs());
-                events.add(new Event(fault.fromNs(), "fault: " + fault.text() + ", " + until));
+                events.add(new TimelineEvent(fault.fromNs(), "fault: " + fault.text() + ", " + until));
             }
         }
         Stream.concat(timeline.elections().stream(), timeline.migrations().stream())
                 .filter(change -> change.atNs() <= toNs && change.atNs() >= fromNs)
-                .forEach(change -> events.add(new Event(change.atNs(), change.text())));
+                .forEach(change -> events.add(new TimelineEvent(change.atNs(), change.text())));
         addOverlappingLeaderEvents(events);
-        events.sort(Comparator.comparingLong(Event::atNs));
+        events.sort(Comparator.comparingLong(TimelineEvent::atNs));
         out.append("<h3>Nearby events</h3>\n");
         if (events.isEmpty()) {
             out.append("<p>There was no fault, new leader or shard move during the window or in the second before"
@@ -209,8 +210,8 @@ final class ReportSummary {
             return;
         }
         List<String> lines = new ArrayList<>();
-        for (Event event : events.subList(0, Math.min(MAX_NEARBY_EVENTS, events.size()))) {
-            lines.add(span.formatTime(event.atNs()) + "  " + HtmlText.formatValue(event.text(), 300));
+        for (TimelineEvent event : events.subList(0, Math.min(MAX_NEARBY_EVENTS, events.size()))) {
+            lines.add(span.formatTime(event.atNs()) + "  " + HtmlFormatter.formatValue(event.text(), 300));
         }
         if (events.size() > MAX_NEARBY_EVENTS) {
             lines.add("and " + (events.size() - MAX_NEARBY_EVENTS) + " more");
@@ -222,18 +223,18 @@ final class ReportSummary {
      * Adds a report event for each group that had two leaders at the same time during the violation. This happens when
      * the old leader has not yet learned that it was deposed.
      */
-    private void addOverlappingLeaderEvents(List<Event> events) {
-        List<Timeline.LeaderInterval> nearbyLeaders = timeline.leaders().stream()
+    private void addOverlappingLeaderEvents(List<TimelineEvent> events) {
+        List<ClusterTimeline.LeaderInterval> nearbyLeaders = timeline.leaders().stream()
                 .filter(leader -> leader.node() != null
                         && leader.fromNs() <= window.endTimeNs()
                         && leader.toNs() >= window.startTimeNs())
                 .limit(100)
                 .toList();
-        for (Timeline.LeaderInterval old : nearbyLeaders) {
-            for (Timeline.LeaderInterval leader : nearbyLeaders) {
+        for (ClusterTimeline.LeaderInterval old : nearbyLeaders) {
+            for (ClusterTimeline.LeaderInterval leader : nearbyLeaders) {
                 boolean overlaps = old.toNs() > leader.fromNs() && leader.toNs() > old.fromNs();
                 if (overlaps && old.group().equals(leader.group()) && old.term() < leader.term()) {
-                    events.add(new Event(
+                    events.add(new TimelineEvent(
                             Math.max(old.fromNs(), leader.fromNs()),
                             "two leaders of " + old.group() + " at once: " + old.node() + " of term " + old.term()
                                     + " and " + leader.node() + " of term " + leader.term()));
@@ -242,13 +243,13 @@ final class ReportSummary {
         }
     }
 
-    private record Event(long atNs, String text) {}
+    private record TimelineEvent(long atNs, String text) {}
 
     /** Renders the lines as an HTML list, or returns an empty string if there are none. */
     static String renderList(List<String> lines) {
         StringBuilder out = new StringBuilder();
         for (String line : lines) {
-            out.append("<li>").append(HtmlText.escapeHtml(line)).append("\n");
+            out.append("<li>").append(HtmlFormatter.escapeHtml(line)).append("\n");
         }
         return out.isEmpty() ? "" : "<ul>\n" + out + "</ul>\n";
     }

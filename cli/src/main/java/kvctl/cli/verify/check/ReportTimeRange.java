@@ -4,7 +4,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import kvctl.check.History;
 import kvctl.check.Operation;
-import kvctl.cli.verify.workload.Timeline;
+import kvctl.cli.verify.workload.ClusterTimeline;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 record ReportTimeRange(long originNs, long fromNs, long toNs) {
     private static final Pattern TIMESTAMP_SUFFIX = Pattern.compile("\\[(-?\\d{1,18})\\.\\.(-?\\d{1,18}|)]$");
 
-    static ReportTimeRange fromHistory(History history, @Nullable Timeline timeline) {
+    static ReportTimeRange fromHistory(History history, @Nullable ClusterTimeline timeline) {
         long fromNs = timeline == null ? Long.MAX_VALUE : timeline.startNs();
         long toNs = timeline == null ? Long.MIN_VALUE : timeline.endNs();
         for (Operation op : history.operations()) {
@@ -42,7 +42,7 @@ record ReportTimeRange(long originNs, long fromNs, long toNs) {
      * Replaces the raw timestamps at the end of an operation's description with formatted times relative to the
      * report's origin.
      */
-    String formatTimestampsIn(String operation) {
+    String reformatTimestampSuffix(String operation) {
         Matcher times = TIMESTAMP_SUFFIX.matcher(operation);
         if (!times.find()) {
             return operation;

@@ -10,8 +10,8 @@ import java.util.Locale;
 import java.util.Objects;
 import kvctl.check.Operation;
 import kvctl.check.Verdict;
-import kvctl.cli.core.output.HtmlText;
-import kvctl.cli.verify.workload.Timeline;
+import kvctl.cli.core.output.HtmlFormatter;
+import kvctl.cli.verify.workload.ClusterTimeline;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -51,18 +51,20 @@ public record ReproScript(int includedFaults, int totalFaults, List<String> line
      * @param command the command line that runs the script, which is shown in the script's header
      * @return the script, or null if no fault was injected during the run
      */
-    static @Nullable ReproScript forViolation(Verdict verdict, Timeline timeline, String workloadArgs, String command) {
-        List<Timeline.FaultInterval> all = timeline.faults();
+    static @Nullable ReproScript forViolation(
+            Verdict verdict, ClusterTimeline timeline, String workloadArgs, String command) {
+        List<ClusterTimeline.FaultInterval> all = timeline.faults();
         if (all.isEmpty()) {
             return null;
         }
         List<Operation> window = verdict.window();
         long fromNs = window.stream().mapToLong(Operation::startNs).min().orElse(timeline.startNs());
-        long toNs = window.stream().mapToLong(ReproScript::lastEventNs).max().orElse(timeline.endNs());
-        List<Timeline.FaultInterval> nearby = findNearbyFaults(all, fromNs, toNs);
+        long toNs =
+                window.stream().mapToLong(ReproScript::endOrStartTimeNs).max().orElse(timeline.endNs());
+        List<ClusterTimeline.FaultInterval> nearby = findFaultsNearViolation(all, fromNs, toNs);
         List<String> lines = new ArrayList<>();
-        lines.add("# Repeats the faults around a violation on key '" + HtmlText.formatValue(verdict.key(), 100) + "': "
-                + nearby.size() + " of " + all.size() + ", with the same load.");
+        lines.add("# Repeats the faults around a violation on key '" + HtmlFormatter.formatValue(verdict.key(), 100)
+                + "': " + nearby.size() + " of " + all.size() + ", with the same load.");
         lines.add("# The smallest failing window was " + formatElapsed(timeline, fromNs) + " to "
                 + formatElapsed(timeline, toNs) + " after the load began.");
         lines.add("# Roles such as leader(g1) are looked up when their line runs. If the violation happens again, this "
@@ -86,7 +88,7 @@ public record ReproScript(int includedFaults, int totalFaults, List<String> line
         return new ReproScript(nearby.size(), all.size(), List.copyOf(lines));
     }
 
-    private static long lastEventNs(Operation operation) {
+    private static long endOrStartTimeNs(Operation operation) {
         return operation.endNs() == Operation.OPEN ? operation.startNs() : operation.endNs();
     }
 
@@ -94,23 +96,23 @@ public record ReproScript(int includedFaults, int totalFaults, List<String> line
      * Returns the faults that were active during or shortly before the operations that demonstrate the violation or, if
      * there are none, the last earlier fault.
      */
-    private static List<Timeline.FaultInterval> findNearbyFaults(
-            List<Timeline.FaultInterval> all, long fromNs, long toNs) {
-        List<Timeline.FaultInterval> nearby = all.stream()
+    private static List<ClusterTimeline.FaultInterval> findFaultsNearViolation(
+            List<ClusterTimeline.FaultInterval> all, long fromNs, long toNs) {
+        List<ClusterTimeline.FaultInterval> nearby = all.stream()
                 .filter(each -> each.fromNs() <= toNs && each.toNs() >= fromNs - LOOKBACK_NS)
                 .toList();
         return nearby.isEmpty()
                 ? all.stream()
                         .filter(each -> each.fromNs() <= toNs)
-                        .max(Comparator.comparingLong(Timeline.FaultInterval::toNs))
+                        .max(Comparator.comparingLong(ClusterTimeline.FaultInterval::toNs))
                         .map(List::of)
                         .orElse(all)
                 : nearby;
     }
 
-    private static List<TimedCommand> toTimedCommands(List<Timeline.FaultInterval> faults, long startNs) {
+    private static List<TimedCommand> toTimedCommands(List<ClusterTimeline.FaultInterval> faults, long startNs) {
         List<TimedCommand> lines = new ArrayList<>();
-        for (Timeline.FaultInterval fault : faults) {
+        for (ClusterTimeline.FaultInterval fault : faults) {
             long atMs = (fault.fromNs() - startNs) / 1_000_000;
             lines.add(new TimedCommand(atMs, fault.text(), "at " + formatSeconds(atMs)));
             String healCommand = healCommandFor(fault);
@@ -122,11 +124,11 @@ public record ReproScript(int includedFaults, int totalFaults, List<String> line
         return lines;
     }
 
-    private static @Nullable String healCommandFor(Timeline.FaultInterval fault) {
+    private static @Nullable String healCommandFor(ClusterTimeline.FaultInterval fault) {
         return NemesisSchedule.healCommandFor(fault.text());
     }
 
-    private static String formatElapsed(Timeline timeline, long timeNs) {
+    private static String formatElapsed(ClusterTimeline timeline, long timeNs) {
         return formatSeconds((timeNs - timeline.startNs()) / 1_000_000);
     }
 

@@ -7,7 +7,7 @@ import kvctl.check.Operation;
 import kvctl.check.TxnCheck;
 import kvctl.check.TxnHistory;
 import kvctl.check.Verdict;
-import kvctl.cli.verify.workload.Timeline;
+import kvctl.cli.verify.workload.ClusterTimeline;
 
 /** Checks the history of the transactions that clients ran against a real cluster. */
 final class TxnHistoryChecker {
@@ -34,7 +34,7 @@ final class TxnHistoryChecker {
      * Returns the clock error that the TTL checks must tolerate. A key that exists during a clock fault may expire at
      * any time; all other keys must last for their TTL.
      */
-    static TxnHistory.Clocks clockTolerance(Timeline timeline) {
+    static TxnHistory.Clocks clockTolerance(ClusterTimeline timeline) {
         List<TxnHistory.Jump> jumps = timeline.faults().stream()
                 .filter(fault -> fault.text().startsWith("clock "))
                 .map(fault -> new TxnHistory.Jump(fault.fromNs() - MAX_DETECTION_DELAY_NS, fault.toNs(), MAX_TTL_MS))
@@ -50,7 +50,7 @@ final class TxnHistoryChecker {
      * Returns the verdict of a transaction check, with the offending transactions as its failing window (the operations
      * that demonstrate the violation). {@link ReproScript} uses their times to select faults.
      */
-    static Verdict toVerdictWithFailingWindow(TxnCheck.Finding finding, TxnHistory history) {
+    static Verdict toVerdictWithViolatingTxns(TxnCheck.Finding finding, TxnHistory history) {
         List<Operation> window =
                 new TxnHistory(finding.seen(), history.clocks()).outline().operations();
         Verdict verdict = finding.verdict();

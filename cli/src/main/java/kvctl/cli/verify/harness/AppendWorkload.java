@@ -55,7 +55,7 @@ public final class AppendWorkload implements CaseWorkload {
         this.context = context;
         this.readFraction = readFraction;
         this.pauseMs = pauseMs;
-        context.onCaseEnd(() -> stopped = true);
+        context.addCleanupAction(() -> stopped = true);
         SplittableRandom seeds = new SplittableRandom(context.random().nextLong());
         for (int i = 0; i < clients; i++) {
             workloadClients.add(new WorkloadClient(
@@ -74,7 +74,7 @@ public final class AppendWorkload implements CaseWorkload {
         stopped = true;
         boolean idle = context.awaitCondition(
                 () -> workloadClients.stream().noneMatch(writer -> writer.running),
-                context.lenientTimeoutMs(DRAIN_TIMEOUT_MS));
+                context.scaleHangTimeoutMs(DRAIN_TIMEOUT_MS));
         context.assertCondition(idle, "all requests of the workload to complete", "some are still pending");
     }
 
@@ -107,30 +107,31 @@ public final class AppendWorkload implements CaseWorkload {
                     }
                     return true;
                 },
-                context.lenientTimeoutMs(PROGRESS_TIMEOUT_MS));
+                context.scaleHangTimeoutMs(PROGRESS_TIMEOUT_MS));
         context.assertCondition(
                 done,
                 countPerClient + " more appends by each client in "
-                        + Durations.format(context.lenientTimeoutMs(PROGRESS_TIMEOUT_MS)),
+                        + Durations.format(context.scaleHangTimeoutMs(PROGRESS_TIMEOUT_MS)),
                 "fewer; " + acknowledgedAppends() + " in total");
     }
 
     /** Returns the longest time that any client waited between two successful responses. */
-    long longestGapMs() {
+    long longestResponseGapMs() {
         return workloadClients.stream()
-                .mapToLong(WorkloadClient::longestGapMs)
+                .mapToLong(WorkloadClient::longestResponseGapMs)
                 .max()
                 .orElse(0);
     }
 
     @Override
     public void checkHistory() {
-        Map<String, List<RecordedOperation>> history = new TreeMap<>();
+        Map<String, List<RecordedOperation>> historyByKey = new TreeMap<>();
         for (WorkloadClient writer : workloadClients) {
-            history.computeIfAbsent(TestContext.toText(writer.key), key -> new ArrayList<>())
+            historyByKey
+                    .computeIfAbsent(TestContext.toText(writer.key), key -> new ArrayList<>())
                     .addAll(writer.history());
         }
-        history.forEach((key, requests) -> {
+        historyByKey.forEach((key, requests) -> {
             String finalValue = context.get(TestContext.toBytes(key));
             String violation = findViolation(requests, finalValue == null ? "" : finalValue);
             context.assertSafety(
@@ -141,7 +142,7 @@ public final class AppendWorkload implements CaseWorkload {
         context.assertCondition(acknowledgedAppends() > 0, "at least one acknowledged append", "none");
         context.recordMetric("appends", acknowledgedAppends());
         context.recordMetric("requests", responseCount());
-        context.recordDuration("longest gap", longestGapMs());
+        context.recordDuration("longest gap", longestResponseGapMs());
         context.logStep(
                 "%d appends, each applied once; %d requests, linearizable", acknowledgedAppends(), responseCount());
     }
@@ -226,7 +227,7 @@ public final class AppendWorkload implements CaseWorkload {
             return responseCount;
         }
 
-        synchronized long longestGapMs() {
+        synchronized long longestResponseGapMs() {
             return longestGapNs / 1_000_000;
         }
     }
@@ -243,11 +244,11 @@ public final class AppendWorkload implements CaseWorkload {
         static final long NEVER = Long.MAX_VALUE;
 
         String describe() {
-            return element == null ? "a read of " + countElements(value) + " elements" : "the append " + element;
+            return element == null ? "a read of " + countAppendsInValue(value) + " elements" : "the append " + element;
         }
     }
 
-    private static int countElements(String value) {
+    private static int countAppendsInValue(String value) {
         return (int) value.chars().filter(each -> each == ';').count();
     }
 
@@ -277,7 +278,7 @@ public final class AppendWorkload implements CaseWorkload {
             }
         }
         return unexpectedElements.isEmpty()
-                ? findOrderViolation(effective, positions)
+                ? findRealTimeOrderViolation(effective, positions)
                 : "the append " + unexpectedElements + " failed, but was applied";
     }
 
@@ -285,10 +286,10 @@ public final class AppendWorkload implements CaseWorkload {
      * Looks for a violation of real-time order: an operation that took effect before another one that had already
      * completed when it started. Returns a description of the violation, or null if there is none.
      */
-    private static @Nullable String findOrderViolation(
+    private static @Nullable String findRealTimeOrderViolation(
             List<RecordedOperation> history, Map<String, Integer> positions) {
         ToIntFunction<RecordedOperation> rank = each ->
-                each.element() == null ? 2 * countElements(each.value()) + 1 : 2 * positions.get(each.element());
+                each.element() == null ? 2 * countAppendsInValue(each.value()) + 1 : 2 * positions.get(each.element());
         List<RecordedOperation> byEndTime = new ArrayList<>(history);
         byEndTime.sort(Comparator.comparingLong(RecordedOperation::endNs));
         List<RecordedOperation> byStartTime = new ArrayList<>(history);

@@ -20,7 +20,7 @@ public final class CaseMetrics {
      *
      * @param name the metric name, which ends with {@code _ms} for a duration and with {@code _bytes} for a size
      */
-    public void add(String name, long value) {
+    public void recordMax(String name, long value) {
         values.merge(name, value, Math::max);
     }
 

@@ -41,7 +41,7 @@ public final class ClusterTeardown {
      */
     public ClusterTeardown(TestContext context) {
         this.context = context;
-        this.initialConfiguration = context.controller().configuration(0);
+        this.initialConfiguration = context.controller().fetchConfiguration(0);
         byte[] lockKey = TestContext.toBytes(LOCK_KEY);
         if (!context.await(
                         context.client().casAsync(lockKey, 0, TestContext.toBytes(context.keyPrefix())),
@@ -62,20 +62,20 @@ public final class ClusterTeardown {
      * @throws CaseFailedException if the cluster does not become healthy again
      */
     public void cleanUpAfterCase() {
-        context.setUninterruptible(true);
+        context.setIgnoreStopRequests(true);
         try {
-            context.healAndRestartNodes();
+            context.healFaultsAndRestartNodes();
             context.stopWorkloads();
             String[] problem = {null};
             boolean healthy = context.awaitCondition(
                     () -> (problem[0] = healFaultsAndCheckHealth()) == null,
-                    context.lenientTimeoutMs(HEALTH_TIMEOUT_MS));
+                    context.scaleHangTimeoutMs(HEALTH_TIMEOUT_MS));
             context.assertCondition(healthy, "a healthy cluster after the case", problem[0]);
-            context.clearFaultState();
+            context.clearFaultRecords();
             removeTestGroups(true);
             deleteKeys();
         } finally {
-            context.setUninterruptible(false);
+            context.setIgnoreStopRequests(false);
         }
     }
 
@@ -85,7 +85,7 @@ public final class ClusterTeardown {
      * @return a one-line description of what was not restored, or null if everything was
      */
     public @Nullable String cleanUpAfterRun() {
-        context.setUninterruptible(true);
+        context.setIgnoreStopRequests(true);
         try {
             removeTestGroups(false);
             String warning = restoreShardAssignment();
@@ -93,7 +93,7 @@ public final class ClusterTeardown {
             return warning;
         } finally {
             context.await(context.client().deleteAsync(TestContext.toBytes(LOCK_KEY)), "delete of " + LOCK_KEY);
-            context.setUninterruptible(false);
+            context.setIgnoreStopRequests(false);
         }
     }
 
@@ -119,16 +119,16 @@ public final class ClusterTeardown {
                 .toList();
         return remainingFaults.isEmpty()
                 ? view.unhealthyReason()
-                : "active faults: " + GroupFixture.joinNames(remainingFaults);
+                : "active faults: " + RaftGroupFixture.joinWithCommas(remainingFaults);
     }
 
     // --- groups and shards ---
 
     private void removeTestGroups(boolean keepSharedGroups) {
-        String[] testGroups = context.controller().configuration(0).groups().stream()
+        String[] testGroups = context.controller().fetchConfiguration(0).groups().stream()
                 .map(Configuration.Group::name)
                 .filter(name -> name.startsWith(TestContext.GROUP_NAME_PREFIX)
-                        && !(keepSharedGroups && context.sharedGroupNames().contains(name)))
+                        && !(keepSharedGroups && context.reusedGroupNames().contains(name)))
                 .toArray(String[]::new);
         if (testGroups.length > 0) {
             context.controller()
@@ -142,7 +142,7 @@ public final class ClusterTeardown {
      * message for the user if there are too many to move back, and null otherwise.
      */
     private @Nullable String restoreShardAssignment() {
-        int[] currentOwners = context.controller().configuration(0).shardGroups();
+        int[] currentOwners = context.controller().fetchConfiguration(0).shardGroups();
         int[] initialOwners = initialConfiguration.shardGroups();
         if (Arrays.equals(currentOwners, initialOwners)) {
             return null;
@@ -150,7 +150,7 @@ public final class ClusterTeardown {
         List<Integer> displacedShards = new ArrayList<>();
         for (int shard = 0; shard < initialOwners.length; shard++) {
             if (currentOwners[shard] != initialOwners[shard]
-                    && context.controller().configuration(0).group(initialOwners[shard]) != null) {
+                    && context.controller().fetchConfiguration(0).group(initialOwners[shard]) != null) {
                 displacedShards.add(shard);
             }
         }
@@ -181,8 +181,8 @@ public final class ClusterTeardown {
                     .toList();
             context.awaitAll(deletes, "delete");
         } while (!rows.isEmpty());
-        context.unprefixedKeys()
+        context.extraKeysToDelete()
                 .forEach(key -> context.await(context.client().deleteAsync(TestContext.toBytes(key)), "delete"));
-        context.unprefixedKeys().clear();
+        context.extraKeysToDelete().clear();
     }
 }

@@ -54,16 +54,16 @@ public final class RandomKeyWorkload implements CaseWorkload {
                 options.thinkMs(),
                 options.prefix() + rounds++ + "-");
         currentLoad = LinearizabilityWorkload.start(recorder, connections, roundOptions, context.cluster());
-        context.onCaseEnd(currentLoad::stop);
+        context.addCleanupAction(currentLoad::stop);
     }
 
     @Override
     public void stop() {
         context.awaitCondition(
-                () -> responseCount() >= minResponseCount(), context.lenientTimeoutMs(MIN_RESPONSES_TIMEOUT_MS));
+                () -> responseCount() >= minResponseCount(), context.scaleHangTimeoutMs(MIN_RESPONSES_TIMEOUT_MS));
         currentLoad.stop();
         context.assertCondition(
-                context.awaitCondition(this::isIdle, context.lenientTimeoutMs(DRAIN_TIMEOUT_MS)),
+                context.awaitCondition(this::isIdle, context.scaleHangTimeoutMs(DRAIN_TIMEOUT_MS)),
                 "all requests of the workload to complete",
                 "some are still pending");
         previousResponses += currentLoad.successCount();
@@ -76,7 +76,7 @@ public final class RandomKeyWorkload implements CaseWorkload {
 
     private boolean isIdle() {
         try {
-            return currentLoad.await(0);
+            return currentLoad.awaitTermination(0);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             return false;

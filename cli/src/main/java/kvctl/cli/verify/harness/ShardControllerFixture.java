@@ -30,16 +30,16 @@ public final class ShardControllerFixture {
      * Fetches the shard configuration with the given number from the controller, or the latest one if {@code number} is
      * 0.
      */
-    public Configuration configuration(long number) {
-        return query(number).configuration();
+    public Configuration fetchConfiguration(long number) {
+        return queryConfiguration(number).configuration();
     }
 
     /**
      * Queries the controller for a configuration and retries after retryable errors. The timeout is generous, because
      * no test case limits how long the controller may be without a leader.
      */
-    private Response.ConfigurationReply query(long number) {
-        long deadlineNs = context.nowNs() + context.lenientTimeoutMs(CHANGE_TIMEOUT_MS) * 1_000_000;
+    private Response.ConfigurationReply queryConfiguration(long number) {
+        long deadlineNs = context.nowNs() + context.scaleHangTimeoutMs(CHANGE_TIMEOUT_MS) * 1_000_000;
         while (true) {
             context.throwIfStopRequested();
             try {
@@ -56,47 +56,47 @@ public final class ShardControllerFixture {
 
     /** Returns the number of shards that are still migrating. */
     public int pendingMigrationCount() {
-        return query(0).movesLeft();
+        return queryConfiguration(0).movesLeft();
     }
 
     Configuration joinGroup(String group, List<String> nodes) {
         List<Integer> ids = nodes.stream().map(context::nodeId).toList();
-        return applyAndLog(
-                "join " + group + " " + GroupFixture.joinNames(nodes),
+        return applyAndLogChange(
+                "join " + group + " " + RaftGroupFixture.joinWithCommas(nodes),
                 new Change.Join(List.of(new Change.NewGroup(group, ids, 1))));
     }
 
     Configuration leaveGroups(String... groups) {
-        return applyAndLog("leave " + String.join(" ", groups), new Change.Leave(List.of(groups)));
+        return applyAndLogChange("leave " + String.join(" ", groups), new Change.Leave(List.of(groups)));
     }
 
     public Configuration moveShard(int shardId, String group) {
-        return applyAndLog("move " + shardId + " " + group, new Change.Move(shardId, group));
+        return applyAndLogChange("move " + shardId + " " + group, new Change.Move(shardId, group));
     }
 
     /**
      * Applies a configuration change with retries and logs it as a step. Shards may still be migrating when this method
      * returns.
      */
-    Configuration applyAndLog(String description, Change change) {
+    Configuration applyAndLogChange(String description, Change change) {
         Configuration updated = applyChange(description, change);
         context.logStep("%s: configuration %d", description, updated.number());
         return updated;
     }
 
     /**
-     * Applies a configuration change, retrying until the controller accepts it. Unlike {@link #applyAndLog}, this
+     * Applies a configuration change, retrying until the controller accepts it. Unlike {@link #applyAndLogChange}, this
      * method does not log a step.
      */
     public Configuration applyChange(String description, Change change) {
-        long deadlineNs = context.nowNs() + context.lenientTimeoutMs(CHANGE_TIMEOUT_MS) * 1_000_000;
+        long deadlineNs = context.nowNs() + context.scaleHangTimeoutMs(CHANGE_TIMEOUT_MS) * 1_000_000;
         while (true) {
             context.throwIfStopRequested();
             try {
                 return context.awaitResponse(client().reconfigureAsync(change, 0, false), description)
                         .after();
             } catch (KvException e) {
-                Configuration current = configuration(0);
+                Configuration current = fetchConfiguration(0);
                 if (isChangeApplied(current, change)) {
                     // The configuration change may have been applied even though the controller's leader crashed before
                     // it responded.
@@ -132,8 +132,8 @@ public final class ShardControllerFixture {
     /** Waits until all shard migrations have finished. */
     void awaitMigrations() {
         long startNs = context.nowNs();
-        boolean finished =
-                context.awaitCondition(() -> pendingMigrationCount() == 0, context.lenientTimeoutMs(CHANGE_TIMEOUT_MS));
+        boolean finished = context.awaitCondition(
+                () -> pendingMigrationCount() == 0, context.scaleHangTimeoutMs(CHANGE_TIMEOUT_MS));
         context.assertCondition(
                 finished,
                 "all shard migrations to finish",

@@ -46,9 +46,9 @@ public final class ShardKvFixture {
      * nodes, so that client messages are affected too.
      */
     public FaultHandle makeNetworkUnreliable() {
-        clients = GroupFixture.createColocatedClients(
+        clients = RaftGroupFixture.createColocatedClients(
                 context, context.nodes(), context.nodes().size());
-        return GroupFixture.injectDelayAndLoss(context, context.nodes());
+        return RaftGroupFixture.injectDelayAndLoss(context, context.nodes());
     }
 
     /** Returns the clients that workloads should use. */
@@ -127,7 +127,7 @@ public final class ShardKvFixture {
                 .mapToObj(group -> groupName(group) + " " + String.join(" ", nodes(group)))
                 .reduce((one, more) -> one + " " + more)
                 .orElseThrow();
-        context.controller().applyAndLog("join " + text, new Change.Join(all));
+        context.controller().applyAndLogChange("join " + text, new Change.Join(all));
     }
 
     public void leaveGroups(int... groups) {
@@ -149,12 +149,15 @@ public final class ShardKvFixture {
     }
 
     public int groupId(int group) {
-        return context.controller().configuration(0).group(groupName(group)).groupId();
+        return context.controller()
+                .fetchConfiguration(0)
+                .group(groupName(group))
+                .groupId();
     }
 
     /** Returns the shards that the latest configuration assigns to the given group. */
     public List<Integer> shardsOfGroup(int group) {
-        Configuration current = context.controller().configuration(0);
+        Configuration current = context.controller().fetchConfiguration(0);
         int id = current.group(groupName(group)).groupId();
         List<Integer> shards = IntStream.range(0, current.shardGroups().length)
                 .filter(shard -> current.shardGroups()[shard] == id)
@@ -207,7 +210,7 @@ public final class ShardKvFixture {
     private CompletableFuture<Result> sendWithRetries(Function<RequestId, CompletableFuture<Result>> request) {
         CompletableFuture<Result> completion = new CompletableFuture<>();
         attemptRequest(
-                request, null, context.nowNs() + context.lenientTimeoutMs(RETRY_TIMEOUT_MS) * 1_000_000, completion);
+                request, null, context.nowNs() + context.scaleHangTimeoutMs(RETRY_TIMEOUT_MS) * 1_000_000, completion);
         return completion;
     }
 
@@ -237,15 +240,15 @@ public final class ShardKvFixture {
     }
 
     /** Asserts that every key written through this fixture has its expected value. */
-    public void checkValues() {
+    public void assertExpectedValues() {
         long startNs = context.nowNs();
-        readAndCompareValues();
+        readAndAssertValues();
         context.logStep("%d keys have the right values (%d ms)", expectedValues.size(), context.msSince(startNs));
     }
 
-    public void checkValuesAndAppend() {
+    public void assertValuesThenAppend() {
         long startNs = context.nowNs();
-        readAndCompareValues();
+        readAndAssertValues();
         List<CompletableFuture<Result>> appends = new ArrayList<>();
         expectedValues.replaceAll((key, value) -> {
             String suffix = randomLetters(5);
@@ -255,13 +258,13 @@ public final class ShardKvFixture {
             return value + suffix;
         });
         context.awaitAll(appends, "appends");
-        readAndCompareValues();
+        readAndAssertValues();
         context.recordDuration("use", context.msSince(startNs));
         context.logStep(
                 "%d keys read, appended to and read again in %d ms", expectedValues.size(), context.msSince(startNs));
     }
 
-    private void readAndCompareValues() {
+    private void readAndAssertValues() {
         Map<String, CompletableFuture<Result>> gets = new LinkedHashMap<>();
         for (String key : expectedValues.keySet()) {
             KvClient client = nextClient();

@@ -32,7 +32,7 @@ public record TestCaseDefinition(
         void run(TestContext context);
     }
 
-    public static TestCaseDefinition createRunnable(
+    public static TestCaseDefinition createWithBody(
             Suite suite, String name, ClusterRequirements requirements, String description, Body body) {
         return new TestCaseDefinition(suite, name, requirements, description, body, null, null);
     }

@@ -92,7 +92,7 @@ public final class TestContext {
         this.stopRequested = stopRequested;
         this.initialShardMap = cluster.map();
         this.keyPrefix = "verify:" + Long.toString(options.runId(), 36) + ":";
-        this.client = cluster.client(null, lenientTimeoutMs(REQUEST_TIMEOUT_MS));
+        this.client = cluster.client(null, scaleHangTimeoutMs(REQUEST_TIMEOUT_MS));
         this.controller = new ShardControllerFixture(this);
     }
 
@@ -114,7 +114,7 @@ public final class TestContext {
     }
 
     public void recordMetric(String metric, long value) {
-        caseLog.metrics().add(metric.replace(' ', '_'), value);
+        caseLog.metrics().recordMax(metric.replace(' ', '_'), value);
     }
 
     public void recordSizeMetric(String metric, long value) {
@@ -123,7 +123,7 @@ public final class TestContext {
 
     /**
      * Records a duration as a metric and asserts that it does not exceed {@code limitMs}, which should come from
-     * {@link #scaledLimitMs}.
+     * {@link #scaleTimeLimitMs}.
      *
      * @throws CaseFailedException if the duration exceeds the limit
      */
@@ -132,7 +132,7 @@ public final class TestContext {
         caseLog.metrics().setLimit(key, limitMs);
         recordMetric(key, ms);
         if (ms > limitMs) {
-            throw createExpectationFailure(metric + " within " + Durations.format(limitMs), Durations.format(ms));
+            throw createAssertionFailure(metric + " within " + Durations.format(limitMs), Durations.format(ms));
         }
     }
 
@@ -148,7 +148,7 @@ public final class TestContext {
      */
     public void assertCondition(boolean condition, String expected, String actual) {
         if (!condition) {
-            throw createExpectationFailure(expected, actual);
+            throw createAssertionFailure(expected, actual);
         }
     }
 
@@ -162,7 +162,7 @@ public final class TestContext {
         }
     }
 
-    private static CaseFailedException createExpectationFailure(String expected, String actual) {
+    private static CaseFailedException createAssertionFailure(String expected, String actual) {
         return new CaseFailedException(expected, actual, "kvctl status; kvctl cluster logs NODE", false);
     }
 
@@ -172,7 +172,7 @@ public final class TestContext {
      * Returns {@code fullValue} if the run uses the durations of the original MIT 6.5840 tests ({@code --full}), and
      * {@code quickValue} otherwise.
      */
-    public int selectByRunLength(int quickValue, int fullValue) {
+    public int chooseQuickOrFull(int quickValue, int fullValue) {
         return options.full() ? fullValue : quickValue;
     }
 
@@ -184,7 +184,7 @@ public final class TestContext {
      * Returns a time limit of the test suite multiplied by the {@code --patience} factor, with which the user scales
      * all time limits.
      */
-    public long scaledLimitMs(long ms) {
+    public long scaleTimeLimitMs(long ms) {
         return Math.round(ms * options.patience());
     }
 
@@ -192,7 +192,7 @@ public final class TestContext {
      * Scales a timeout that only guards against hangs and is not a limit under test. The {@code --patience} factor can
      * lengthen such a timeout but never shortens it.
      */
-    public long lenientTimeoutMs(long ms) {
+    public long scaleHangTimeoutMs(long ms) {
         return Math.round(ms * Math.max(1, options.patience()));
     }
 
@@ -233,7 +233,7 @@ public final class TestContext {
         try {
             return awaitResponse(future, description);
         } catch (KvException e) {
-            throw createExpectationFailure("a response to " + description, e.getMessage());
+            throw createAssertionFailure("a response to " + description, e.getMessage());
         }
     }
 
@@ -244,7 +244,7 @@ public final class TestContext {
      * @throws CaseFailedException if no response arrives in time
      */
     public <T> T awaitResponse(CompletableFuture<T> future, String description) {
-        long deadlineNs = nowNs() + 2 * lenientTimeoutMs(REQUEST_TIMEOUT_MS) * 1_000_000;
+        long deadlineNs = nowNs() + 2 * scaleHangTimeoutMs(REQUEST_TIMEOUT_MS) * 1_000_000;
         while (!await(future, POLL_INTERVAL_MS)) {
             throwIfStopRequested();
             assertCondition(nowNs() < deadlineNs, "a response to " + description, "none");
@@ -282,7 +282,7 @@ public final class TestContext {
     }
 
     /** Sets whether stop requests from the user are ignored, as they are while the cluster is being restored. */
-    void setUninterruptible(boolean enabled) {
+    void setIgnoreStopRequests(boolean enabled) {
         uninterruptible = enabled;
     }
 
@@ -338,12 +338,12 @@ public final class TestContext {
                     survey[0] = cluster.look(names, STATUS_REQUEST_TIMEOUT_MS);
                     return survey[0].answers().keySet().containsAll(names);
                 },
-                lenientTimeoutMs(NODE_RESPONSE_TIMEOUT_MS));
+                scaleHangTimeoutMs(NODE_RESPONSE_TIMEOUT_MS));
         assertCondition(
                 answered,
-                "a response from " + GroupFixture.joinNames(names),
+                "a response from " + RaftGroupFixture.joinWithCommas(names),
                 "responses only from "
-                        + GroupFixture.joinNames(survey[0].answers().keySet()));
+                        + RaftGroupFixture.joinWithCommas(survey[0].answers().keySet()));
         return survey[0];
     }
 
@@ -355,7 +355,7 @@ public final class TestContext {
     public ShardMap fetchShardMap() {
         ShardMap[] map = {null};
         boolean known = awaitCondition(
-                () -> (map[0] = pollAllNodes().map()) != null, lenientTimeoutMs(NODE_RESPONSE_TIMEOUT_MS));
+                () -> (map[0] = pollAllNodes().map()) != null, scaleHangTimeoutMs(NODE_RESPONSE_TIMEOUT_MS));
         assertCondition(known, "a response from a node", "none");
         return map[0];
     }
@@ -381,34 +381,34 @@ public final class TestContext {
      * too few nodes. An existing group is used if one fits. Otherwise, a new group joins and stays for the rest of the
      * run.
      */
-    public GroupFixture selectGroup(int servers) {
+    public RaftGroupFixture findOrCreateGroup(int servers) {
         int maxSize = (nodes().size() - 1) / 2 * 2 + 1;
         int size = Math.min(servers, maxSize);
-        Configuration current = controller.configuration(0);
+        Configuration current = controller.fetchConfiguration(0);
         List<Integer> owners = Arrays.stream(current.shardGroups()).boxed().toList();
         List<Configuration.Group> candidates = current.groups().stream()
                 .filter(group -> group.nodeIds().size() == size && owners.contains(group.groupId()))
                 .toList();
-        GroupFixture fixture;
+        RaftGroupFixture fixture;
         if (candidates.isEmpty()) {
             if (fetchShardMap().steering().paused()) {
                 throw new CaseSkippedException(ClusterRequirements.MIGRATIONS_PAUSED_REASON);
             }
             String groupName = GROUP_NAME_PREFIX + size;
             sharedGroups.add(groupName);
-            fixture = new GroupFixture(
+            fixture = new RaftGroupFixture(
                     this,
                     controller.joinGroup(groupName, nodes().subList(0, size)).group(groupName));
         } else {
-            fixture = new GroupFixture(this, candidates.get(0));
+            fixture = new RaftGroupFixture(this, candidates.get(0));
         }
         String sizeNote = size < servers ? " (" + servers + " servers in the original suite)" : "";
-        logStep("%s on %s%s", fixture.name(), GroupFixture.joinNames(fixture.nodes()), sizeNote);
+        logStep("%s on %s%s", fixture.name(), RaftGroupFixture.joinWithCommas(fixture.nodes()), sizeNote);
         return fixture;
     }
 
     /** Returns the names of the added groups that test cases share and that are removed only at the end of the run. */
-    Set<String> sharedGroupNames() {
+    Set<String> reusedGroupNames() {
         return sharedGroups;
     }
 
@@ -426,16 +426,16 @@ public final class TestContext {
      * Creates a client that is co-located with the given node, so that the node's network faults also apply to the
      * client.
      */
-    public KvClient newClientAt(String node, long timeoutMs) {
-        return connect(node, timeoutMs);
+    public KvClient newColocatedClient(String node, long timeoutMs) {
+        return createClient(node, timeoutMs);
     }
 
     /** Creates a client with the given request timeout. */
     public KvClient newClient(long timeoutMs) {
-        return connect(null, timeoutMs);
+        return createClient(null, timeoutMs);
     }
 
-    private KvClient connect(@Nullable String node, long timeoutMs) {
+    private KvClient createClient(@Nullable String node, long timeoutMs) {
         KvClient created = cluster.client(node, timeoutMs);
         clients.add(created);
         return created;
@@ -445,7 +445,7 @@ public final class TestContext {
      * Registers an action that runs when the test case ends, whether or not it passes. Workloads use this so that they
      * do not keep running after a failure.
      */
-    public void onCaseEnd(Runnable stop) {
+    public void addCleanupAction(Runnable stop) {
         cleanupActions.add(stop);
     }
 
@@ -453,7 +453,7 @@ public final class TestContext {
      * Returns the mutable set of keys that do not have the run's key prefix. A test case adds such keys so that the
      * teardown deletes them too.
      */
-    public Set<String> unprefixedKeys() {
+    public Set<String> extraKeysToDelete() {
         return extraKeys;
     }
 
@@ -496,7 +496,7 @@ public final class TestContext {
     }
 
     /** Returns the number of futures that have completed successfully. */
-    public static long countSucceeded(Collection<? extends CompletableFuture<?>> futures) {
+    public static long countSuccessfulFutures(Collection<? extends CompletableFuture<?>> futures) {
         return futures.stream()
                 .filter(future -> future.isDone() && !future.isCompletedExceptionally())
                 .count();
@@ -511,7 +511,7 @@ public final class TestContext {
      * @param isolatedNodes the nodes that the faults cut off
      */
     FaultHandle injectFaults(String description, String details, List<String> isolatedNodes, FaultSpec... faults) {
-        return registerAndApplyFaults(
+        return trackAndInjectFaults(
                 new FaultHandle(this, description, isolatedNodes, List.of(), all -> List.of(faults)), details);
     }
 
@@ -523,17 +523,17 @@ public final class TestContext {
      */
     FaultHandle injectNetworkFaults(
             String description, String details, List<String> nodes, Function<List<String>, List<FaultSpec>> faults) {
-        return registerAndApplyFaults(new FaultHandle(this, description, List.of(), nodes, faults), details);
+        return trackAndInjectFaults(new FaultHandle(this, description, List.of(), nodes, faults), details);
     }
 
-    private FaultHandle registerAndApplyFaults(FaultHandle handle, String details) {
+    private FaultHandle trackAndInjectFaults(FaultHandle handle, String details) {
         faultHandles.add(handle);
-        applyFaults(handle);
+        injectFaultsOnRunningNodes(handle);
         logStep("%s%s", handle.description(), details);
         return handle;
     }
 
-    private void applyFaults(FaultHandle handle) {
+    private void injectFaultsOnRunningNodes(FaultHandle handle) {
         List<String> runningNodes = handle.affectedNodes().stream()
                 .filter(node -> !killedNodes.contains(node))
                 .toList();
@@ -543,7 +543,8 @@ public final class TestContext {
         for (FaultSpec fault : handle.createFaults(runningNodes)) {
             throwIfStopRequested();
             long seed = random.nextInt(1_000_000);
-            expectSuccess("'" + fault.text() + "'", () -> handle.activeFaults().add(cluster.make(fault, seed)));
+            assertActionSucceeds(
+                    "'" + fault.text() + "'", () -> handle.activeFaults().add(cluster.make(fault, seed)));
         }
     }
 
@@ -560,7 +561,8 @@ public final class TestContext {
             Cluster.ActiveFault fault = handle.activeFaults().get(0);
             String[] problem = {""};
             boolean healed = awaitCondition(
-                    () -> (problem[0] = runCatchingError(fault::heal)) == null, lenientTimeoutMs(HEAL_TIMEOUT_MS));
+                    () -> (problem[0] = runAndGetErrorMessage(fault::heal)) == null,
+                    scaleHangTimeoutMs(HEAL_TIMEOUT_MS));
             assertCondition(healed, "'kvctl heal " + fault.id() + "' to succeed", problem[0]);
             handle.activeFaults().remove(0);
         }
@@ -574,7 +576,7 @@ public final class TestContext {
     }
 
     /** Runs an action and returns its error message, or null if it succeeded. */
-    private static @Nullable String runCatchingError(Runnable action) {
+    private static @Nullable String runAndGetErrorMessage(Runnable action) {
         try {
             action.run();
             return null;
@@ -583,9 +585,9 @@ public final class TestContext {
         }
     }
 
-    private void expectSuccess(String description, Runnable action) {
+    private void assertActionSucceeds(String description, Runnable action) {
         throwIfStopRequested();
-        String problem = runCatchingError(action);
+        String problem = runAndGetErrorMessage(action);
         assertCondition(problem == null, description + " to succeed", problem);
     }
 
@@ -593,10 +595,10 @@ public final class TestContext {
      * Makes one best-effort attempt to heal the faults of the current test case and to restart the nodes that it
      * killed.
      */
-    void healAndRestartNodes() {
+    void healFaultsAndRestartNodes() {
         tryHealFaults();
         // Starting a node that is already running fails with a conflict, which is ignored.
-        killedNodes.forEach(node -> runCatchingError(() -> cluster.start(List.of(node))));
+        killedNodes.forEach(node -> runAndGetErrorMessage(() -> cluster.start(List.of(node))));
     }
 
     /**
@@ -604,7 +606,7 @@ public final class TestContext {
      * missed the previous request.
      */
     void tryHealFaults() {
-        faultHandles.forEach(handle -> handle.activeFaults().forEach(fault -> runCatchingError(fault::heal)));
+        faultHandles.forEach(handle -> handle.activeFaults().forEach(fault -> runAndGetErrorMessage(fault::heal)));
     }
 
     // --- processes ---
@@ -613,8 +615,8 @@ public final class TestContext {
     public long killNodes(Collection<String> nodes) {
         long killedAtNs = nowNs();
         killedNodes.addAll(nodes);
-        expectSuccess("'kill " + String.join(" ", nodes) + "'", () -> cluster.kill(nodes));
-        logStep("kill -9 %s", GroupFixture.joinNames(nodes));
+        assertActionSucceeds("'kill " + String.join(" ", nodes) + "'", () -> cluster.kill(nodes));
+        logStep("kill -9 %s", RaftGroupFixture.joinWithCommas(nodes));
         return killedAtNs;
     }
 
@@ -627,22 +629,22 @@ public final class TestContext {
             return;
         }
         long startNs = nowNs();
-        expectSuccess("'start " + String.join(" ", nodes) + "'", () -> cluster.start(nodes));
+        assertActionSucceeds("'start " + String.join(" ", nodes) + "'", () -> cluster.start(nodes));
         boolean up = awaitCondition(
-                () -> pollAllNodes().answers().keySet().containsAll(nodes), lenientTimeoutMs(NODE_START_TIMEOUT_MS));
+                () -> pollAllNodes().answers().keySet().containsAll(nodes), scaleHangTimeoutMs(NODE_START_TIMEOUT_MS));
         assertCondition(
                 up,
-                GroupFixture.joinNames(nodes) + " to respond after the start",
-                "no response in " + Durations.format(lenientTimeoutMs(NODE_START_TIMEOUT_MS)));
+                RaftGroupFixture.joinWithCommas(nodes) + " to respond after the start",
+                "no response in " + Durations.format(scaleHangTimeoutMs(NODE_START_TIMEOUT_MS)));
         killedNodes.removeAll(nodes);
         for (FaultHandle handle : faultHandles) {
             // Delay and drop faults are held by the sending node and are lost when its process exits.
             if (nodes.stream().anyMatch(handle.affectedNodes()::contains)) {
                 healWithRetries(handle);
-                applyFaults(handle);
+                injectFaultsOnRunningNodes(handle);
             }
         }
-        logStep("start %s: ready after %s", GroupFixture.joinNames(nodes), Durations.format(msSince(startNs)));
+        logStep("start %s: ready after %s", RaftGroupFixture.joinWithCommas(nodes), Durations.format(msSince(startNs)));
     }
 
     /** Waits until every replica of every node knows its leader. */
@@ -652,11 +654,11 @@ public final class TestContext {
                     Survey survey = pollAllNodes();
                     return nodes().stream().allMatch(survey::joined);
                 },
-                lenientTimeoutMs(NODE_START_TIMEOUT_MS));
+                scaleHangTimeoutMs(NODE_START_TIMEOUT_MS));
         assertCondition(
                 known,
                 "a leader for every replica",
-                "not within " + Durations.format(lenientTimeoutMs(NODE_START_TIMEOUT_MS)));
+                "not within " + Durations.format(scaleHangTimeoutMs(NODE_START_TIMEOUT_MS)));
     }
 
     public Set<String> killedNodes() {
@@ -672,13 +674,13 @@ public final class TestContext {
     void stopWorkloads() {
         cleanupActions.forEach(Runnable::run);
         cleanupActions.clear();
-        awaitCondition(() -> client.inFlight() == 0, 2 * lenientTimeoutMs(REQUEST_TIMEOUT_MS));
+        awaitCondition(() -> client.inFlight() == 0, 2 * scaleHangTimeoutMs(REQUEST_TIMEOUT_MS));
         clients.forEach(KvClient::close);
         clients.clear();
     }
 
     /** Clears the record of injected faults and killed nodes after the teardown has healed and restarted them. */
-    void clearFaultState() {
+    void clearFaultRecords() {
         faultHandles.clear();
         killedNodes.clear();
     }

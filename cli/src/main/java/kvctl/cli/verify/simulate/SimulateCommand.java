@@ -128,13 +128,13 @@ public final class SimulateCommand implements Callable<Integer> {
         return runSeeds(first, last);
     }
 
-    private ClusterSimulationRun.Options optionsForSeed(long runSeed) {
-        ClusterSimulationRun.Options base =
-                ClusterSimulationRun.Options.of(runSeed, clusterSize()).withTxnWorkload(txn);
-        return only == null ? base : base.withOnlyFaults(parseFaultNumbers());
+    private ClusterSimulationRun.RunOptions optionsForSeed(long runSeed) {
+        ClusterSimulationRun.RunOptions base =
+                ClusterSimulationRun.RunOptions.of(runSeed, clusterSize()).withTxnWorkload(txn);
+        return only == null ? base : base.withOnlyFaults(parseSelectedFaultNumbers());
     }
 
-    private List<Integer> parseFaultNumbers() {
+    private List<Integer> parseSelectedFaultNumbers() {
         if (seed == null) {
             throw UserException.usage("--only needs --seed N, because each seed numbers its own faults.", null);
         }
@@ -146,7 +146,7 @@ public final class SimulateCommand implements Callable<Integer> {
                     "'" + only + "' is not a list of fault numbers.", "write for example --only 2,17, or --only none");
         }
         int faultCount = ClusterSimulationRun.recordFaultSchedule(
-                        ClusterSimulationRun.Options.of(seed, clusterSize()).withTxnWorkload(txn))
+                        ClusterSimulationRun.RunOptions.of(seed, clusterSize()).withTxnWorkload(txn))
                 .injectedFaults()
                 .size();
         List<Integer> numbers =
@@ -190,7 +190,7 @@ public final class SimulateCommand implements Callable<Integer> {
                     seed == null ? "--trace needs --seed N." : "--rows must be 1 or more.",
                     "kvctl simulate --seed 7 --trace");
         }
-        ClusterSimulationRun.Options options = optionsForSeed(seed);
+        ClusterSimulationRun.RunOptions options = optionsForSeed(seed);
         ClusterSimulationRun.recordFaultSchedule(options)
                 .injectedFaults()
                 .forEach(row -> shell.console().println(row.toString()));
@@ -203,15 +203,15 @@ public final class SimulateCommand implements Callable<Integer> {
     }
 
     private int runSeeds(long first, long last) {
-        SimulateResult result = new SimulateResult();
+        SimulationSummary result = new SimulationSummary();
         SimulationProgress progress = new SimulationProgress(shell);
         long startNs = System.nanoTime();
         long shrinkingNs = 0;
         try (StopSignalHandler stop = new StopSignalHandler(shell)) {
             for (long n = 0; n <= last - first && !stop.isStopRequested(); n++) {
-                ClusterSimulationRun.Options options = optionsForSeed(first + n);
+                ClusterSimulationRun.RunOptions options = optionsForSeed(first + n);
                 SeedResult outcome = ClusterSimulationRun.run(options, result.coverage);
-                result.add(outcome);
+                result.addSeedResult(outcome);
                 if (outcome.violation() != null) {
                     progress.printMessage(outcome.formatReport());
                     if (shrink && result.shrunkFailure == null) {

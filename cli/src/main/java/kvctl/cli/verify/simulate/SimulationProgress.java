@@ -21,7 +21,7 @@ final class SimulationProgress {
 
     void update(String text) {
         long nowNs = System.nanoTime();
-        if (nowNs - lastUpdateNs > UPDATE_INTERVAL_NS && shell.console().errIsTty()) {
+        if (nowNs - lastUpdateNs > UPDATE_INTERVAL_NS && shell.console().isStderrTty()) {
             lastUpdateNs = nowNs;
             shell.printInfo((overwriteLastLine ? "\u001b[1A\u001b[2K" : "") + text);
             overwriteLastLine = canOverwrite;

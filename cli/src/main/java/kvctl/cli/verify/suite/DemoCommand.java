@@ -63,13 +63,13 @@ public final class DemoCommand implements Callable<Integer> {
     public Integer call() {
         if (name == null) {
             try (RowWriter rows = shell.openRowWriter("demo-list", Column.ofText("name"), Column.ofText("what"))) {
-                Demos.all()
+                ConsistencyDemos.all()
                         .forEach(demo -> rows.writeRow(
                                 demo.scenario().name(), demo.scenario().description()));
             }
             return 0;
         }
-        Demos.Demo demo = Demos.all().stream()
+        ConsistencyDemos.Demo demo = ConsistencyDemos.all().stream()
                 .filter(each -> each.scenario().name().equals(name))
                 .findFirst()
                 .orElseThrow(this::unknownDemoError);
@@ -82,7 +82,7 @@ public final class DemoCommand implements Callable<Integer> {
         }
     }
 
-    private int run(Demos.Demo demo, SystemUnderTest cluster, DemoReport report, StopSignalHandler stop) {
+    private int run(ConsistencyDemos.Demo demo, SystemUnderTest cluster, DemoReport report, StopSignalHandler stop) {
         CaseLog caseLog = new CaseLog(report::onStep, System::nanoTime);
         TestContext context = new TestContext(
                 cluster.runningCluster(),
@@ -91,7 +91,7 @@ public final class DemoCommand implements Callable<Integer> {
                 stop::isStopRequested);
         try {
             ClusterRequirements.ClusterCapabilities capabilities = VerifyCommand.detectCapabilities(cluster, context);
-            TestCaseRunner run = VerifyCommand.startRun(shell, context, caseLog, report, stop);
+            TestCaseRunner run = VerifyCommand.lockClusterAndCreateRunner(shell, context, caseLog, report, stop);
             run.run(List.of(demo.scenario()), capabilities);
             int code = run.exitCode();
             if (code == ExitCode.OK.code()) {
@@ -104,8 +104,9 @@ public final class DemoCommand implements Callable<Integer> {
     }
 
     private UserException unknownDemoError() {
-        List<String> names =
-                Demos.all().stream().map(each -> each.scenario().name()).toList();
+        List<String> names = ConsistencyDemos.all().stream()
+                .map(each -> each.scenario().name())
+                .toList();
         String suggestion = CliText.findClosest(name, names);
         return UserException.usage(
                 "There is no demo '" + name + "'." + (suggestion == null ? "" : " Did you mean '" + suggestion + "'?"),
@@ -116,7 +117,9 @@ public final class DemoCommand implements Callable<Integer> {
     static final class CompletionCandidates implements Iterable<String> {
         @Override
         public Iterator<String> iterator() {
-            return Demos.all().stream().map(each -> each.scenario().name()).iterator();
+            return ConsistencyDemos.all().stream()
+                    .map(each -> each.scenario().name())
+                    .iterator();
         }
     }
 }

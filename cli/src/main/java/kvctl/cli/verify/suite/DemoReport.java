@@ -5,7 +5,7 @@ import java.util.List;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Console;
-import kvctl.cli.core.output.Format;
+import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.verify.harness.CaseOutcome;
@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * Prints the progress and result of a demo. On a terminal, each step is printed as it happens. If the output is piped
  * or a format is requested, the result is a single row and the steps go to standard error.
  */
-final class DemoReport implements RunListener, AutoCloseable {
+final class DemoReport implements CaseRunListener, AutoCloseable {
     private final Shell shell;
     private final Console console;
     private final @Nullable RowWriter rows;
@@ -26,8 +26,8 @@ final class DemoReport implements RunListener, AutoCloseable {
     DemoReport(Shell shell) {
         this.shell = shell;
         this.console = shell.console();
-        Format format = shell.settings().format();
-        this.includeSteps = format == Format.JSON || format == Format.NDJSON;
+        OutputFormat format = shell.settings().outputFormat();
+        this.includeSteps = format == OutputFormat.JSON || format == OutputFormat.NDJSON;
         List<Column> columns = new ArrayList<>(List.of(
                 Column.ofText("name"),
                 Column.ofBoolean("shown"),
@@ -36,7 +36,7 @@ final class DemoReport implements RunListener, AutoCloseable {
         if (includeSteps) {
             columns.add(Column.ofText("steps"));
         }
-        boolean asText = format == Format.AUTO && console.outIsTty();
+        boolean asText = format == OutputFormat.AUTO && console.isStdoutTty();
         this.rows = asText ? null : shell.openSingleRowWriter("demo", columns.toArray(Column[]::new));
     }
 

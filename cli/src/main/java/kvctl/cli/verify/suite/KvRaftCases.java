@@ -13,7 +13,7 @@ import kvctl.cli.verify.harness.AppendWorkload;
 import kvctl.cli.verify.harness.CaseWorkload;
 import kvctl.cli.verify.harness.ClusterRequirements;
 import kvctl.cli.verify.harness.FaultHandle;
-import kvctl.cli.verify.harness.GroupFixture;
+import kvctl.cli.verify.harness.RaftGroupFixture;
 import kvctl.cli.verify.harness.RandomKeyWorkload;
 import kvctl.cli.verify.harness.Suite;
 import kvctl.cli.verify.harness.TestCaseDefinition;
@@ -73,19 +73,19 @@ public final class KvRaftCases {
                         "Speed",
                         ClusterRequirements.of(3),
                         "1,000 writes, one after the other",
-                        KvRaftCases::testSpeed),
+                        KvRaftCases::testSequentialAppendSpeed),
                 createCase("Concurrent", 5, 5),
                 createCase("Unreliable", 5, 5, WorkloadVariation.UNRELIABLE),
                 createCase(
                         "UnreliableOneKey",
                         ClusterRequirements.of(3, FAULTS),
                         "five clients append to one key",
-                        KvRaftCases::testUnreliableOneKey),
+                        KvRaftCases::testAppendsToOneKeyOnUnreliableNetwork),
                 createCase(
                         "OnePartition",
                         ClusterRequirements.of(5, FAULTS),
                         "a minority accepts no writes until reconnected",
-                        KvRaftCases::testOnePartition),
+                        KvRaftCases::testMinorityPartitionAcceptsNoWrites),
                 createCase("ManyPartitionsOneClient", 1, 5, WorkloadVariation.PARTITION),
                 createCase("ManyPartitionsManyClients", 5, 5, WorkloadVariation.PARTITION),
                 createCase("PersistOneClient", 1, 5, WorkloadVariation.RESTART),
@@ -116,7 +116,7 @@ public final class KvRaftCases {
                         "SnapshotRPC",
                         ClusterRequirements.of(3, FAULTS),
                         "a follower that was far behind joins a majority",
-                        KvRaftCases::testSnapshotRpc),
+                        KvRaftCases::testLaggingFollowerCatchesUpFromSnapshot),
                 TestCaseDefinition.createSimulatorOnly(
                         Suite.KVRAFT, "SnapshotSize", "logs stay short", "KvRaftScenariosTest#SnapshotSize"),
                 createCase("SnapshotRecover", 1, 5, WorkloadVariation.RESTART, WorkloadVariation.SNAPSHOT),
@@ -150,7 +150,7 @@ public final class KvRaftCases {
 
     private static TestCaseDefinition createCase(
             String name, ClusterRequirements requirements, String description, TestCaseDefinition.Body body) {
-        return TestCaseDefinition.createRunnable(Suite.KVRAFT, name, requirements, description, body);
+        return TestCaseDefinition.createWithBody(Suite.KVRAFT, name, requirements, description, body);
     }
 
     private static TestCaseDefinition createCase(
@@ -179,28 +179,28 @@ public final class KvRaftCases {
 
     private static void runWorkloadCase(
             TestContext context, int clients, int servers, Set<WorkloadVariation> conditions) {
-        GroupFixture group = context.selectGroup(servers);
+        RaftGroupFixture group = context.findOrCreateGroup(servers);
         if (conditions.contains(WorkloadVariation.SNAPSHOT)) {
-            RaftSnapshotCases.ensureSnapshots(group);
+            RaftSnapshotCases.forceSnapshotOnAllMembers(group);
         }
         List<KvClient> connections = group.workloadClients(clients, conditions.contains(WorkloadVariation.UNRELIABLE));
         CaseWorkload workload = conditions.contains(WorkloadVariation.RANDOM_KEYS)
                 ? createRandomKeyWorkload(context, group, clients, connections)
                 : createAppendWorkload(context, group, clients, connections);
-        int rounds = context.selectByRunLength(1, 3);
+        int rounds = context.chooseQuickOrFull(1, 3);
         for (int round = 0; round < rounds; round++) {
             FaultHandle networkFaults =
                     conditions.contains(WorkloadVariation.UNRELIABLE) ? group.makeNetworkUnreliable() : null;
             long before = workload.responseCount();
             workload.start();
             if (conditions.contains(WorkloadVariation.PARTITION)) {
-                injectRandomPartitions(context, group, context.selectByRunLength(2, 4));
+                injectRandomPartitions(context, group, context.chooseQuickOrFull(2, 4));
             } else {
-                context.sleep(context.selectByRunLength(1_500, 5_000));
+                context.sleep(context.chooseQuickOrFull(1_500, 5_000));
             }
             context.awaitCondition(
                     () -> workload.responseCount() - before >= (long) MIN_RESPONSES_PER_CLIENT * clients,
-                    context.lenientTimeoutMs(MIN_RESPONSES_TIMEOUT_MS));
+                    context.scaleHangTimeoutMs(MIN_RESPONSES_TIMEOUT_MS));
             if (networkFaults != null) {
                 networkFaults.heal();
             }
@@ -220,19 +220,19 @@ public final class KvRaftCases {
     }
 
     /** Splits the group into two random partitions {@code count} times, for about a second each time. */
-    private static void injectRandomPartitions(TestContext context, GroupFixture group, int count) {
-        context.sleep(context.selectByRunLength(300, 1_000));
+    private static void injectRandomPartitions(TestContext context, RaftGroupFixture group, int count) {
+        context.sleep(context.chooseQuickOrFull(300, 1_000));
         for (int i = 0; i < count; i++) {
             List<String> left = group.randomMembers(1 + context.random().nextInt(group.size() - 1));
             FaultHandle partition = group.partition(left, group.membersExcept(left));
             context.sleep(
-                    context.selectByRunLength(600, 1_000) + context.random().nextInt(200));
+                    context.chooseQuickOrFull(600, 1_000) + context.random().nextInt(200));
             partition.heal();
         }
     }
 
     private static CaseWorkload createAppendWorkload(
-            TestContext context, GroupFixture group, int clients, List<KvClient> connections) {
+            TestContext context, RaftGroupFixture group, int clients, List<KvClient> connections) {
         List<byte[]> keys = IntStream.range(0, clients)
                 .mapToObj(i -> group.keyInGroup("client-" + i))
                 .toList();
@@ -240,7 +240,7 @@ public final class KvRaftCases {
     }
 
     private static CaseWorkload createRandomKeyWorkload(
-            TestContext context, GroupFixture group, int clients, List<KvClient> connections) {
+            TestContext context, RaftGroupFixture group, int clients, List<KvClient> connections) {
         return new RandomKeyWorkload(
                 context,
                 connections,
@@ -254,20 +254,20 @@ public final class KvRaftCases {
 
     // --- cases with their own implementation ---
 
-    private static void testSpeed(TestContext context) {
-        GroupFixture group = context.selectGroup(3);
+    private static void testSequentialAppendSpeed(TestContext context) {
+        RaftGroupFixture group = context.findOrCreateGroup(3);
         byte[] key = group.keyInGroup("x");
         long startNs = context.nowNs();
         for (int i = 0; i < 1_000; i++) {
             context.append(key, "x 0 " + i + " y");
         }
         long ms = context.msSince(startNs);
-        context.assertWithinLimit("thousand writes", ms, context.scaledLimitMs(SPEED_LIMIT_MS));
+        context.assertWithinLimit("thousand writes", ms, context.scaleTimeLimitMs(SPEED_LIMIT_MS));
         context.logStep("1,000 writes, one after the other, %.2f ms each", ms / 1000.0);
     }
 
-    private static void testUnreliableOneKey(TestContext context) {
-        GroupFixture group = context.selectGroup(3);
+    private static void testAppendsToOneKeyOnUnreliableNetwork(TestContext context) {
+        RaftGroupFixture group = context.findOrCreateGroup(3);
         FaultHandle networkFaults = group.makeNetworkUnreliable();
         AppendWorkload workload =
                 new AppendWorkload(context, 5, group.workloadClients(5, true), List.of(group.keyInGroup("one")), 0, 0);
@@ -278,8 +278,8 @@ public final class KvRaftCases {
         workload.checkHistory();
     }
 
-    private static void testOnePartition(TestContext context) {
-        GroupFixture group = context.selectGroup(5);
+    private static void testMinorityPartitionAcceptsNoWrites(TestContext context) {
+        RaftGroupFixture group = context.findOrCreateGroup(5);
         byte[] key = group.keyInGroup("a0");
         context.put(key, "13");
         String leader = group.awaitLeader();
@@ -288,10 +288,10 @@ public final class KvRaftCases {
                 .toList();
         FaultHandle partition = group.partition(minority, group.membersExcept(minority));
         KvClient majorityClient =
-                context.newClientAt(group.membersExcept(minority).get(0), REQUEST_TIMEOUT_MS);
+                context.newColocatedClient(group.membersExcept(minority).get(0), REQUEST_TIMEOUT_MS);
         context.await(majorityClient.putAsync(key, TestContext.toBytes("14")), "a put on the side of the majority");
         context.logStep("put on the side of the majority: ok");
-        KvClient minorityClient = context.newClientAt(leader, 2 * REQUEST_TIMEOUT_MS);
+        KvClient minorityClient = context.newColocatedClient(leader, 2 * REQUEST_TIMEOUT_MS);
         CompletableFuture<Result> put = minorityClient.putAsync(key, TestContext.toBytes("15"));
         CompletableFuture<Result> get = minorityClient.getAsync(key);
         context.sleep(1_000);
@@ -303,14 +303,14 @@ public final class KvRaftCases {
         long startNs = context.nowNs();
         context.await(put, "the put of the minority");
         context.await(get, "the get of the minority");
-        context.assertWithinLimit("after healing", context.msSince(startNs), context.scaledLimitMs(1_000 + 3_000));
+        context.assertWithinLimit("after healing", context.msSince(startNs), context.scaleTimeLimitMs(1_000 + 3_000));
         String value = context.get(key);
         context.assertSafety("15".equals(value), "15, the put that waited", value);
         context.logStep("the put that waited was applied last: %s", value);
     }
 
-    private static void testSnapshotRpc(TestContext context) {
-        GroupFixture group = context.selectGroup(3);
+    private static void testLaggingFollowerCatchesUpFromSnapshot(TestContext context) {
+        RaftGroupFixture group = context.findOrCreateGroup(3);
         byte[] key = group.keyInGroup("b");
         String laggingNode = group.memberAfter(group.awaitLeader(), 1);
         List<String> others = group.membersExcept(laggingNode);
@@ -330,7 +330,9 @@ public final class KvRaftCases {
         context.assertSafety("B".equals(value), "B", value);
         context.logStep(
                 "%s serve without %s, and have the writes that %s missed",
-                GroupFixture.joinNames(group.membersExcept(excluded)), GroupFixture.joinNames(excluded), laggingNode);
+                RaftGroupFixture.joinWithCommas(group.membersExcept(excluded)),
+                RaftGroupFixture.joinWithCommas(excluded),
+                laggingNode);
         partition.heal();
         context.put(group.keyInGroup("e"), "E");
         group.writeAndAwaitApplied(group.size());

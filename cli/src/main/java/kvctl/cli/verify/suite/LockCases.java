@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import kvctl.cli.verify.harness.ClusterRequirements;
 import kvctl.cli.verify.harness.FaultHandle;
-import kvctl.cli.verify.harness.GroupFixture;
+import kvctl.cli.verify.harness.RaftGroupFixture;
 import kvctl.cli.verify.harness.Suite;
 import kvctl.cli.verify.harness.TestCaseDefinition;
 import kvctl.cli.verify.harness.TestContext;
@@ -56,7 +56,7 @@ public final class LockCases {
     private static TestCaseDefinition createCase(String name, int clients, boolean unreliable) {
         String description = (clients == 1 ? "one client takes a lock" : clients + " clients compete for a lock")
                 + (unreliable ? ", on an unreliable network" : "");
-        return TestCaseDefinition.createRunnable(
+        return TestCaseDefinition.createWithBody(
                 Suite.LOCK,
                 name,
                 unreliable ? ClusterRequirements.of(3, FAULTS) : ClusterRequirements.of(3),
@@ -65,31 +65,31 @@ public final class LockCases {
     }
 
     private static void runLockCase(TestContext context, int clients, boolean unreliable) {
-        GroupFixture group = context.selectGroup(3);
+        RaftGroupFixture group = context.findOrCreateGroup(3);
         FaultHandle networkFaults = unreliable ? group.makeNetworkUnreliable() : null;
         List<KvClient> connections = group.workloadClients(clients, unreliable);
         LockCases cases = new LockCases(context, group.keyInGroup("lock"));
-        context.onCaseEnd(() -> cases.stopped = true);
+        context.addCleanupAction(() -> cases.stopped = true);
         List<LockClient> lockClients = new ArrayList<>();
         for (int i = 0; i < clients; i++) {
             lockClients.add(cases.new LockClient(connections.get(i % connections.size()), "c" + i));
         }
         lockClients.forEach(LockClient::tryAcquire);
-        context.sleep(unreliable ? context.selectByRunLength(2_500, 6_000) : context.selectByRunLength(1_000, 2_000));
+        context.sleep(unreliable ? context.chooseQuickOrFull(2_500, 6_000) : context.chooseQuickOrFull(1_000, 2_000));
         context.awaitCondition(
                 () -> cases.acquisitions.get() > ACQUISITION_THRESHOLD,
-                context.lenientTimeoutMs(COMPLETION_TIMEOUT_MS));
+                context.scaleHangTimeoutMs(COMPLETION_TIMEOUT_MS));
         cases.stopped = true;
         if (networkFaults != null) {
             networkFaults.heal();
         }
-        cases.awaitClientsAndCheck(lockClients);
+        cases.awaitClientsAndAssertMutualExclusion(lockClients);
     }
 
-    private void awaitClientsAndCheck(List<LockClient> lockClients) {
+    private void awaitClientsAndAssertMutualExclusion(List<LockClient> lockClients) {
         boolean finished = context.awaitCondition(
                 () -> lockClients.stream().noneMatch(holder -> holder.running),
-                context.lenientTimeoutMs(COMPLETION_TIMEOUT_MS));
+                context.scaleHangTimeoutMs(COMPLETION_TIMEOUT_MS));
         context.assertCondition(finished, "all clients to finish", "some have not");
         context.recordMetric("taken", acquisitions.get());
         context.assertSafety(

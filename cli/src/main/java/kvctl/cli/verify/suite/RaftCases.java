@@ -13,7 +13,7 @@ import kvctl.cli.verify.harness.AppendWorkload;
 import kvctl.cli.verify.harness.CaseSkippedException;
 import kvctl.cli.verify.harness.ClusterRequirements;
 import kvctl.cli.verify.harness.FaultHandle;
-import kvctl.cli.verify.harness.GroupFixture;
+import kvctl.cli.verify.harness.RaftGroupFixture;
 import kvctl.cli.verify.harness.Suite;
 import kvctl.cli.verify.harness.TestCaseDefinition;
 import kvctl.cli.verify.harness.TestContext;
@@ -49,10 +49,10 @@ public final class RaftCases {
 
     private static TestCaseDefinition createCase(
             String name, ClusterRequirements requirements, String description, TestCaseDefinition.Body body) {
-        return TestCaseDefinition.createRunnable(Suite.RAFT, name, requirements, description, body);
+        return TestCaseDefinition.createWithBody(Suite.RAFT, name, requirements, description, body);
     }
 
-    private static TestCaseDefinition createSimulatedCase(String name, String description) {
+    private static TestCaseDefinition createSimulatorOnlyCase(String name, String description) {
         return TestCaseDefinition.createSimulatorOnly(Suite.RAFT, name, description, SIMULATED_TEST_CLASS + "#" + name);
     }
 
@@ -72,7 +72,7 @@ public final class RaftCases {
                         "ManyElections",
                         ClusterRequirements.of(7, FAULTS),
                         "cut off random nodes, again and again",
-                        RaftCases::testManyElections));
+                        RaftCases::testElectionsWhileRandomNodesAreIsolated));
     }
 
     private static List<TestCaseDefinition> agreementCases() {
@@ -81,8 +81,8 @@ public final class RaftCases {
                         "BasicAgree",
                         ClusterRequirements.of(3),
                         "three writes get consecutive log indexes",
-                        RaftCases::testBasicAgree),
-                createSimulatedCase("RPCBytes", "a write is sent only once to each node"),
+                        RaftCases::testWritesGetConsecutiveLogIndexes),
+                createSimulatorOnlyCase("RPCBytes", "a write is sent only once to each node"),
                 createCase(
                         "FollowerFailure",
                         ClusterRequirements.of(3, FAULTS),
@@ -97,28 +97,28 @@ public final class RaftCases {
                         "FailAgree",
                         ClusterRequirements.of(3, FAULTS),
                         "a follower misses four writes and catches up",
-                        RaftCases::testFailAgree),
+                        RaftCases::testIsolatedFollowerCatchesUp),
                 createCase(
                         "FailNoAgree",
                         ClusterRequirements.of(5, FAULTS),
                         "no commit while the majority is cut off",
-                        RaftCases::testFailNoAgree),
+                        RaftCases::testNoCommitWithoutMajority),
                 createCase(
                         "ConcurrentStarts",
                         ClusterRequirements.of(3),
                         "five writes at once, each at its own log index",
-                        RaftCases::testConcurrentStarts),
+                        RaftCases::testConcurrentWritesGetDistinctLogIndexes),
                 createCase(
                         "Rejoin",
                         ClusterRequirements.of(3, FAULTS),
                         "an old leader rejoins with uncommitted writes",
-                        RaftCases::testRejoin),
+                        RaftCases::testOldLeaderRejoinsWithUncommittedEntries),
                 createCase(
                         "Backup",
                         ClusterRequirements.of(5, FAULTS),
                         "logs that differ by many entries are repaired quickly",
-                        RaftCases::testBackup),
-                createSimulatedCase("Count", "elections and writes need few messages"));
+                        RaftCases::testDivergedLogsAreRepairedQuickly),
+                createSimulatorOnlyCase("Count", "elections and writes need few messages"));
     }
 
     private static List<TestCaseDefinition> persistenceCases() {
@@ -127,54 +127,54 @@ public final class RaftCases {
                         "Persist1",
                         ClusterRequirements.of(3, KILLS),
                         "kill -9 all nodes, then the leader, then a follower",
-                        RaftCases::testPersist1),
+                        RaftCases::testRestartsOfAllNodesThenLeaderThenFollower),
                 createCase(
                         "Persist2",
                         ClusterRequirements.of(5, KILLS),
                         "restart nodes in turn, always with a majority",
-                        RaftCases::testPersist2),
+                        RaftCases::testAlternatingRestartsOfMinorityAndMajority),
                 createCase(
                         "Persist3",
                         ClusterRequirements.of(3, KILLS),
                         "leader and follower die while the third node is behind",
-                        RaftCases::testPersist3),
+                        RaftCases::testMajorityCrashesWhileMinorityLags),
                 createCase(
                         "Figure8",
                         ClusterRequirements.of(5, KILLS),
                         "the leader dies right after a write, again and again",
-                        RaftCases::testFigure8),
+                        RaftCases::testRepeatedLeaderCrashesAsInFigure8),
                 createCase(
                         "UnreliableAgree",
                         ClusterRequirements.of(5, FAULTS),
                         "writes on an unreliable network",
-                        RaftCases::testUnreliableAgree),
+                        RaftCases::testAgreementOnUnreliableNetwork),
                 createCase(
                         "Figure8Unreliable",
                         ClusterRequirements.of(5, FAULTS),
                         "like Figure8, with cut links and late messages",
-                        RaftCases::testFigure8Unreliable),
+                        RaftCases::testFigure8OnUnreliableNetwork),
                 createCase(
                         "ReliableChurn",
                         ClusterRequirements.of(5, FAULTS, KILLS),
                         "clients write while nodes are cut off, killed and started",
-                        context -> testChurn(context, false)),
+                        context -> testWritesDuringRandomCrashesAndIsolation(context, false)),
                 createCase(
                         "UnreliableChurn",
                         ClusterRequirements.of(5, FAULTS, KILLS),
                         "like ReliableChurn, on an unreliable network",
-                        context -> testChurn(context, true)));
+                        context -> testWritesDuringRandomCrashesAndIsolation(context, true)));
     }
 
     // --- elections ---
 
     private static void testInitialElection(TestContext context) {
-        GroupFixture group = context.selectGroup(3);
+        RaftGroupFixture group = context.findOrCreateGroup(3);
         group.awaitLeader();
         context.sleep(50);
         long term = group.awaitCommonTerm();
         context.assertCondition(term >= 1, "term 1 or later", "term " + term);
         context.logStep("all %d nodes are in term %d", group.size(), term);
-        long quietMs = context.selectByRunLength(QUIET_PERIOD_MS, FULL_QUIET_PERIOD_MS);
+        long quietMs = context.chooseQuickOrFull(QUIET_PERIOD_MS, FULL_QUIET_PERIOD_MS);
         context.sleep(quietMs);
         long finalTerm = group.termOf(group.awaitLeader());
         context.recordMetric("term", finalTerm);
@@ -183,14 +183,14 @@ public final class RaftCases {
     }
 
     private static void testReElection(TestContext context) {
-        GroupFixture group = context.selectGroup(3);
+        RaftGroupFixture group = context.findOrCreateGroup(3);
         FaultHandle first = group.isolate(group.awaitLeader());
         group.awaitLeader(first.injectedAtNs());
         first.heal();
         String leader = group.awaitLeader();
         FaultHandle followers = group.isolate(group.membersExcept(leader).subList(0, group.majoritySize() - 1));
         FaultHandle last = group.isolate(leader);
-        context.sleep(context.selectByRunLength(QUIET_PERIOD_MS, FULL_QUIET_PERIOD_MS));
+        context.sleep(context.chooseQuickOrFull(QUIET_PERIOD_MS, FULL_QUIET_PERIOD_MS));
         group.assertNoLeader();
         followers.heal();
         group.awaitLeader();
@@ -198,10 +198,10 @@ public final class RaftCases {
         group.awaitLeader();
     }
 
-    private static void testManyElections(TestContext context) {
-        GroupFixture group = context.selectGroup(7);
+    private static void testElectionsWhileRandomNodesAreIsolated(TestContext context) {
+        RaftGroupFixture group = context.findOrCreateGroup(7);
         group.awaitLeader();
-        for (int round = 0; round < context.selectByRunLength(3, 9); round++) {
+        for (int round = 0; round < context.chooseQuickOrFull(3, 9); round++) {
             FaultHandle cut = group.isolate(group.randomMembers(group.size() - group.majoritySize()));
             group.awaitLeader(cut.injectedAtNs());
             cut.heal();
@@ -211,8 +211,8 @@ public final class RaftCases {
 
     // --- agreement ---
 
-    private static void testBasicAgree(TestContext context) {
-        GroupFixture group = context.selectGroup(3);
+    private static void testWritesGetConsecutiveLogIndexes(TestContext context) {
+        RaftGroupFixture group = context.findOrCreateGroup(3);
         String leader = group.awaitLeader();
         long index = group.writeAndAwaitApplied(group.size());
         long term = group.termOf(leader);
@@ -230,12 +230,12 @@ public final class RaftCases {
     }
 
     private static void testFollowerFailure(TestContext context) {
-        GroupFixture group = context.selectGroup(3);
+        RaftGroupFixture group = context.findOrCreateGroup(3);
         group.writeAndAwaitApplied(group.size());
         String leader = group.awaitLeader();
         FaultHandle firstCut = group.isolate(group.memberAfter(leader, 1));
         group.writeAndAwaitApplied(group.size() - 1);
-        context.sleep(context.selectByRunLength(500, 1_000));
+        context.sleep(context.chooseQuickOrFull(500, 1_000));
         group.writeAndAwaitApplied(group.size() - 1);
         firstCut.heal();
         leader = group.awaitLeader();
@@ -243,43 +243,43 @@ public final class RaftCases {
         group.assertWritesDoNotCommit(
                 List.of(leader),
                 1,
-                context.selectByRunLength(QUIET_PERIOD_MS, FULL_QUIET_PERIOD_MS),
+                context.chooseQuickOrFull(QUIET_PERIOD_MS, FULL_QUIET_PERIOD_MS),
                 SUBMIT_TIMEOUT_MS);
     }
 
     private static void testLeaderFailure(TestContext context) {
-        GroupFixture group = context.selectGroup(3);
+        RaftGroupFixture group = context.findOrCreateGroup(3);
         group.writeAndAwaitApplied(group.size());
         String first = group.awaitLeader();
         group.isolate(first);
         group.writeAndAwaitApplied(group.majoritySize());
-        context.sleep(context.selectByRunLength(500, 1_000));
+        context.sleep(context.chooseQuickOrFull(500, 1_000));
         group.writeAndAwaitApplied(group.majoritySize());
         String second = group.awaitLeader();
         group.isolate(Stream.concat(Stream.of(second), group.membersExcept(first, second).stream())
                 .limit(group.size() - group.majoritySize())
                 .toList());
         group.assertWritesDoNotCommit(
-                group.nodes(), 1, context.selectByRunLength(QUIET_PERIOD_MS, FULL_QUIET_PERIOD_MS), SUBMIT_TIMEOUT_MS);
+                group.nodes(), 1, context.chooseQuickOrFull(QUIET_PERIOD_MS, FULL_QUIET_PERIOD_MS), SUBMIT_TIMEOUT_MS);
     }
 
-    private static void testFailAgree(TestContext context) {
-        GroupFixture group = context.selectGroup(3);
+    private static void testIsolatedFollowerCatchesUp(TestContext context) {
+        RaftGroupFixture group = context.findOrCreateGroup(3);
         group.writeAndAwaitApplied(group.size());
         FaultHandle isolation = group.isolate(group.memberAfter(group.awaitLeader(), 1));
         group.writeAndAwaitApplied(group.size() - 1);
         group.writeAndAwaitApplied(group.size() - 1);
-        context.sleep(context.selectByRunLength(300, 1_000));
+        context.sleep(context.chooseQuickOrFull(300, 1_000));
         group.writeAndAwaitApplied(group.size() - 1);
         group.writeAndAwaitApplied(group.size() - 1);
         isolation.heal();
         group.writeAndAwaitApplied(group.size());
-        context.sleep(context.selectByRunLength(300, 1_000));
+        context.sleep(context.chooseQuickOrFull(300, 1_000));
         group.writeAndAwaitApplied(group.size());
     }
 
-    private static void testFailNoAgree(TestContext context) {
-        GroupFixture group = context.selectGroup(5);
+    private static void testNoCommitWithoutMajority(TestContext context) {
+        RaftGroupFixture group = context.findOrCreateGroup(5);
         long index = group.writeAndAwaitApplied(group.size());
         String leader = group.awaitLeader();
         List<String> cut = IntStream.range(1, group.majoritySize() + 1)
@@ -290,7 +290,7 @@ public final class RaftCases {
         group.assertWritesDoNotCommit(
                 List.of(leader),
                 1,
-                context.selectByRunLength(QUIET_PERIOD_MS, FULL_QUIET_PERIOD_MS),
+                context.chooseQuickOrFull(QUIET_PERIOD_MS, FULL_QUIET_PERIOD_MS),
                 SUBMIT_TIMEOUT_MS);
         isolation.heal();
         group.awaitLeader();
@@ -298,8 +298,8 @@ public final class RaftCases {
         context.assertSafety(next > index, "an index above " + index, "index " + next);
     }
 
-    private static void testConcurrentStarts(TestContext context) {
-        GroupFixture group = context.selectGroup(3);
+    private static void testConcurrentWritesGetDistinctLogIndexes(TestContext context) {
+        RaftGroupFixture group = context.findOrCreateGroup(3);
         for (int attempt = 1; attempt <= 5; attempt++) {
             long term = group.termOf(group.awaitLeader());
             List<CompletableFuture<Result>> puts = IntStream.range(0, 5)
@@ -317,8 +317,8 @@ public final class RaftCases {
         context.assertCondition(false, "a term that lasts for five writes", "a new term in each of five tries");
     }
 
-    private static void testRejoin(TestContext context) {
-        GroupFixture group = context.selectGroup(3);
+    private static void testOldLeaderRejoinsWithUncommittedEntries(TestContext context) {
+        RaftGroupFixture group = context.findOrCreateGroup(3);
         group.writeAndAwaitApplied(group.size());
         String first = group.awaitLeader();
         FaultHandle firstCut = group.isolate(first);
@@ -336,7 +336,7 @@ public final class RaftCases {
      * them.
      */
     private static void appendUncommittedEntries(
-            TestContext context, GroupFixture group, String leader, int entries, long durationMs) {
+            TestContext context, RaftGroupFixture group, String leader, int entries, long durationMs) {
         long before = group.lastLogIndex(leader);
         group.assertWritesDoNotCommit(List.of(leader), entries, durationMs, SUBMIT_TIMEOUT_MS);
         long appended = group.lastLogIndex(leader) - before;
@@ -347,8 +347,8 @@ public final class RaftCases {
      * Checks that diverged logs are repaired quickly. Writes go to three partitions in turn: the minority of the first
      * leader, the remaining majority, and a new majority with nodes from both.
      */
-    private static void testBackup(TestContext context) {
-        GroupFixture group = context.selectGroup(5);
+    private static void testDivergedLogsAreRepairedQuickly(TestContext context) {
+        RaftGroupFixture group = context.findOrCreateGroup(5);
         int entries = 50;
         group.writeAndAwaitApplied(group.size());
         String first = group.awaitLeader();
@@ -377,8 +377,8 @@ public final class RaftCases {
 
     // --- persistence ---
 
-    private static void testPersist1(TestContext context) {
-        GroupFixture group = context.selectGroup(3);
+    private static void testRestartsOfAllNodesThenLeaderThenFollower(TestContext context) {
+        RaftGroupFixture group = context.findOrCreateGroup(3);
         group.writeAndAwaitApplied(group.size());
         killAndRestart(context, group.nodes());
         group.writeAndAwaitApplied(group.size());
@@ -401,9 +401,9 @@ public final class RaftCases {
         context.startNodes(nodes);
     }
 
-    private static void testPersist2(TestContext context) {
-        GroupFixture group = context.selectGroup(5);
-        for (int round = 0; round < context.selectByRunLength(1, 5); round++) {
+    private static void testAlternatingRestartsOfMinorityAndMajority(TestContext context) {
+        RaftGroupFixture group = context.findOrCreateGroup(5);
+        for (int round = 0; round < context.chooseQuickOrFull(1, 5); round++) {
             group.writeAndAwaitApplied(group.size());
             String leader = group.awaitLeader();
             int minoritySize = group.size() - group.majoritySize();
@@ -415,7 +415,7 @@ public final class RaftCases {
             List<String> rest = group.membersExcept(followers);
             context.killNodes(rest);
             context.startNodes(followers);
-            context.sleep(context.selectByRunLength(200, 1_000));
+            context.sleep(context.chooseQuickOrFull(200, 1_000));
             context.startNodes(rest.subList(rest.size() - 1, rest.size()));
             group.writeAndAwaitApplied(group.majoritySize());
             context.startNodes(rest.subList(0, rest.size() - 1));
@@ -423,8 +423,8 @@ public final class RaftCases {
         group.writeAndAwaitApplied(group.size());
     }
 
-    private static void testPersist3(TestContext context) {
-        GroupFixture group = context.selectGroup(3);
+    private static void testMajorityCrashesWhileMinorityLags(TestContext context) {
+        RaftGroupFixture group = context.findOrCreateGroup(3);
         group.writeAndAwaitApplied(group.size());
         String leader = group.awaitLeader();
         List<String> stale = IntStream.range(0, group.size() - group.majoritySize())
@@ -442,14 +442,14 @@ public final class RaftCases {
         group.writeAndAwaitApplied(group.size());
     }
 
-    private static void testFigure8(TestContext context) {
-        GroupFixture group = context.selectGroup(5);
+    private static void testRepeatedLeaderCrashesAsInFigure8(TestContext context) {
+        RaftGroupFixture group = context.findOrCreateGroup(5);
         group.writeAndAwaitApplied(group.size());
         AppendWorkload workload = createWorkload(context, group, false);
         workload.start();
         List<String> down = new ArrayList<>();
         long sinceNs = context.nowNs();
-        for (int round = 0; round < context.selectByRunLength(4, 40); round++) {
+        for (int round = 0; round < context.chooseQuickOrFull(4, 40); round++) {
             String leader = group.awaitLeader(sinceNs);
             context.sleep(context.random().nextInt(context.random().nextInt(10) == 0 ? 500 : 13));
             sinceNs = context.killNodes(List.of(leader));
@@ -465,17 +465,17 @@ public final class RaftCases {
         workload.checkHistory();
     }
 
-    private static AppendWorkload createWorkload(TestContext context, GroupFixture group, boolean unreliable) {
+    private static AppendWorkload createWorkload(TestContext context, RaftGroupFixture group, boolean unreliable) {
         List<byte[]> keys = IntStream.range(0, 3)
                 .mapToObj(i -> group.keyInGroup("client-" + i))
                 .toList();
         return new AppendWorkload(context, 3, group.workloadClients(3, unreliable), keys, 0.1, 5);
     }
 
-    private static void testUnreliableAgree(TestContext context) {
-        GroupFixture group = context.selectGroup(5);
+    private static void testAgreementOnUnreliableNetwork(TestContext context) {
+        RaftGroupFixture group = context.findOrCreateGroup(5);
         FaultHandle networkFaults = group.makeNetworkUnreliable();
-        int rounds = context.selectByRunLength(10, 49);
+        int rounds = context.chooseQuickOrFull(10, 49);
         List<CompletableFuture<Result>> parallel = new ArrayList<>();
         long startNs = context.nowNs();
         for (int round = 0; round < rounds; round++) {
@@ -491,14 +491,14 @@ public final class RaftCases {
         group.writeAndAwaitApplied(group.size());
     }
 
-    private static void testFigure8Unreliable(TestContext context) {
-        GroupFixture group = context.selectGroup(5);
+    private static void testFigure8OnUnreliableNetwork(TestContext context) {
+        RaftGroupFixture group = context.findOrCreateGroup(5);
         group.writeAndAwaitApplied(group.size());
         List<FaultHandle> networkFaults = new ArrayList<>(List.of(group.makeNetworkUnreliable()));
         AppendWorkload workload = createWorkload(context, group, true);
         workload.start();
         List<FaultHandle> cuts = new ArrayList<>();
-        int rounds = context.selectByRunLength(8, 60);
+        int rounds = context.chooseQuickOrFull(8, 60);
         for (int round = 0; round < rounds; round++) {
             if (round == rounds / 5) {
                 networkFaults.add(group.injectMessageReordering());
@@ -517,13 +517,13 @@ public final class RaftCases {
         workload.checkHistory();
     }
 
-    private static void testChurn(TestContext context, boolean unreliable) {
-        GroupFixture group = context.selectGroup(5);
+    private static void testWritesDuringRandomCrashesAndIsolation(TestContext context, boolean unreliable) {
+        RaftGroupFixture group = context.findOrCreateGroup(5);
         FaultHandle networkFaults = unreliable ? group.makeNetworkUnreliable() : null;
         AppendWorkload workload = createWorkload(context, group, unreliable);
         workload.start();
         List<FaultHandle> cuts = new ArrayList<>();
-        for (int round = 0; round < context.selectByRunLength(6, 20); round++) {
+        for (int round = 0; round < context.chooseQuickOrFull(6, 20); round++) {
             List<String> reachable = group.membersExcept(context.unreachableNodes());
             if (context.random().nextInt(10) < 2 && reachable.size() > 1) {
                 cuts.add(group.isolate(reachable.get(context.random().nextInt(reachable.size()))));

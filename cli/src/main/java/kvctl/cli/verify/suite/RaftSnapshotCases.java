@@ -8,7 +8,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import kvctl.cli.verify.harness.ClusterRequirements;
 import kvctl.cli.verify.harness.FaultHandle;
-import kvctl.cli.verify.harness.GroupFixture;
+import kvctl.cli.verify.harness.RaftGroupFixture;
 import kvctl.cli.verify.harness.Suite;
 import kvctl.cli.verify.harness.TestCaseDefinition;
 import kvctl.cli.verify.harness.TestContext;
@@ -54,17 +54,17 @@ final class RaftSnapshotCases {
                         "SnapshotAllCrash",
                         ClusterRequirements.of(3, KILLS),
                         "kill -9 all nodes after a snapshot: nothing is lost",
-                        RaftSnapshotCases::testSnapshotAllCrash),
+                        RaftSnapshotCases::testAllNodesCrashAfterSnapshot),
                 createCase(
                         "SnapshotInit",
                         ClusterRequirements.of(3, KILLS),
                         "kill -9 all nodes twice, with one write in between",
-                        RaftSnapshotCases::testSnapshotInit));
+                        RaftSnapshotCases::testWriteBetweenRestartsFromSnapshotSurvives));
     }
 
     private static TestCaseDefinition createCase(
             String name, ClusterRequirements requirements, String description, TestCaseDefinition.Body body) {
-        return TestCaseDefinition.createRunnable(Suite.RAFT, name, requirements, description, body);
+        return TestCaseDefinition.createWithBody(Suite.RAFT, name, requirements, description, body);
     }
 
     /**
@@ -72,8 +72,8 @@ final class RaftSnapshotCases {
      * checks that this member has a snapshot and serves the correct values.
      */
     private static void testSnapshotInstall(TestContext context, boolean cut, boolean crash, boolean unreliable) {
-        GroupFixture group = context.selectGroup(3);
-        for (int round = 0; round < context.selectByRunLength(1, 3); round++) {
+        RaftGroupFixture group = context.findOrCreateGroup(3);
+        for (int round = 0; round < context.chooseQuickOrFull(1, 3); round++) {
             group.writeAndAwaitApplied(group.size());
             FaultHandle networkFaults = unreliable ? group.makeNetworkUnreliable() : null;
             String leader = group.awaitLeader();
@@ -107,7 +107,7 @@ final class RaftSnapshotCases {
      * Writes the test keys with indexes from {@code firstKey} on. Callers pass 0 to write all keys, or half the key
      * count to overwrite the second half.
      */
-    private static void writeKeys(TestContext context, GroupFixture group, String value, int firstKey) {
+    private static void writeKeys(TestContext context, RaftGroupFixture group, String value, int firstKey) {
         List<CompletableFuture<Result>> puts = IntStream.range(firstKey, KEY_COUNT)
                 .mapToObj(i ->
                         context.client().putAsync(group.keyInGroup("known-" + i), TestContext.toBytes(value + "-" + i)))
@@ -120,7 +120,7 @@ final class RaftSnapshotCases {
      * of the test keys, and {@code secondHalfValue} for the rest.
      */
     private static void assertValuesServedBy(
-            TestContext context, GroupFixture group, String node, String firstHalfValue, String secondHalfValue) {
+            TestContext context, RaftGroupFixture group, String node, String firstHalfValue, String secondHalfValue) {
         long term;
         do { // Repeat the reads if the term has changed, because another leader may have served them.
             group.transferLeadershipTo(node);
@@ -134,11 +134,11 @@ final class RaftSnapshotCases {
         context.logStep("%s leads, and its %d keys have the right values", node, KEY_COUNT);
     }
 
-    private static void testSnapshotAllCrash(TestContext context) {
-        GroupFixture group = context.selectGroup(3);
+    private static void testAllNodesCrashAfterSnapshot(TestContext context) {
+        RaftGroupFixture group = context.findOrCreateGroup(3);
         writeKeys(context, group, "known", 0);
         group.forceLogCompaction(group.nodes(), group.writeAndAwaitApplied(group.size()));
-        for (int round = 0; round < context.selectByRunLength(1, 5); round++) {
+        for (int round = 0; round < context.chooseQuickOrFull(1, 5); round++) {
             group.writeAndAwaitApplied(group.size(), 5 + context.random().nextInt(10));
             long before = group.writeAndAwaitApplied(group.size());
             RaftCases.killAndRestart(context, group.nodes());
@@ -148,8 +148,8 @@ final class RaftSnapshotCases {
         }
     }
 
-    private static void testSnapshotInit(TestContext context) {
-        GroupFixture group = context.selectGroup(3);
+    private static void testWriteBetweenRestartsFromSnapshotSurvives(TestContext context) {
+        RaftGroupFixture group = context.findOrCreateGroup(3);
         byte[] key = group.keyInGroup("init");
         StringBuilder expected = new StringBuilder();
         for (int i = 0; i < 11; i++) {
@@ -171,7 +171,7 @@ final class RaftSnapshotCases {
     }
 
     /** Forces every member to take a snapshot, so that a later recovery starts from one. */
-    static void ensureSnapshots(GroupFixture group) {
+    static void forceSnapshotOnAllMembers(RaftGroupFixture group) {
         group.forceLogCompaction(group.nodes(), 1);
     }
 }

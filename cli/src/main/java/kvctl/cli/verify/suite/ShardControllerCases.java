@@ -13,7 +13,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import kvctl.cli.verify.harness.ClusterRequirements;
-import kvctl.cli.verify.harness.GroupFixture;
+import kvctl.cli.verify.harness.RaftGroupFixture;
 import kvctl.cli.verify.harness.Suite;
 import kvctl.cli.verify.harness.TestCaseDefinition;
 import kvctl.cli.verify.harness.TestContext;
@@ -39,11 +39,12 @@ public final class ShardControllerCases {
 
     private ShardControllerCases(TestContext context) {
         this.context = context;
-        Configuration current = context.controller().configuration(0);
+        Configuration current = context.controller().fetchConfiguration(0);
         current.groups().forEach(group -> expectedGroups.add(group.name()));
         equalWeights = current.groups().stream().allMatch(group -> group.weight() == 1);
         history.add(current);
-        context.logStep("configuration %d: groups %s", current.number(), GroupFixture.joinNames(expectedGroups));
+        context.logStep(
+                "configuration %d: groups %s", current.number(), RaftGroupFixture.joinWithCommas(expectedGroups));
     }
 
     static List<TestCaseDefinition> all() {
@@ -51,37 +52,37 @@ public final class ShardControllerCases {
         return TestCaseDefinition.withLabPart(
                 "5A",
                 List.of(
-                        TestCaseDefinition.createRunnable(
+                        TestCaseDefinition.createWithBody(
                                 Suite.SHARDCTRLER,
                                 "TestBasic",
                                 requirements,
                                 "groups join and leave one by one; shards stay balanced",
-                                context -> new ShardControllerCases(context).testBasic()),
-                        TestCaseDefinition.createRunnable(
+                                context -> new ShardControllerCases(context).testGroupsJoinAndLeaveOneByOne()),
+                        TestCaseDefinition.createWithBody(
                                 Suite.SHARDCTRLER,
                                 "TestMulti",
                                 requirements,
                                 "several groups at once; then the controller's leader dies",
-                                context -> new ShardControllerCases(context).testMulti())));
+                                context -> new ShardControllerCases(context).testSeveralGroupsJoinAndLeaveAtOnce())));
     }
 
-    private void testBasic() {
+    private void testGroupsJoinAndLeaveOneByOne() {
         joinGroups("a");
         joinGroups("b");
         leaveGroups("a");
         joinGroups("a");
         leaveGroups("b");
-        testHistoricalQueries();
+        testPastConfigurationsSurviveRestarts();
         testShardMoves();
         testConcurrentChanges();
         testMinimalMigrations();
     }
 
-    private void testMulti() {
+    private void testSeveralGroupsJoinAndLeaveAtOnce() {
         joinGroups("a", "b");
         joinGroups("c");
         leaveGroups("a", "c");
-        String[] suffixes = IntStream.range(0, context.selectByRunLength(3, 5))
+        String[] suffixes = IntStream.range(0, context.chooseQuickOrFull(3, 5))
                 .mapToObj(i -> "m" + i)
                 .toArray(String[]::new);
         assertMinimalMigrations(joinGroups(suffixes));
@@ -94,7 +95,7 @@ public final class ShardControllerCases {
     }
 
     /** Defines a new group on three consecutive nodes, which are chosen by the hash of the group's name suffix. */
-    private Change.NewGroup defineGroup(String suffix) {
+    private Change.NewGroup createGroupDefinition(String suffix) {
         List<String> nodes = context.nodes();
         int first = Math.floorMod(suffix.hashCode(), nodes.size());
         List<Integer> ids = IntStream.range(first, first + Math.min(3, nodes.size()))
@@ -106,14 +107,16 @@ public final class ShardControllerCases {
     private Configuration joinGroups(String... suffixes) {
         Stream.of(suffixes).forEach(suffix -> expectedGroups.add(groupName(suffix)));
         return applyAndCheckChange(
-                "join " + GroupFixture.joinNames(groupNames(suffixes)),
-                new Change.Join(Stream.of(suffixes).map(this::defineGroup).toList()));
+                "join " + RaftGroupFixture.joinWithCommas(groupNames(suffixes)),
+                new Change.Join(
+                        Stream.of(suffixes).map(this::createGroupDefinition).toList()));
     }
 
     private Configuration leaveGroups(String... suffixes) {
         groupNames(suffixes).forEach(expectedGroups::remove);
         return applyAndCheckChange(
-                "leave " + GroupFixture.joinNames(groupNames(suffixes)), new Change.Leave(groupNames(suffixes)));
+                "leave " + RaftGroupFixture.joinWithCommas(groupNames(suffixes)),
+                new Change.Leave(groupNames(suffixes)));
     }
 
     private static List<String> groupNames(String... suffixes) {
@@ -152,8 +155,8 @@ public final class ShardControllerCases {
         updated.groups().forEach(group -> names.add(group.name()));
         context.assertSafety(
                 names.equals(expectedGroups),
-                "the groups " + GroupFixture.joinNames(expectedGroups),
-                GroupFixture.joinNames(names));
+                "the groups " + RaftGroupFixture.joinWithCommas(expectedGroups),
+                RaftGroupFixture.joinWithCommas(names));
         List<Integer> shardCounts = shardCountsPerGroup(updated);
         int sum = shardCounts.stream().mapToInt(each -> each).sum();
         context.assertSafety(sum == updated.shardGroups().length, "every shard in an existing group", sum + " of them");
@@ -176,9 +179,9 @@ public final class ShardControllerCases {
         context.logStep("no shard moved between the remaining groups");
     }
 
-    private void assertHistoryUnchanged() {
+    private void assertPastConfigurationsUnchanged() {
         for (Configuration each : history) {
-            Configuration read = context.controller().configuration(each.number());
+            Configuration read = context.controller().fetchConfiguration(each.number());
             boolean equal = read.number() == each.number()
                     && Arrays.equals(read.shardGroups(), each.shardGroups())
                     && read.groups().equals(each.groups());
@@ -190,23 +193,23 @@ public final class ShardControllerCases {
         return context.cluster().map().group(ShardMap.CONTROLLER);
     }
 
-    private void testHistoricalQueries() {
+    private void testPastConfigurationsSurviveRestarts() {
         List<String> members =
                 controllerGroup().nodeIds().stream().map(context::nodeName).toList();
         for (String node : members.size() < 3 ? List.<String>of() : members) {
             context.killNodes(List.of(node));
-            assertHistoryUnchanged();
+            assertPastConfigurationsUnchanged();
             context.logStep("without %s: all %d configurations are unchanged", node, history.size());
             context.startNodes(List.of(node));
             context.awaitAllLeadersKnown();
         }
-        assertHistoryUnchanged();
+        assertPastConfigurationsUnchanged();
     }
 
     private void testShardMoves() {
         String target = groupName("a");
-        for (int i = 0; i < context.selectByRunLength(3, 10); i++) {
-            Configuration before = context.controller().configuration(0);
+        for (int i = 0; i < context.chooseQuickOrFull(3, 10); i++) {
+            Configuration before = context.controller().fetchConfiguration(0);
             int id = before.group(target).groupId();
             int[] elsewhere = IntStream.range(0, before.shardGroups().length)
                     .filter(shard -> before.shardGroups()[shard] != id)
@@ -226,20 +229,20 @@ public final class ShardControllerCases {
                     after.number() == before.number() + 1, "the next configuration number", "" + after.number());
             context.controller().awaitAndTimeMigrations();
         }
-        history.add(context.controller().configuration(0));
+        history.add(context.controller().fetchConfiguration(0));
     }
 
     /** Runs several administrator clients concurrently. Each one adds two groups and then removes the first of them. */
     private void testConcurrentChanges() {
-        long before = context.controller().configuration(0).number();
-        int adminCount = context.selectByRunLength(2, 10);
+        long before = context.controller().fetchConfiguration(0).number();
+        int adminCount = context.chooseQuickOrFull(2, 10);
         List<CompletableFuture<Void>> completions = new ArrayList<>();
-        context.onCaseEnd(() -> completions.forEach(completion -> completion.complete(null)));
+        context.addCleanupAction(() -> completions.forEach(completion -> completion.complete(null)));
         for (int i = 0; i < adminCount; i++) {
             String suffix = "x" + i;
             List<Change> pendingChanges = new ArrayList<>(List.of(
-                    new Change.Join(List.of(defineGroup(suffix + "-more"))),
-                    new Change.Join(List.of(defineGroup(suffix))),
+                    new Change.Join(List.of(createGroupDefinition(suffix + "-more"))),
+                    new Change.Join(List.of(createGroupDefinition(suffix))),
                     new Change.Leave(groupNames(suffix + "-more"))));
             CompletableFuture<Void> completion = new CompletableFuture<>();
             applyChangesAsync(context.client(), pendingChanges, completion);
@@ -249,7 +252,7 @@ public final class ShardControllerCases {
         boolean finished = context.awaitCondition(
                 () -> completions.stream().allMatch(CompletableFuture::isDone), CONCURRENT_CHANGES_TIMEOUT_MS);
         context.assertCondition(finished, adminCount + " concurrent administrators to finish", "some have not");
-        Configuration after = context.controller().configuration(0);
+        Configuration after = context.controller().fetchConfiguration(0);
         context.assertCondition(
                 after.number() == before + 3L * adminCount,
                 3 * adminCount + " more configurations",
@@ -279,7 +282,7 @@ public final class ShardControllerCases {
     }
 
     private void testMinimalMigrations() {
-        int count = context.selectByRunLength(2, 5);
+        int count = context.chooseQuickOrFull(2, 5);
         for (int i = 0; i < count; i++) {
             assertMinimalMigrations(joinGroups("new" + i));
         }
@@ -296,17 +299,17 @@ public final class ShardControllerCases {
         String[] leader = {null};
         boolean known = context.awaitCondition(
                 () -> (leader[0] = context.pollAllNodes().leader(controller)) != null,
-                context.lenientTimeoutMs(NEW_LEADER_LIMIT_MS));
+                context.scaleHangTimeoutMs(NEW_LEADER_LIMIT_MS));
         context.assertCondition(known, "a leader of the controller", "none");
         String oldLeader = leader[0];
         long startNs = context.nowNs();
         context.killNodes(List.of(oldLeader));
         boolean elected = context.awaitCondition(
-                () -> context.pollAllNodes().leader(controller) != null, context.scaledLimitMs(NEW_LEADER_LIMIT_MS));
+                () -> context.pollAllNodes().leader(controller) != null, context.scaleTimeLimitMs(NEW_LEADER_LIMIT_MS));
         context.assertCondition(elected, "another leader of the controller", "none");
         long ms = context.msSince(startNs);
-        assertHistoryUnchanged();
-        context.assertWithinLimit("leader", ms, context.scaledLimitMs(NEW_LEADER_LIMIT_MS));
+        assertPastConfigurationsUnchanged();
+        context.assertWithinLimit("leader", ms, context.scaleTimeLimitMs(NEW_LEADER_LIMIT_MS));
         context.logStep(
                 "%s led the controller; %d ms later another node does, with the same configurations", oldLeader, ms);
         context.startNodes(List.of(oldLeader));

@@ -50,24 +50,24 @@ public final class ShardKvCases {
     static List<TestCaseDefinition> all() {
         return TestCaseDefinition.withLabPart(
                 "5B",
-                Stream.of(reliableCases(), unreliableCases(), challengeCases())
+                Stream.of(reliableNetworkCases(), unreliableNetworkCases(), challengeExerciseCases())
                         .flatMap(List::stream)
                         .toList());
     }
 
-    private static List<TestCaseDefinition> reliableCases() {
+    private static List<TestCaseDefinition> reliableNetworkCases() {
         ClusterRequirements requirements = ClusterRequirements.of(3, KILLS, MOVES);
         return List.of(
                 createDisjointGroupsCase(
                         "StaticShards",
                         requirements,
                         "a group is killed: only its keys are unavailable",
-                        ShardKvCases::testStaticShards),
+                        ShardKvCases::testOnlyKeysOfKilledGroupAreUnavailable),
                 createDisjointGroupsCase(
                         "JoinLeave",
                         requirements,
                         "a group leaves and is killed: no key is lost",
-                        cases -> cases.testJoinLeave(HANDOVER_LIMIT_MS)),
+                        cases -> cases.testNoKeyIsLostWhenGroupLeaves(HANDOVER_LIMIT_MS)),
                 TestCaseDefinition.createSimulatorOnly(
                         Suite.SHARDKV,
                         "Snapshot",
@@ -78,45 +78,45 @@ public final class ShardKvCases {
                         requirements,
                         "a node of each group is down while groups join and leave",
                         context -> new ShardKvCases(context, ShardKvFixture.withOverlappingGroups(context))
-                                .testMissChange()),
+                                .testNodesMissConfigurationChangesWhileDown()),
                 createDisjointGroupsCase(
                         "Concurrent1",
                         requirements,
                         "appends while groups join, leave and are killed",
-                        cases -> cases.testConcurrent1()),
+                        cases -> cases.testAppendsWhileGroupsJoinAndLeave()),
                 createDisjointGroupsCase(
                         "Concurrent2",
                         requirements,
                         "appends while groups change, then two are killed",
-                        cases -> cases.testConcurrent2()),
+                        cases -> cases.testAppendsWhileGroupsChangeAndTwoRestart()),
                 createDisjointGroupsCase(
                         "Concurrent3",
                         requirements,
                         "groups join, leave and are killed at random times",
-                        cases -> cases.testConcurrent3()));
+                        cases -> cases.testAppendsWhileGroupsChangeAndRestartAtRandomTimes()));
     }
 
-    private static List<TestCaseDefinition> unreliableCases() {
+    private static List<TestCaseDefinition> unreliableNetworkCases() {
         ClusterRequirements withFaults = ClusterRequirements.of(3, FAULTS, KILLS, MOVES);
         return List.of(
                 createDisjointGroupsCase(
                         "Unreliable1",
                         withFaults,
                         "like JoinLeave, on an unreliable network",
-                        cases -> cases.runOnUnreliableNetwork(() -> cases.testJoinLeave(0))),
+                        cases -> cases.runOnUnreliableNetwork(() -> cases.testNoKeyIsLostWhenGroupLeaves(0))),
                 createDisjointGroupsCase(
                         "Unreliable2",
                         withFaults,
                         "like Concurrent1, on an unreliable network",
-                        cases -> cases.runOnUnreliableNetwork(cases::testConcurrent1)),
+                        cases -> cases.runOnUnreliableNetwork(cases::testAppendsWhileGroupsJoinAndLeave)),
                 createDisjointGroupsCase(
                         "Unreliable3",
                         withFaults,
                         "all operations while groups join and leave: linearizable",
-                        cases -> cases.testUnreliable3()));
+                        cases -> cases.testLinearizableMigrationsOnUnreliableNetwork()));
     }
 
-    private static List<TestCaseDefinition> challengeCases() {
+    private static List<TestCaseDefinition> challengeExerciseCases() {
         ClusterRequirements requirements = ClusterRequirements.of(3, KILLS, MOVES);
         ClusterRequirements withFaults = ClusterRequirements.of(3, FAULTS, KILLS, MOVES);
         return List.of(
@@ -124,22 +124,22 @@ public final class ShardKvCases {
                         "Challenge1Delete",
                         requirements,
                         "a group deletes the shards that it handed over",
-                        cases -> cases.testChallenge1Delete()),
+                        cases -> cases.testOldOwnerDeletesMigratedShards()),
                 createDisjointGroupsCase(
                         "Challenge2Unaffected",
                         withFaults,
                         "a moved shard is available while its old group is down",
-                        cases -> cases.testChallenge2Unaffected()),
+                        cases -> cases.testMigratedShardIsAvailableWhileOldOwnerIsDown()),
                 createDisjointGroupsCase(
                         "Challenge2Partial",
                         withFaults,
                         "shards move in while another group is down",
-                        cases -> cases.testChallenge2Partial()));
+                        cases -> cases.testShardsMigrateWhileAnotherGroupIsDown()));
     }
 
     private static TestCaseDefinition createCase(
             String name, ClusterRequirements requirements, String description, TestCaseDefinition.Body body) {
-        return TestCaseDefinition.createRunnable(Suite.SHARDKV, name, requirements, description, body);
+        return TestCaseDefinition.createWithBody(Suite.SHARDKV, name, requirements, description, body);
     }
 
     /**
@@ -155,21 +155,22 @@ public final class ShardKvCases {
                 context -> body.accept(new ShardKvCases(context, ShardKvFixture.withDisjointGroups(context))));
     }
 
-    private void testStaticShards() {
+    private void testOnlyKeysOfKilledGroupAreUnavailable() {
         fixture.joinGroups(0, 1);
         fixture.putRandomValues(fixture.shardsOfGroup(0), KEY_COUNT / 2, 20);
         fixture.putRandomValues(fixture.shardsOfGroup(1), KEY_COUNT / 2, 20);
-        fixture.checkValues();
+        fixture.assertExpectedValues();
         fixture.killGroups(1);
         // Some of these reads must wait for the killed group to restart.
-        KvClient longTimeoutClient = context.newClient(context.lenientTimeoutMs(3 * GET_TIMEOUT_MS));
+        KvClient longTimeoutClient = context.newClient(context.scaleHangTimeoutMs(3 * GET_TIMEOUT_MS));
         List<CompletableFuture<Result>> gets = fixture.writtenKeys().stream()
                 .map(key -> longTimeoutClient.getAsync(TestContext.toBytes(key)))
                 .toList();
         context.awaitCondition(
-                () -> TestContext.countSucceeded(gets) >= KEY_COUNT / 2, context.lenientTimeoutMs(GET_TIMEOUT_MS));
-        context.sleep(context.selectByRunLength(1_000, 2_000));
-        long succeeded = TestContext.countSucceeded(gets);
+                () -> TestContext.countSuccessfulFutures(gets) >= KEY_COUNT / 2,
+                context.scaleHangTimeoutMs(GET_TIMEOUT_MS));
+        context.sleep(context.chooseQuickOrFull(1_000, 2_000));
+        long succeeded = TestContext.countSuccessfulFutures(gets);
         context.assertSafety(
                 succeeded == KEY_COUNT / 2,
                 KEY_COUNT / 2 + " of " + KEY_COUNT + " gets to succeed without the group that was killed",
@@ -178,7 +179,7 @@ public final class ShardKvCases {
                 "%d of %d gets are answered, the others wait for the group that was killed", succeeded, KEY_COUNT);
         fixture.startGroups(1);
         context.awaitAll(gets, "gets after the group has restarted");
-        fixture.checkValues();
+        fixture.assertExpectedValues();
     }
 
     /**
@@ -187,28 +188,28 @@ public final class ShardKvCases {
      * @param limitMs the time allowed after the last request for the leaving group's remaining shards to migrate, or 0
      *     for no limit
      */
-    private void testJoinLeave(long limitMs) {
+    private void testNoKeyIsLostWhenGroupLeaves(long limitMs) {
         fixture.joinGroups(0);
         fixture.putRandomValues(fixture.shardsOfGroup(0), KEY_COUNT, 5);
-        fixture.checkValues();
+        fixture.assertExpectedValues();
         fixture.joinGroups(1);
-        fixture.checkValuesAndAppend();
+        fixture.assertValuesThenAppend();
         fixture.leaveGroups(0);
-        fixture.checkValuesAndAppend();
+        fixture.assertValuesThenAppend();
         long startNs = context.nowNs();
         context.controller().awaitAndTimeMigrations();
         if (limitMs > 0) {
-            context.assertWithinLimit("left", context.msSince(startNs), context.scaledLimitMs(limitMs));
+            context.assertWithinLimit("left", context.msSince(startNs), context.scaleTimeLimitMs(limitMs));
         }
         fixture.killGroups(0);
-        fixture.checkValuesAndAppend();
+        fixture.assertValuesThenAppend();
         fixture.startGroups(0);
     }
 
-    private void testMissChange() {
+    private void testNodesMissConfigurationChangesWhileDown() {
         fixture.joinGroups(0);
         fixture.putRandomValues(fixture.shardsOfGroup(0), KEY_COUNT, 20);
-        fixture.checkValues();
+        fixture.assertExpectedValues();
         fixture.joinGroups(1);
         for (int miss = 0; miss < 2; miss++) {
             List<String> missing = List.of(fixture.nodes(0).get(miss));
@@ -217,16 +218,16 @@ public final class ShardKvCases {
                 fixture.joinGroups(2);
                 fixture.leaveGroups(1);
                 fixture.leaveGroups(0);
-                fixture.checkValuesAndAppend();
+                fixture.assertValuesThenAppend();
                 fixture.joinGroups(1);
             } else {
                 fixture.joinGroups(0);
                 fixture.leaveGroups(2);
             }
-            fixture.checkValuesAndAppend();
+            fixture.assertValuesThenAppend();
             context.startNodes(missing);
             context.awaitAllLeadersKnown();
-            fixture.checkValuesAndAppend();
+            fixture.assertValuesThenAppend();
         }
     }
 
@@ -237,7 +238,7 @@ public final class ShardKvCases {
         return workload;
     }
 
-    private void testConcurrent1() {
+    private void testAppendsWhileGroupsJoinAndLeave() {
         fixture.joinGroups(0);
         AppendWorkload workload = startWorkload(0, 10);
         workload.awaitMoreAppends(5);
@@ -251,15 +252,15 @@ public final class ShardKvCases {
         fixture.leaveGroups(1);
         workload.awaitMoreAppends(5);
         fixture.joinGroups(1);
-        workload.awaitMoreAppends(context.selectByRunLength(20, 300));
+        workload.awaitMoreAppends(context.chooseQuickOrFull(20, 300));
         workload.stop();
         workload.checkHistory();
     }
 
-    private void testConcurrent2() {
+    private void testAppendsWhileGroupsChangeAndTwoRestart() {
         fixture.joinGroups(0, 1, 2);
         AppendWorkload workload = startWorkload(0, 50);
-        int appendsPerPhase = context.selectByRunLength(8, 50);
+        int appendsPerPhase = context.chooseQuickOrFull(8, 50);
         fixture.leaveGroups(0, 2);
         workload.awaitMoreAppends(appendsPerPhase);
         fixture.joinGroups(0, 2);
@@ -274,10 +275,10 @@ public final class ShardKvCases {
         workload.checkHistory();
     }
 
-    private void testConcurrent3() {
+    private void testAppendsWhileGroupsChangeAndRestartAtRandomTimes() {
         fixture.joinGroups(0);
         AppendWorkload workload = startWorkload(0, 10);
-        for (int round = 0; round < context.selectByRunLength(1, 4); round++) {
+        for (int round = 0; round < context.chooseQuickOrFull(1, 4); round++) {
             fixture.joinGroups(2, 1);
             context.sleep(context.random().nextInt(900));
             fixture.killGroups(0, 1, 2);
@@ -297,7 +298,7 @@ public final class ShardKvCases {
         networkFaults.heal();
     }
 
-    private void testUnreliable3() {
+    private void testLinearizableMigrationsOnUnreliableNetwork() {
         fixture.joinGroups(0);
         FaultHandle networkFaults = fixture.makeNetworkUnreliable();
         RandomKeyWorkload workload = new RandomKeyWorkload(
@@ -310,7 +311,7 @@ public final class ShardKvCases {
         fixture.joinGroups(2);
         fixture.leaveGroups(0);
         fixture.leaveGroups(1);
-        context.sleep(context.selectByRunLength(500, 3_000));
+        context.sleep(context.chooseQuickOrFull(500, 3_000));
         fixture.joinGroups(1, 0);
         context.controller().awaitAndTimeMigrations();
         networkFaults.heal();
@@ -318,16 +319,16 @@ public final class ShardKvCases {
         workload.checkHistory();
     }
 
-    private void testChallenge1Delete() {
+    private void testOldOwnerDeletesMigratedShards() {
         fixture.joinGroups(0);
         int minBytes = 30 * 1_000;
         fixture.putRandomValues(fixture.shardsOfGroup(0), 30, 1_000);
-        for (int cycle = 0; cycle < context.selectByRunLength(1, 2); cycle++) {
+        for (int cycle = 0; cycle < context.chooseQuickOrFull(1, 2); cycle++) {
             fixture.joinGroups(1);
             fixture.leaveGroups(0);
             fixture.joinGroups(0);
             fixture.leaveGroups(1);
-            fixture.checkValues();
+            fixture.assertExpectedValues();
         }
         fixture.joinGroups(1, 2);
         context.controller().awaitAndTimeMigrations();
@@ -338,12 +339,12 @@ public final class ShardKvCases {
                     sumShardBytes(shards, bytes);
                     return bytes[1] == 0;
                 },
-                context.scaledLimitMs(10_000));
+                context.scaleTimeLimitMs(10_000));
         context.recordSizeMetric("rows", bytes[0]);
         context.assertCondition(bytes[0] >= minBytes, "at least " + minBytes + " bytes of rows", bytes[0] + " bytes");
         context.assertCondition(deleted, "no rows left in the groups that handed the shards over", bytes[1] + " bytes");
         context.logStep("%d bytes of rows in total, none left in groups that handed the shard over", bytes[0]);
-        fixture.checkValues();
+        fixture.assertExpectedValues();
     }
 
     /**
@@ -351,7 +352,7 @@ public final class ShardKvCases {
      * {@code bytes[0]}, and the bytes held by other groups in {@code bytes[1]}.
      */
     private void sumShardBytes(int[] shards, long[] bytes) {
-        int[] owners = context.controller().configuration(0).shardGroups();
+        int[] owners = context.controller().fetchConfiguration(0).shardGroups();
         bytes[0] = 0;
         bytes[1] = 0;
         for (String node : context.nodes()) {
@@ -364,7 +365,7 @@ public final class ShardKvCases {
         }
     }
 
-    private void testChallenge2Unaffected() {
+    private void testMigratedShardIsAvailableWhileOldOwnerIsDown() {
         fixture.joinGroups(0, 1);
         List<Integer> moved = fixture.shardsOfGroup(0);
         if (moved.size() < 2) {
@@ -379,18 +380,18 @@ public final class ShardKvCases {
         FaultHandle networkFaults = fixture.makeNetworkUnreliable();
         fixture.killGroups(0);
         fixture.leaveGroups(0);
-        context.sleep(context.selectByRunLength(300, 1_000));
-        fixture.checkValuesAndAppend();
+        context.sleep(context.chooseQuickOrFull(300, 1_000));
+        fixture.assertValuesThenAppend();
         int pending = context.controller().pendingMigrationCount();
         context.assertCondition(pending > 0, "shards that wait for the group that was killed", "none");
         context.logStep("%d shards wait for the group that was killed", pending);
         fixture.startGroups(0);
         context.controller().awaitAndTimeMigrations();
         networkFaults.heal();
-        fixture.checkValues();
+        fixture.assertExpectedValues();
     }
 
-    private void testChallenge2Partial() {
+    private void testShardsMigrateWhileAnotherGroupIsDown() {
         fixture.joinGroups(0, 1, 2);
         fixture.putRandomValues(fixture.shardsOfGroup(2), KEY_COUNT, 5);
         fixture.putRandomValues(fixture.shardsOfGroup(1), KEY_COUNT, 5);
@@ -405,7 +406,7 @@ public final class ShardKvCases {
                     int[] owners = context.fetchShardMap().shardGroups();
                     return migrating.stream().allMatch(shard -> owners[shard] != sourceGroupId);
                 },
-                context.lenientTimeoutMs(10_000));
+                context.scaleHangTimeoutMs(10_000));
         context.assertCondition(
                 migrated, "the shards of a running group to arrive although another group is down", "some have not");
         // Record the migration time without asserting a limit: the MIT 6.5840 test allows one second, but with fewer
@@ -413,10 +414,10 @@ public final class ShardKvCases {
         context.recordDuration("arrived", context.msSince(startNs));
         context.logStep(
                 "%d shards arrived from the running group in %d ms", migrating.size(), context.msSince(startNs));
-        fixture.checkValuesAndAppend();
+        fixture.assertValuesThenAppend();
         fixture.startGroups(0);
         context.controller().awaitAndTimeMigrations();
         networkFaults.heal();
-        fixture.checkValues();
+        fixture.assertExpectedValues();
     }
 }

@@ -29,8 +29,8 @@ public final class TestCaseCatalogue {
     public static List<TestCaseDefinition> all() {
         return Stream.of(
                         RaftCases.all(),
-                        RsmCases.all(),
-                        KvSrvCases.all(),
+                        ReplicatedStateMachineCases.all(),
+                        VersionedPutCases.all(),
                         KvRaftCases.all(),
                         ShardControllerCases.all(),
                         ShardKvCases.all(),

@@ -25,7 +25,7 @@ final class TestCaseRunner {
     private final Shell shell;
     private final TestContext context;
     private final CaseLog caseLog;
-    private final RunListener listener;
+    private final CaseRunListener listener;
     private final StopSignalHandler stop;
     private final ClusterTeardown teardown;
     private boolean safetyViolated;
@@ -37,7 +37,8 @@ final class TestCaseRunner {
      *
      * @throws CaseFailedException if the cluster cannot be used
      */
-    TestCaseRunner(Shell shell, TestContext context, CaseLog caseLog, RunListener listener, StopSignalHandler stop) {
+    TestCaseRunner(
+            Shell shell, TestContext context, CaseLog caseLog, CaseRunListener listener, StopSignalHandler stop) {
         this.shell = shell;
         this.context = context;
         this.caseLog = caseLog;

@@ -6,7 +6,7 @@ import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Supplier;
-import kvctl.cli.core.shell.Connection;
+import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.StopSignalHandler;
 import kvctl.cli.core.syntax.CliText;
@@ -126,7 +126,7 @@ public final class VerifyCommand implements Callable<Integer> {
         try {
             ClusterRequirements.ClusterCapabilities capabilities = detectCapabilities(cluster, context);
             report.printMessage(formatHeader(cluster.shardMap(), effectiveSeed));
-            TestCaseRunner run = startRun(shell, context, caseLog, report, stop);
+            TestCaseRunner run = lockClusterAndCreateRunner(shell, context, caseLog, report, stop);
             run.run(scenarios, capabilities);
             report.printSummary(effectiveSeed);
             return run.exitCode();
@@ -136,8 +136,8 @@ public final class VerifyCommand implements Callable<Integer> {
     }
 
     /** Locks the cluster and creates the runner for the test cases, converting a failure into an error for the user. */
-    static TestCaseRunner startRun(
-            Shell shell, TestContext context, CaseLog caseLog, RunListener report, StopSignalHandler stop) {
+    static TestCaseRunner lockClusterAndCreateRunner(
+            Shell shell, TestContext context, CaseLog caseLog, CaseRunListener report, StopSignalHandler stop) {
         try {
             return new TestCaseRunner(shell, context, caseLog, report, stop);
         } catch (CaseFailedException e) {
@@ -163,14 +163,14 @@ public final class VerifyCommand implements Callable<Integer> {
      * that a test case causes, and the teardown could not restore the original state.
      */
     static void requireHealthyCluster(Shell shell, String commandName) {
-        Connection connection = shell.connection();
+        ClusterConnection connection = shell.connection();
         ClusterView view = shell.pollUntil(
                 HEALTH_TIMEOUT_MS,
                 POLL_INTERVAL_MS,
                 () -> connection.fetchClusterView(connection.shardMap()),
                 ClusterView::isHealthy);
         String problem = view.unhealthyReason();
-        if (problem == null && connection.awaitReplicas(HEALTH_TIMEOUT_MS, remaining -> remaining == 0) > 0) {
+        if (problem == null && connection.awaitMigrations(HEALTH_TIMEOUT_MS, remaining -> remaining == 0) > 0) {
             problem = "shards or replicas are still moving";
         }
         if (problem != null) {

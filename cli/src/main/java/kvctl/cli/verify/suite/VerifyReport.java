@@ -10,7 +10,7 @@ import java.util.stream.Collectors;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Console;
-import kvctl.cli.core.output.Format;
+import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.verify.harness.CaseFailedException;
@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  * result line per test case. If the output is piped or a format is requested, the results are rows and the steps go to
  * standard error.
  */
-public final class VerifyReport implements RunListener, AutoCloseable {
+public final class VerifyReport implements CaseRunListener, AutoCloseable {
     /**
      * The maximum width of the name column in the list of test cases. A longer name is printed on a line of its own.
      */
@@ -40,8 +40,8 @@ public final class VerifyReport implements RunListener, AutoCloseable {
     VerifyReport(Shell shell) {
         this.shell = shell;
         this.console = shell.console();
-        Format format = shell.settings().format();
-        this.includeSteps = format == Format.JSON || format == Format.NDJSON;
+        OutputFormat format = shell.settings().outputFormat();
+        this.includeSteps = format == OutputFormat.JSON || format == OutputFormat.NDJSON;
         List<Column> columns = new ArrayList<>(List.of(
                 Column.ofText("name"),
                 Column.ofText("suite"),
@@ -55,7 +55,7 @@ public final class VerifyReport implements RunListener, AutoCloseable {
         if (includeSteps) {
             columns.add(Column.ofText("steps"));
         }
-        boolean asText = format == Format.AUTO && console.outIsTty();
+        boolean asText = format == OutputFormat.AUTO && console.isStdoutTty();
         this.rows = asText ? null : shell.openRowWriter("verify", columns.toArray(Column[]::new));
     }
 
@@ -191,7 +191,8 @@ public final class VerifyReport implements RunListener, AutoCloseable {
      * wide, and any other output gets rows.
      */
     static void printCaseList(Shell shell, List<TestCaseDefinition> scenarios) {
-        if (shell.settings().format() == Format.AUTO && shell.console().outIsTty()) {
+        if (shell.settings().outputFormat() == OutputFormat.AUTO
+                && shell.console().isStdoutTty()) {
             formatCaseList(scenarios, shell.console().widthOrDefault()).forEach(shell.console()::println);
             return;
         }

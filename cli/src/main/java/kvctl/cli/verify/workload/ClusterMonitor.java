@@ -3,7 +3,7 @@ package kvctl.cli.verify.workload;
 import kvctl.cli.core.monitor.PollingLoop;
 
 /**
- * Polls a cluster on a background thread while a workload runs, and builds a {@link Timeline} of its leaders, shard
+ * Polls a cluster on a background thread while a workload runs, and builds a {@link ClusterTimeline} of its leaders, shard
  * owners and faults.
  */
 public final class ClusterMonitor implements AutoCloseable {
@@ -23,7 +23,7 @@ public final class ClusterMonitor implements AutoCloseable {
     }
 
     /** Stops polling and returns the timeline of events since {@code startNs}. */
-    public Timeline finish(long startNs) throws InterruptedException {
+    public ClusterTimeline stopAndBuildTimeline(long startNs) throws InterruptedException {
         loop.stopAndJoin();
         long endNs = System.nanoTime();
         return timelineBuilder.build(startNs, endNs, cluster.faultLog().faultsBetween(startNs, endNs));

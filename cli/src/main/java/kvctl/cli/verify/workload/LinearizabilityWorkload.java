@@ -129,7 +129,7 @@ public final class LinearizabilityWorkload {
         for (int i = 0; i < options.clients(); i++) {
             int connection = i % connections.size();
             boolean readOnly = connection == 0 && connections.size() > 1;
-            workload.new ClientLoop(connections.get(connection), readOnly, random.split()).sendNext();
+            workload.new ClientLoop(connections.get(connection), readOnly, random.split()).sendNextRequest();
         }
         return workload;
     }
@@ -143,7 +143,7 @@ public final class LinearizabilityWorkload {
         return failureCount.get();
     }
 
-    public long unknownCount() {
+    public long unknownOutcomeCount() {
         return unknownCount.get();
     }
 
@@ -162,7 +162,7 @@ public final class LinearizabilityWorkload {
      *
      * @return false if that has not happened within {@code timeoutMs}
      */
-    public boolean await(long timeoutMs) throws InterruptedException {
+    public boolean awaitTermination(long timeoutMs) throws InterruptedException {
         boolean isDone = done.await(timeoutMs, TimeUnit.MILLISECONDS);
         if (fatalError.get() != null) {
             throw new IllegalStateException("a workload client failed unexpectedly", fatalError.get());
@@ -183,7 +183,7 @@ public final class LinearizabilityWorkload {
             this.random = random;
         }
 
-        void sendNext() {
+        void sendNextRequest() {
             try {
                 if (stopped) {
                     if (activeClients.decrementAndGet() == 0) {
@@ -194,15 +194,15 @@ public final class LinearizabilityWorkload {
                 if (txns != null) {
                     boolean reads = readOnly || random.nextInt(100) < READ_PERCENT;
                     (reads ? txns.get(client, process, txns.anyKey(random)) : txns.write(client, process, random))
-                            .whenComplete((operation, error) -> onCompletion(0, false, null, error));
+                            .whenComplete((operation, error) -> onRequestCompleted(0, false, null, error));
                     return;
                 }
                 int keyIndex = random.nextInt(keyGenerations.length());
                 byte[] key = toUtf8(keyName(keyIndex, keyGenerations.get(keyIndex)));
                 int roll = readOnly ? 0 : random.nextInt(100);
                 boolean write = roll >= READ_PERCENT;
-                (isLinKv ? sendLinKvRequest(keyIndex, key, roll) : sendRequest(keyIndex, key, roll))
-                        .whenComplete((result, error) -> onCompletion(keyIndex, write, result, error));
+                (isLinKv ? sendMaelstromLinKvRequest(keyIndex, key, roll) : sendRandomRequest(keyIndex, key, roll))
+                        .whenComplete((result, error) -> onRequestCompleted(keyIndex, write, result, error));
             } catch (RuntimeException | Error e) {
                 // Abort the workload here, because this code may run in a CompletableFuture callback, which would
                 // swallow the exception.
@@ -221,7 +221,7 @@ public final class LinearizabilityWorkload {
          * was last read or written. Once the user's external program rejects a CAS as a bad request, the workload sends
          * puts instead.
          */
-        private CompletableFuture<Result> sendLinKvRequest(int keyIndex, byte[] key, int roll) {
+        private CompletableFuture<Result> sendMaelstromLinKvRequest(int keyIndex, byte[] key, int roll) {
             if (roll < READ_PERCENT) {
                 return recorder.get(client, process, key)
                         .thenApply(result -> recordLastWrittenValue(keyIndex, result.value(), result));
@@ -252,7 +252,7 @@ public final class LinearizabilityWorkload {
          * Sends a random single-key request. Written values are unique, so that each read identifies the write that it
          * observed.
          */
-        private CompletableFuture<Result> sendRequest(int keyIndex, byte[] key, int roll) {
+        private CompletableFuture<Result> sendRandomRequest(int keyIndex, byte[] key, int roll) {
             String value = process + "." + sent++ + ";";
             if (roll < READ_PERCENT) {
                 return recorder.get(client, process, key);
@@ -272,30 +272,31 @@ public final class LinearizabilityWorkload {
          *
          * @param result the request's result, or null for a transaction, whose keys this class does not track
          */
-        private void onCompletion(int keyIndex, boolean write, @Nullable Result result, @Nullable Throwable error) {
+        private void onRequestCompleted(
+                int keyIndex, boolean write, @Nullable Result result, @Nullable Throwable error) {
             try {
                 if (error == null) {
                     successCount.incrementAndGet();
                     if (result != null && result.mayBeLost()) {
-                        handleUnknownWrite(keyIndex);
+                        handleWriteWithUnknownOutcome(keyIndex);
                     } else if (result != null) {
                         lastVersions.set(keyIndex, result.version());
                     }
-                    scheduleNext(randomThinkTimeMs());
+                    scheduleNextRequest(randomThinkTimeMs());
                     return;
                 }
                 lastFailure = KvClient.failure(error).getMessage();
                 if (KvClient.failure(error).outcome() == KvException.Outcome.UNKNOWN) {
                     unknownCount.incrementAndGet();
                     if (write) {
-                        handleUnknownWrite(keyIndex);
+                        handleWriteWithUnknownOutcome(keyIndex);
                     } else {
                         process = nextProcessId.getAndIncrement();
                     }
                 } else {
                     failureCount.incrementAndGet();
                 }
-                scheduleNext(FAILURE_BACKOFF_MS);
+                scheduleNextRequest(FAILURE_BACKOFF_MS);
             } catch (RuntimeException | Error e) {
                 // Handle the exception here, because the CompletableFuture would swallow it.
                 abort(e);
@@ -306,7 +307,7 @@ public final class LinearizabilityWorkload {
          * Handles a write that may or may not take effect: the client continues under a new process ID in the history,
          * and the key is replaced if it has too many such writes.
          */
-        private void handleUnknownWrite(int keyIndex) {
+        private void handleWriteWithUnknownOutcome(int keyIndex) {
             process = nextProcessId.getAndIncrement();
             if (unknownWrites.incrementAndGet(keyIndex) >= MAX_UNKNOWN_WRITES_PER_KEY) {
                 unknownWrites.set(keyIndex, 0);
@@ -319,11 +320,11 @@ public final class LinearizabilityWorkload {
             return thinkMs == 0 ? 0 : random.nextLong(2 * thinkMs + 1);
         }
 
-        private void scheduleNext(long delayMs) {
+        private void scheduleNextRequest(long delayMs) {
             if (delayMs == 0) {
-                sendNext();
+                sendNextRequest();
             } else {
-                time.later(delayMs, this::sendNext);
+                time.later(delayMs, this::sendNextRequest);
             }
         }
 

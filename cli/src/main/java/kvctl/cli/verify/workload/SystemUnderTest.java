@@ -11,9 +11,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Function;
 import kvctl.cli.core.output.Console;
-import kvctl.cli.core.output.Format;
+import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.shell.CommandRunner;
-import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.Tokenizer;
 import kvctl.client.KvClient;
@@ -46,7 +46,7 @@ public final class SystemUnderTest implements AutoCloseable {
     private final CommandRunner commands;
     private final FaultLog faultLog;
     private final Function<Shell, RunningCluster.Processes> processes;
-    private final Settings settings;
+    private final GlobalSettings settings;
     private final ShardMap map;
     private final KvClient pollClient;
     private @Nullable RunningCluster runningCluster;
@@ -100,13 +100,14 @@ public final class SystemUnderTest implements AutoCloseable {
         this.settings = shell.settings();
         this.map = shell.connection().fetchShardMap();
         this.latestMap = map;
-        this.pollClient = connect(0, ClusterView.NODE_TIMEOUT_MS);
+        this.pollClient = openClient(0, ClusterView.NODE_TIMEOUT_MS);
         OutputStream discard = OutputStream.nullOutputStream();
         this.quietShell = new Shell(
-                Console.withCapturedOutput(discard, discard, shell.console().env()), settings.withFormat(Format.TSV));
+                Console.withCapturedOutput(discard, discard, shell.console().env()),
+                settings.withFormat(OutputFormat.TSV));
         this.commands = commands.withShell(quietShell);
         // REPL mode makes this internal shell leave signal handling to the command that started the workload.
-        quietShell.enterRepl();
+        quietShell.enterReplMode();
     }
 
     public ShardMap shardMap() {
@@ -117,7 +118,7 @@ public final class SystemUnderTest implements AutoCloseable {
      * Returns true if the cluster runs an external program that does not report Raft roles, so that commands cannot
      * refer to its leader.
      */
-    public boolean runsProgramWithoutRoleReporting() {
+    public boolean runsExternalProgramWithoutRoleReports() {
         return map.isOfPrograms()
                 && shell.connection()
                         .fetchClusterView(map)
@@ -129,14 +130,14 @@ public final class SystemUnderTest implements AutoCloseable {
      * Returns true if the cluster runs external programs that listen on their own ports, so that their links carry raw
      * byte streams.
      */
-    public boolean runsTcpProgram() {
+    public boolean runsExternalTcpProgram() {
         return ProgramHostDir.programListensOnPort(
                 shell.connection().targetCluster().dir());
     }
 
     /** Opens a new client connection, which the caller must close. */
-    public KvClient connect() {
-        return connect(0, settings.requestTimeoutMs());
+    public KvClient openClient() {
+        return openClient(0, settings.requestTimeoutMs());
     }
 
     /**
@@ -146,15 +147,18 @@ public final class SystemUnderTest implements AutoCloseable {
      *     affect the client, or 0 for none
      * @param timeoutMs the request timeout
      */
-    public KvClient connect(int nodeId, long timeoutMs) {
-        return shell.connect(shell.connection().targetCluster(), timeoutMs, nodeId);
+    public KvClient openClient(int nodeId, long timeoutMs) {
+        return shell.createClient(shell.connection().targetCluster(), timeoutMs, nodeId);
     }
 
     /** Returns a {@link RunningCluster} for controlling the cluster directly rather than through shell commands. */
     public RunningCluster runningCluster() {
         if (runningCluster == null) {
             runningCluster = new RunningCluster(
-                    map, shell.connection().targetCluster().credentials(), this::connect, processes.apply(quietShell));
+                    map,
+                    shell.connection().targetCluster().credentials(),
+                    this::openClient,
+                    processes.apply(quietShell));
         }
         return runningCluster;
     }
@@ -179,7 +183,7 @@ public final class SystemUnderTest implements AutoCloseable {
         // paused node.
         Map<String, ActiveFault> recordedFaults = new HashMap<>();
         for (ShardMap.Node node : latestMap.nodes()) {
-            ActiveFault recorded = readProcessFault(node.name());
+            ActiveFault recorded = readRecordedKillOrPause(node.name());
             if (recorded != null) {
                 recordedFaults.put(node.name(), recorded);
             }
@@ -237,11 +241,11 @@ public final class SystemUnderTest implements AutoCloseable {
             }
             if (node.isUp()) {
                 if (!activeFaults.keySet().containsAll(node.status().faults())) {
-                    fetchActiveFaults(node.info().nodeId());
+                    refreshActiveFaults(node.info().nodeId());
                 }
                 continue;
             }
-            ActiveFault recorded = recordedFaults.getOrDefault(name, readProcessFault(name));
+            ActiveFault recorded = recordedFaults.getOrDefault(name, readRecordedKillOrPause(name));
             ActiveFault known = recorded != null ? recorded : unresponsiveNodes.get(name);
             if (known != null) {
                 commands.put(known.command(), known.sinceNs());
@@ -259,7 +263,7 @@ public final class SystemUnderTest implements AutoCloseable {
     }
 
     /** Returns the kill, stop or pause that was recorded for a local node, or null if there is none. */
-    private @Nullable ActiveFault readProcessFault(String node) {
+    private @Nullable ActiveFault readRecordedKillOrPause(String node) {
         ClusterDir dir = shell.connection().targetCluster().dir();
         try {
             NodeRun run = dir == null ? null : dir.run(node).orElse(null);
@@ -284,7 +288,7 @@ public final class SystemUnderTest implements AutoCloseable {
         return System.nanoTime() - Math.max(0, ms) * 1_000_000;
     }
 
-    private void fetchActiveFaults(int nodeId) {
+    private void refreshActiveFaults(int nodeId) {
         try {
             Response response = pollClient
                     .faultsAsync(nodeId, new Request.ListFaults(), ClusterView.NODE_TIMEOUT_MS)

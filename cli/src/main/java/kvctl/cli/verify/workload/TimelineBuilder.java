@@ -11,7 +11,7 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Builds a {@link Timeline} of leaders, shard owners and faults from successive snapshots of a cluster. This class is
+ * Builds a {@link ClusterTimeline} of leaders, shard owners and faults from successive snapshots of a cluster. This class is
  * not thread-safe.
  */
 final class TimelineBuilder {
@@ -19,12 +19,12 @@ final class TimelineBuilder {
     private static final long MAX_DETECTION_DELAY_NS = 5_000_000_000L;
 
     private final LongSupplier clockNs;
-    private final Map<String, Timeline.LeaderInterval> currentLeaders = new LinkedHashMap<>();
-    private final Map<Integer, Timeline.OwnerInterval> currentOwners = new TreeMap<>();
+    private final Map<String, ClusterTimeline.LeaderInterval> currentLeaders = new LinkedHashMap<>();
+    private final Map<Integer, ClusterTimeline.ShardOwnerInterval> currentOwners = new TreeMap<>();
     private final Map<String, Long> activeFaults = new LinkedHashMap<>();
-    private final List<Timeline.FaultInterval> observedFaults = new ArrayList<>();
-    private final List<Timeline.LeaderInterval> pastLeaders = new ArrayList<>();
-    private final List<Timeline.OwnerInterval> pastOwners = new ArrayList<>();
+    private final List<ClusterTimeline.FaultInterval> observedFaults = new ArrayList<>();
+    private final List<ClusterTimeline.LeaderInterval> pastLeaders = new ArrayList<>();
+    private final List<ClusterTimeline.ShardOwnerInterval> pastOwners = new ArrayList<>();
 
     TimelineBuilder(LongSupplier clockNs) {
         this.clockNs = clockNs;
@@ -38,23 +38,24 @@ final class TimelineBuilder {
         long nowNs = clockNs.getAsLong();
         updateFaults(snapshot.faults(), nowNs);
         snapshot.leaders().forEach((group, leader) -> {
-            Timeline.LeaderInterval old = currentLeaders.get(group);
+            ClusterTimeline.LeaderInterval old = currentLeaders.get(group);
             if (old == null || !Objects.equals(old.node(), leader.node()) || old.term() != leader.term()) {
                 if (old != null) {
-                    pastLeaders.add(new Timeline.LeaderInterval(group, old.node(), old.term(), old.fromNs(), nowNs));
+                    pastLeaders.add(
+                            new ClusterTimeline.LeaderInterval(group, old.node(), old.term(), old.fromNs(), nowNs));
                 }
                 currentLeaders.put(
-                        group, new Timeline.LeaderInterval(group, leader.node(), leader.term(), nowNs, nowNs));
+                        group, new ClusterTimeline.LeaderInterval(group, leader.node(), leader.term(), nowNs, nowNs));
             }
         });
         for (int shard = 0; shard < snapshot.owners().length; shard++) {
             String owner = snapshot.owners()[shard];
-            Timeline.OwnerInterval old = currentOwners.get(shard);
+            ClusterTimeline.ShardOwnerInterval old = currentOwners.get(shard);
             if (old == null || !Objects.equals(old.group(), owner)) {
                 if (old != null) {
-                    pastOwners.add(new Timeline.OwnerInterval(shard, old.group(), old.fromNs(), nowNs));
+                    pastOwners.add(new ClusterTimeline.ShardOwnerInterval(shard, old.group(), old.fromNs(), nowNs));
                 }
-                currentOwners.put(shard, new Timeline.OwnerInterval(shard, owner, nowNs, nowNs));
+                currentOwners.put(shard, new ClusterTimeline.ShardOwnerInterval(shard, owner, nowNs, nowNs));
             }
         }
     }
@@ -63,7 +64,7 @@ final class TimelineBuilder {
         activeFaults.entrySet().removeIf(each -> {
             boolean healed = !faults.containsKey(each.getKey());
             if (healed) {
-                observedFaults.add(new Timeline.FaultInterval(each.getKey(), each.getValue(), nowNs));
+                observedFaults.add(new ClusterTimeline.FaultInterval(each.getKey(), each.getValue(), nowNs));
             }
             return healed;
         });
@@ -74,24 +75,26 @@ final class TimelineBuilder {
      * Merges the faults that this kvctl session injected, whose times are exact, with any others that were only
      * observed by polling.
      */
-    private List<Timeline.FaultInterval> mergeFaults(long startNs, long endNs, List<Timeline.FaultInterval> injected) {
-        activeFaults.forEach((text, fromNs) -> observedFaults.add(new Timeline.FaultInterval(text, fromNs, endNs)));
+    private List<ClusterTimeline.FaultInterval> mergeInjectedAndObservedFaults(
+            long startNs, long endNs, List<ClusterTimeline.FaultInterval> injected) {
+        activeFaults.forEach(
+                (text, fromNs) -> observedFaults.add(new ClusterTimeline.FaultInterval(text, fromNs, endNs)));
         activeFaults.clear();
-        List<Timeline.FaultInterval> all = new ArrayList<>(injected);
-        for (Timeline.FaultInterval each : observedFaults) {
+        List<ClusterTimeline.FaultInterval> all = new ArrayList<>(injected);
+        for (ClusterTimeline.FaultInterval each : observedFaults) {
             boolean known = injected.stream()
                     .anyMatch(one -> commandName(one).equals(commandName(each))
                             && each.fromNs() >= one.fromNs()
                             && each.fromNs() <= one.fromNs() + MAX_DETECTION_DELAY_NS);
             if (!known && each.toNs() > startNs) {
-                all.add(new Timeline.FaultInterval(each.text(), Math.max(startNs, each.fromNs()), each.toNs()));
+                all.add(new ClusterTimeline.FaultInterval(each.text(), Math.max(startNs, each.fromNs()), each.toNs()));
             }
         }
-        all.sort(Comparator.comparingLong(Timeline.FaultInterval::fromNs));
+        all.sort(Comparator.comparingLong(ClusterTimeline.FaultInterval::fromNs));
         return all;
     }
 
-    private static String commandName(Timeline.FaultInterval fault) {
+    private static String commandName(ClusterTimeline.FaultInterval fault) {
         return fault.text().split(" ", 2)[0];
     }
 
@@ -102,17 +105,18 @@ final class TimelineBuilder {
      *     they may have lasted longer
      * @param injected the faults that this shell injected
      */
-    Timeline build(long startNs, long endNs, List<Timeline.FaultInterval> injected) {
-        List<Timeline.LeaderInterval> allLeaders = new ArrayList<>(pastLeaders);
+    ClusterTimeline build(long startNs, long endNs, List<ClusterTimeline.FaultInterval> injected) {
+        List<ClusterTimeline.LeaderInterval> allLeaders = new ArrayList<>(pastLeaders);
         currentLeaders
                 .values()
-                .forEach(last -> allLeaders.add(
-                        new Timeline.LeaderInterval(last.group(), last.node(), last.term(), last.fromNs(), endNs)));
-        List<Timeline.OwnerInterval> allOwners = new ArrayList<>(pastOwners);
+                .forEach(last -> allLeaders.add(new ClusterTimeline.LeaderInterval(
+                        last.group(), last.node(), last.term(), last.fromNs(), endNs)));
+        List<ClusterTimeline.ShardOwnerInterval> allOwners = new ArrayList<>(pastOwners);
         currentOwners
                 .values()
-                .forEach(owner ->
-                        allOwners.add(new Timeline.OwnerInterval(owner.shard(), owner.group(), owner.fromNs(), endNs)));
-        return new Timeline(startNs, endNs, mergeFaults(startNs, endNs, injected), allLeaders, allOwners);
+                .forEach(owner -> allOwners.add(
+                        new ClusterTimeline.ShardOwnerInterval(owner.shard(), owner.group(), owner.fromNs(), endNs)));
+        return new ClusterTimeline(
+                startNs, endNs, mergeInjectedAndObservedFaults(startNs, endNs, injected), allLeaders, allOwners);
     }
 }

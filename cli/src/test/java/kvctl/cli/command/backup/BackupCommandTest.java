@@ -57,16 +57,16 @@ final class BackupCommandTest {
                 new ShardMap(1, 1, "id", new int[] {1}, new int[1], groups, mapNodes, ShardMap.Steering.FREE), nodes);
     }
 
-    private static Object[] nodeState(Object... appliedAndRoles) {
+    private static Object[] appliedIndexAndRoles(Object... appliedAndRoles) {
         return appliedAndRoles;
     }
 
     @Test
     void fromOptionAppliesOnlyToLeaderlessOrDivergedGroups() {
         ClusterView view = createClusterView(
-                nodeState(9, "leader", "leader", "wiped"),
-                nodeState(7, "follower", "diverged", "candidate"),
-                nodeState(8, "follower", "follower", "candidate"));
+                appliedIndexAndRoles(9, "leader", "leader", "wiped"),
+                appliedIndexAndRoles(7, "follower", "diverged", "candidate"),
+                appliedIndexAndRoles(8, "follower", "follower", "candidate"));
         assertThat(BackupCommand.selectSourceNodes(view, List.of(2)))
                 .containsOnlyKeys(2, 3)
                 .containsValue(2);
@@ -82,7 +82,8 @@ final class BackupCommandTest {
 
     @Test
     void backupFailsIfSourceNodeIsUnreachable() {
-        ClusterView view = createClusterView(nodeState(9, "leader", "leader", "leader"), nodeState(0));
+        ClusterView view =
+                createClusterView(appliedIndexAndRoles(9, "leader", "leader", "leader"), appliedIndexAndRoles(0));
         assertThatThrownBy(() -> BackupCommand.selectSourceNodes(view, List.of(2)))
                 .isInstanceOf(KvException.class);
     }

@@ -53,7 +53,7 @@ final class BackupFileTest {
     }
 
     private BackupSummary verifyBackup(byte[] bytes) throws IOException {
-        return BackupSummary.verify(writeFile(bytes), "x.backup");
+        return BackupSummary.verifyAndSummarize(writeFile(bytes), "x.backup");
     }
 
     @Test
@@ -70,7 +70,7 @@ final class BackupFileTest {
     }
 
     @Test
-    void onlyRowsWithTtlUseTheNewBlockType() throws Exception {
+    void ttlBlockTypeIsUsedOnlyForRowsWithTtl() throws Exception {
         byte[] key = {'k'};
         byte[] plain = new BackupBlock.Rows(List.of(new Response.Row(key, key, 7))).toBytes(0);
         assertThat(Arrays.copyOfRange(plain, BackupBlock.HEADER_BYTES, plain.length))
@@ -90,8 +90,9 @@ final class BackupFileTest {
         for (int offset = 0; offset < backup.length; offset++) {
             byte[] corrupted = backup.clone();
             corrupted[offset] ^= (byte) (1 << offset % 8);
-            int block = blockIndexAt(endOffsets, offset);
-            String expectedMessage = block < 0 ? "x.backup is not a backup made by kvctl" : "in block " + block;
+            int blockIndex = blockIndexAt(endOffsets, offset);
+            String expectedMessage =
+                    blockIndex < 0 ? "x.backup is not a backup made by kvctl" : "in block " + blockIndex;
             assertThatThrownBy(() -> verifyBackup(corrupted))
                     .as("byte %d", offset)
                     .isInstanceOfSatisfying(
@@ -133,7 +134,7 @@ final class BackupFileTest {
         try (BackupWriter writer = BackupWriter.forFile(file)) {
             writer.finish();
         }
-        assertThat(BackupSummary.verify(file, "old").keys()).isZero();
+        assertThat(BackupSummary.verifyAndSummarize(file, "old").keys()).isZero();
         try (Stream<Path> files = Files.list(temp)) {
             assertThat(files).containsExactly(file);
         }
@@ -153,10 +154,10 @@ final class BackupFileTest {
     }
 
     private static int blockIndexAt(long[] endOffsets, int offset) {
-        int block = 0;
-        while (offset >= endOffsets[block]) {
-            block++;
+        int blockIndex = 0;
+        while (offset >= endOffsets[blockIndex]) {
+            blockIndex++;
         }
-        return offset < BackupBlock.MAGIC.length ? -1 : block;
+        return offset < BackupBlock.MAGIC.length ? -1 : blockIndex;
     }
 }

@@ -14,12 +14,12 @@ final class NodeVersionCheckerTest {
     Path temp;
 
     @Test
-    void backupNamesOutdatedNodeAndWritesNoFile() throws Exception {
+    void backupReportsOutdatedNodeAndWritesNoFile() throws Exception {
         TestConsole kv = new TestConsole();
         kv.env.put("KVCTL_HOME", temp.toString());
         Path file = temp.resolve("x.backup");
         try (FakeNode node = new FakeNode()) {
-            node.setMode(FakeNode.Mode.OLD_RELEASE);
+            node.setResponseMode(FakeNode.ResponseMode.OLD_RELEASE);
             kv.env.put("KVCTL_CLUSTER", node.address());
             assertThat(kv.run("backup", file.toString())).isEqualTo(7);
             assertThat(kv.err()).startsWith("solo runs an older release that does not support 'backup'.\nhint: ");

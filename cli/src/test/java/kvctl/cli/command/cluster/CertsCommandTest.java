@@ -72,7 +72,7 @@ final class CertsCommandTest {
     }
 
     @Test
-    void tokenRotationNeverDropsTokenThatMayBeTheNewOne() throws IOException {
+    void tokenRotationIsRejectedIfNewTokenCannotBeIdentified() throws IOException {
         Files.writeString(certsDir.resolve("admin.token"), "leaked\nby hand\n");
         runCerts(7, "--new-tokens", "switch");
         runCerts(7, "--new-tokens", "drop");

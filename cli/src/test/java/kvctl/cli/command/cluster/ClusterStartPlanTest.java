@@ -74,7 +74,7 @@ class ClusterStartPlanTest {
      * warning.
      */
     @Test
-    void mismatchHintListsOptionsThatKeepDataFirst() throws IOException {
+    void topologyMismatchHintListsDestructiveOptionLast() throws IOException {
         String three =
                 "cluster: lab\nnodes: {a: {port: 7201}, b: {port: 7202}, c: {port: 7203}}\ngroups: {g: [a, b, c]}\n";
         Path file = Files.writeString(home.resolve("my lab.yaml"), three);
@@ -83,7 +83,7 @@ class ClusterStartPlanTest {
         ClusterStartPlan first = ClusterStartPlan.fromRequest(home, request);
         first.persist(Launch.PLAIN);
         Files.writeString(file, three.replace("}}", "}, d: {port: 7204}}"));
-        assertThat(errorHint(request).lines())
+        assertThat(hintForRejectedRequest(request).lines())
                 .satisfiesExactly(
                         keep -> assertThat(keep)
                                 .isEqualTo(
@@ -96,10 +96,10 @@ class ClusterStartPlanTest {
                         purge -> assertThat(purge.strip())
                                 .startsWith("kvctl cluster down lab --purge deletes all data of 'lab' permanently"));
         first.dir().write("a", new NodeRun(ProcessRef.self(), NodeRun.State.RUNNING, 0));
-        assertThat(errorHint(request))
+        assertThat(hintForRejectedRequest(request))
                 .startsWith("it keeps running unchanged: kvctl -c lab status")
                 .contains("so first stop the old one, which keeps its data: kvctl cluster down lab");
-        assertThat(errorHint(new ClusterStartPlan.ClusterUpOptions(null, "lab", 4, null, null, null)))
+        assertThat(hintForRejectedRequest(new ClusterStartPlan.ClusterUpOptions(null, "lab", 4, null, null, null)))
                 .contains("kvctl cluster up --name lab2 --nodes 4 --groups 1 --base-port 7204 ");
     }
 
@@ -107,7 +107,7 @@ class ClusterStartPlanTest {
      * The cluster can be started both from its original topology file and from the file that was last applied to it.
      */
     @Test
-    void clusterStartsFromItsFileAfterMembershipChanges() throws IOException {
+    void clusterStartsFromTopologyFileAfterMembershipChanges() throws IOException {
         String two = "cluster: lab\nnodes: {a: {port: 7201}, b: {port: 7202}}\ngroups: {g: [a, b]}\n";
         Path file = Files.writeString(home.resolve("lab.yaml"), two);
         ClusterStartPlan.ClusterUpOptions request =
@@ -130,7 +130,7 @@ class ClusterStartPlanTest {
                 .containsExactly("127.0.0.1:7402", "127.0.0.1:7203");
     }
 
-    private String errorHint(ClusterStartPlan.ClusterUpOptions request) {
+    private String hintForRejectedRequest(ClusterStartPlan.ClusterUpOptions request) {
         return assertThrows(UserException.class, () -> ClusterStartPlan.fromRequest(home, request))
                 .hint();
     }
@@ -183,7 +183,7 @@ class ClusterStartPlanTest {
         try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getByName("127.0.0.1"))) {
             ClusterStartPlan plan = ClusterStartPlan.fromRequest(
                     home, new ClusterStartPlan.ClusterUpOptions(null, null, 1, 1, socket.getLocalPort(), null));
-            assertThatThrownBy(() -> plan.checkResourcesAvailable(Launch.PLAIN))
+            assertThatThrownBy(() -> plan.checkPortsAndDataDirsAvailable(Launch.PLAIN))
                     .hasMessage(
                             "Port %d for n1 is in use by pid %d (java).",
                             socket.getLocalPort(), ProcessHandle.current().pid())
@@ -199,7 +199,7 @@ class ClusterStartPlanTest {
                     "cluster: x\nnodes: {a: {port: 7201, host: " + host + "}}\ngroups: {g: [a]}\n");
             ClusterStartPlan plan = ClusterStartPlan.fromRequest(
                     home, new ClusterStartPlan.ClusterUpOptions(file, null, null, null, null, null));
-            assertThatThrownBy(() -> plan.checkResourcesAvailable(Launch.PLAIN))
+            assertThatThrownBy(() -> plan.checkPortsAndDataDirsAvailable(Launch.PLAIN))
                     .hasMessageContaining(host + ":7201")
                     .satisfies(ClusterStartPlanTest::assertConfigError);
         }
@@ -210,10 +210,10 @@ class ClusterStartPlanTest {
         String[] command = {
             "/usr/bin/java", "-Xmx1", "-jar", "/x/kvctl", "node", "run", "--node", "a b", "--data", "/d/x y"
         };
-        assertThat(DiscoveredNodeProcess.parseDataDir(command)).contains(Path.of("/d/x y"));
-        assertThat(DiscoveredNodeProcess.parseDataDir(new String[] {"vi", "node", "--data", "/d"}))
+        assertThat(DiscoveredNodeProcess.parseDataDirArgument(command)).contains(Path.of("/d/x y"));
+        assertThat(DiscoveredNodeProcess.parseDataDirArgument(new String[] {"vi", "node", "--data", "/d"}))
                 .isEmpty();
-        assertThat(DiscoveredNodeProcess.parseDataDir(new String[] {"kvctl", "node", "run", "--data"}))
+        assertThat(DiscoveredNodeProcess.parseDataDirArgument(new String[] {"kvctl", "node", "run", "--data"}))
                 .isEmpty();
     }
 

@@ -6,7 +6,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import kvctl.cli.TestConsole;
-import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.StoredTopology;
@@ -34,7 +34,7 @@ final class LocalNodeProcessControlTest {
         dir.write(StoredTopology.toEndpoints(topology, 1));
         Files.createDirectory(dir.root().resolve("lock"));
         try (Shell shell =
-                new Shell(kv.console(), Settings.fromEnvironment(kv.env).withCluster("demo"))) {
+                new Shell(kv.console(), GlobalSettings.fromEnvironment(kv.env).withCluster("demo"))) {
             assertThatThrownBy(() -> new LocalNodeProcessControl(shell).kill(List.of("n1")))
                     .isInstanceOf(UserException.class)
                     .hasMessageContaining("lock");

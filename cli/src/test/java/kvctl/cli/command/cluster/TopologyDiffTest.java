@@ -14,7 +14,7 @@ class TopologyDiffTest {
             groups: { g1: [a, b, c], g2: [a, b, c] }
             """;
 
-    private static List<String> commandsFor(String after) {
+    private static List<String> plannedCommandsFor(String after) {
         Topology current = Topology.parse("t.yaml", ORIGINAL_TOPOLOGY);
         Topology desired = Topology.parse("t.yaml", after);
         return TopologyDiff.planCommands(current.shardMap(), desired, List.of("a", "b", "c")::contains, "b"::equals)
@@ -25,14 +25,14 @@ class TopologyDiffTest {
 
     @Test
     void unchangedFileOnlyStartsStoppedNodes() {
-        assertThat(commandsFor(ORIGINAL_TOPOLOGY))
+        assertThat(plannedCommandsFor(ORIGINAL_TOPOLOGY))
                 .as("only the stopped node needs a command")
                 .containsExactly("start b");
     }
 
     @Test
     void replacementNodeIsAddedBeforeOldNodeIsRemoved() {
-        assertThat(commandsFor("""
+        assertThat(plannedCommandsFor("""
                         cluster: lab
                         nodes: { a: { port: 7201 }, b: { port: 7202 }, d: { port: 7204 } }
                         groups: { g1: [a, b, d], g2: [a, b, d] }
@@ -47,7 +47,7 @@ class TopologyDiffTest {
 
     @Test
     void controllerReplicasChangeLikeThoseOfOtherGroups() {
-        assertThat(commandsFor(ORIGINAL_TOPOLOGY + "controller: [b]\n"))
+        assertThat(plannedCommandsFor(ORIGINAL_TOPOLOGY + "controller: [b]\n"))
                 .containsExactly("start b", "replica remove controller a c --yes --wait");
     }
 
@@ -63,7 +63,7 @@ class TopologyDiffTest {
 
     @Test
     void groupsCanGrowShrinkJoinAndLeave() {
-        assertThat(commandsFor("""
+        assertThat(plannedCommandsFor("""
                         cluster: lab
                         nodes: { a: { port: 7201 }, b: { port: 7202 }, c: { port: 7203 }, d: { port: 7204 }, e: { port: 7205 } }
                         groups: { g1: [a, b, c, d, e], g3: [c, d, e] }
@@ -75,7 +75,7 @@ class TopologyDiffTest {
                         "replica add g1 d e --wait",
                         "join g3 c d e --wait",
                         "leave g2 --wait");
-        assertThat(commandsFor("cluster: lab\nnodes: { a: { port: 7201 } }\ngroups: { g1: [a], g2: [a] }\n"))
+        assertThat(plannedCommandsFor("cluster: lab\nnodes: { a: { port: 7201 } }\ngroups: { g1: [a], g2: [a] }\n"))
                 .containsExactly(
                         "replica remove g1 b c --yes --wait",
                         "replica remove g2 b c --yes --wait",

@@ -58,7 +58,7 @@ final class WatchOutageTest {
     }
 
     @Test
-    void failoverIsNotReported() {
+    void leaderFailoverIsNotReportedAsOutage() {
         String leader = cluster.look(ALL_NODES, 1000).leader("g1");
         cluster.later(1000, () -> cluster.kill(List.of(leader)));
         schedulePut(5000);

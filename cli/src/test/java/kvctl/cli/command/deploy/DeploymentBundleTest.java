@@ -18,7 +18,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
 import kvctl.node.topology.Topology;
-import kvctl.protocol.Build;
+import kvctl.protocol.BuildInfo;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -183,7 +183,7 @@ class DeploymentBundleTest {
         assertThat(pod.path("volumes").findValuesAsText("key"))
                 .isNotEmpty()
                 .allMatch(key -> manifests.contains("\n  " + key + ": "));
-        assertThat(pod.at("/containers/0/image").asText()).isEqualTo("kvctl:" + Build.CURRENT.version());
+        assertThat(pod.at("/containers/0/image").asText()).isEqualTo("kvctl:" + BuildInfo.CURRENT.version());
         assertThat(pod.at("/containers/0/imagePullPolicy").asText()).isEqualTo("IfNotPresent");
     }
 

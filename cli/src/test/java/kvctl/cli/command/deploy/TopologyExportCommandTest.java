@@ -103,7 +103,7 @@ class TopologyExportCommandTest {
     }
 
     @Test
-    void loopbackIsAllowedOnlyForSingleNodeOrWhenExplicit() throws Exception {
+    void loopbackHostIsAllowedOnlyForSingleNodeOrIfExplicit() throws Exception {
         Path one = Files.writeString(home.resolve("t.yaml"), "cluster: x\nnodes: { a: }\ngroups: { g: [a] }\n");
         assertThat(exportForSystemd("-f", one.toString()).nodes())
                 .singleElement()

@@ -52,15 +52,15 @@ final class ConfigFileImportTest extends ImportTestBase {
 
     @Test
     void trailingBackslashDoesNotSwallowAnAssignmentWithAColonInItsName() throws IOException {
-        assertThat(importAndTakeEntries(".env", "DIR=C:\\temp\\\nuser:1=Ann\n"))
+        assertThat(importAndDrainStore(".env", "DIR=C:\\temp\\\nuser:1=Ann\n"))
                 .isEqualTo(Map.of("DIR", "C:\\temp\\", "user:1", "Ann"));
     }
 
     @Test
-    void noteExplainsThatThePropertiesFormatOverridesTheSeparator() throws IOException {
-        importAndTakeEntries("users.properties", "user:1=Ann\n", "--separator", "=");
+    void importWarnsWhenPropertiesFormatOverridesSeparatorOption() throws IOException {
+        importAndDrainStore("users.properties", "user:1=Ann\n", "--separator", "=");
         assertThat(importStderr).contains("properties format", "--format csv");
-        assertThat(importAndTakeEntries("users.properties", "user:1=Ann\n", "--separator", "=", "--format", "csv"))
+        assertThat(importAndDrainStore("users.properties", "user:1=Ann\n", "--separator", "=", "--format", "csv"))
                 .isEqualTo(Map.of("user:1", "Ann"));
     }
 
@@ -80,20 +80,20 @@ final class ConfigFileImportTest extends ImportTestBase {
                 entry("DIR", "C:\\temp\\"),
                 entry("APP_KEY", "base64:YQ=="));
         for (String name : List.of(".env", ".env.local", "prod.ENV", "settings.txt", "-")) {
-            assertThat(importAndTakeEntries(name, ENV)).as(name).isEqualTo(expected);
-            assertThat(importAndTakeEntries(name, ENV, "--separator", "="))
+            assertThat(importAndDrainStore(name, ENV)).as(name).isEqualTo(expected);
+            assertThat(importAndDrainStore(name, ENV, "--separator", "="))
                     .as(name)
                     .isEqualTo(expected);
         }
-        assertThat(importAndTakeEntries("-", ENV.replace("\n", "\r"), "--format", "env"))
+        assertThat(importAndDrainStore("-", ENV.replace("\n", "\r"), "--format", "env"))
                 .isEqualTo(expected);
-        assertThat(importAndTakeEntries(".env", ("\ufeff" + ENV.replace("\n", "\r\n")).getBytes(UTF_16LE)))
+        assertThat(importAndDrainStore(".env", ("\ufeff" + ENV.replace("\n", "\r\n")).getBytes(UTF_16LE)))
                 .isEqualTo(expected);
     }
 
     @Test
     void variablesAreNotExpandedAndAWarningIsPrinted() throws IOException {
-        assertThat(importAndTakeEntries(".env", "A='$B'\nURL=http://${HOST}/\n"))
+        assertThat(importAndDrainStore(".env", "A='$B'\nURL=http://${HOST}/\n"))
                 .containsEntry("URL", "http://${HOST}/");
         assertThat(importStderr).contains("line 2", "not expanded");
     }
@@ -119,13 +119,13 @@ final class ConfigFileImportTest extends ImportTestBase {
                 "a b", "\"quoted\"",
                 "list", "one, two",
                 "empty", "");
-        assertThat(importAndTakeEntries("app.properties", PROPERTIES)).isEqualTo(expected);
-        assertThat(importAndTakeEntries("app.properties", PROPERTIES, "--separator", "="))
+        assertThat(importAndDrainStore("app.properties", PROPERTIES)).isEqualTo(expected);
+        assertThat(importAndDrainStore("app.properties", PROPERTIES, "--separator", "="))
                 .isEqualTo(expected);
-        assertThat(importAndTakeEntries("-", PROPERTIES.replace("\n", "\r\n"), "--format", "properties"))
+        assertThat(importAndDrainStore("-", PROPERTIES.replace("\n", "\r\n"), "--format", "properties"))
                 .isEqualTo(expected);
         for (var charset : List.of(UTF_8, UTF_16LE, ISO_8859_1)) {
-            assertThat(importAndTakeEntries(
+            assertThat(importAndDrainStore(
                             "app.properties", PROPERTIES.replace("\\u00fc", "ü").getBytes(charset)))
                     .isEqualTo(expected);
         }
@@ -191,16 +191,16 @@ final class ConfigFileImportTest extends ImportTestBase {
     }
 
     @Test
-    void assignmentsAreDetectedWithoutAFileName() throws IOException {
-        assertThat(importAndTakeEntries("-", "db.host = localhost\n! note\ndb.port=5432\n"))
+    void configFileFormatIsDetectedOnStandardInput() throws IOException {
+        assertThat(importAndDrainStore("-", "db.host = localhost\n! note\ndb.port=5432\n"))
                 .isEqualTo(Map.of("db.host", "localhost", "db.port", "5432"));
-        assertThat(importAndTakeEntries("-", "NAME='shop'\npath=a\\b # note\n"))
+        assertThat(importAndDrainStore("-", "NAME='shop'\npath=a\\b # note\n"))
                 .isEqualTo(Map.of("NAME", "shop", "path", "a\\b"));
-        assertThat(importAndTakeEntries("-", "HOSTS=a,b\nPORT=80\n")).isEqualTo(Map.of("HOSTS", "a,b", "PORT", "80"));
+        assertThat(importAndDrainStore("-", "HOSTS=a,b\nPORT=80\n")).isEqualTo(Map.of("HOSTS", "a,b", "PORT", "80"));
     }
 
     @Test
-    void syntaxThatDiffersBetweenTheFormatsIsNotGuessed() throws IOException {
+    void syntaxAmbiguousBetweenEnvAndPropertiesIsRejected() throws IOException {
         for (String line : List.of("a.b=\"x\"", "a.b = x # y", "URL=http\\://x", "a = one \\\n two")) {
             assertRejected("-", line + "\n", "--format env or --format properties");
         }
@@ -215,19 +215,19 @@ final class ConfigFileImportTest extends ImportTestBase {
     }
 
     @Test
-    void otherFormatsAreNotMistakenForAssignments() throws IOException {
+    void otherFormatsAreNotMistakenForEnvOrPropertiesFiles() throws IOException {
         for (String name : List.of("x.env", "x.properties")) {
             for (String text : List.of("key\tversion\tvalue\na\t7\t1\n", "a 1\n", "{\"key\":\"a\",\"value\":1}")) {
-                assertThat(importAndTakeEntries(name, text)).isEqualTo(Map.of("a", "1"));
+                assertThat(importAndDrainStore(name, text)).isEqualTo(Map.of("a", "1"));
             }
         }
-        assertThat(importAndTakeEntries("x.csv", "id=5,Ann\n")).isEqualTo(Map.of("id=5", "Ann"));
-        assertThat(importAndTakeEntries("-", "id=5\tAnn\n")).isEqualTo(Map.of("id=5", "Ann"));
-        assertThat(importAndTakeEntries("-", "YQ==,1\nYWJj,2\n")).isEqualTo(Map.of("YQ==", "1", "YWJj", "2"));
-        assertThat(importAndTakeEntries("-", "a 1\nsum =1+2\n")).isEqualTo(Map.of("a", "1", "sum", "=1+2"));
-        assertThat(importAndTakeEntries("-", "my dir=C:\\temp\n  \nb=\"5\"\" pipe\"\n", "--separator", "="))
+        assertThat(importAndDrainStore("x.csv", "id=5,Ann\n")).isEqualTo(Map.of("id=5", "Ann"));
+        assertThat(importAndDrainStore("-", "id=5\tAnn\n")).isEqualTo(Map.of("id=5", "Ann"));
+        assertThat(importAndDrainStore("-", "YQ==,1\nYWJj,2\n")).isEqualTo(Map.of("YQ==", "1", "YWJj", "2"));
+        assertThat(importAndDrainStore("-", "a 1\nsum =1+2\n")).isEqualTo(Map.of("a", "1", "sum", "=1+2"));
+        assertThat(importAndDrainStore("-", "my dir=C:\\temp\n  \nb=\"5\"\" pipe\"\n", "--separator", "="))
                 .isEqualTo(Map.of("my dir", "C:\\temp", "b", "5\" pipe"));
-        assertThat(importAndTakeEntries("x.env", "export A='1'\n", "--format", "csv", "--separator", "="))
+        assertThat(importAndDrainStore("x.env", "export A='1'\n", "--format", "csv", "--separator", "="))
                 .isEqualTo(Map.of("export A", "'1'"));
     }
 }

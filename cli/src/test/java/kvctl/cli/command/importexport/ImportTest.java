@@ -29,7 +29,7 @@ import org.junit.jupiter.api.Test;
  */
 final class ImportTest extends FakeNodeTestBase {
 
-    private void replaceWithEmptyNode() throws IOException {
+    private void replaceFakeNodeWithEmptyOne() throws IOException {
         node.close();
         node = new FakeNode();
         configureEnvironment();
@@ -310,7 +310,7 @@ final class ImportTest extends FakeNodeTestBase {
     @Test
     void consulAndEtcdExportsAreDecodedFromBase64() throws IOException {
         for (String export : CONSUL_AND_ETCD_EXPORTS) {
-            replaceWithEmptyNode();
+            replaceFakeNodeWithEmptyOne();
             assertThat(kv.run("import", writeFile("export.json", export).toString()))
                     .as(kv.err())
                     .isZero();
@@ -395,7 +395,7 @@ final class ImportTest extends FakeNodeTestBase {
 
     @Test
     void leaderlessClusterFailsImportWithShardError() throws IOException {
-        node.setMode(FakeNode.Mode.LEADERLESS);
+        node.setResponseMode(FakeNode.ResponseMode.LEADERLESS);
         String commandLine = "import '" + writeFile("x", "a 1\nb 2\n") + "' --timeout 300ms";
         Awaitility.await() // Repeat the import, because the exit code differs if the timeout interrupts a retry.
                 .untilAsserted(() -> assertThat(kv.connectAndRun(commandLine)).isEqualTo(5));
@@ -438,7 +438,7 @@ final class ImportTest extends FakeNodeTestBase {
         }
         kv.setInput(rows.toString());
         assertThat(kv.run("import", "-")).as(kv.err()).isZero();
-        String before = exportWithoutVersions();
+        String before = exportWithoutVersionFields();
         assertThat(before.lines()).hasSize(532);
         for (List<String> format :
                 List.of(List.<String>of(), List.of("-o", "csv"), List.of("-o", "ndjson"), List.of("-o", "json"))) {
@@ -448,12 +448,12 @@ final class ImportTest extends FakeNodeTestBase {
             assertThat(kv.run(args)).isZero();
             Path file = dir.resolve("export");
             Files.write(file, kv.outBytes.toByteArray());
-            replaceWithEmptyNode();
+            replaceFakeNodeWithEmptyOne();
             assertThat(kv.run("import", file.toString()))
                     .as("%s: %s", format, kv.err())
                     .isZero();
             assertThat(kv.err()).endsWith("532 keys written.\n");
-            assertThat(exportWithoutVersions()).as(format.toString()).isEqualTo(before);
+            assertThat(exportWithoutVersionFields()).as(format.toString()).isEqualTo(before);
         }
         assertThat(kv.run("export", "-o", "table")).isEqualTo(2);
     }
@@ -481,7 +481,7 @@ final class ImportTest extends FakeNodeTestBase {
         assertThat(kv.err()).isEqualTo("1 key written to " + file + ".\n");
         String original = Files.readString(file);
         assertThat(original).startsWith("key,version,value\na,").endsWith(",\"x,y\"\n");
-        node.setMode(FakeNode.Mode.LEADERLESS);
+        node.setResponseMode(FakeNode.ResponseMode.LEADERLESS);
         assertThat(kv.run("export", "--out", file.toString(), "--timeout", "3s"))
                 .isEqualTo(5);
         assertThat(file).hasContent(original);
@@ -500,7 +500,7 @@ final class ImportTest extends FakeNodeTestBase {
                 + base64.encodeToString(value) + "\"}\n";
     }
 
-    private String exportWithoutVersions() {
+    private String exportWithoutVersionFields() {
         assertThat(kv.run("export", "-o", "ndjson")).isZero();
         return kv.out().replaceAll("\"version\":\\d+,", "");
     }

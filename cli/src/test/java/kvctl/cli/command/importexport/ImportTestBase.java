@@ -17,13 +17,13 @@ abstract class ImportTestBase extends FakeNodeTestBase {
     /** The standard error output of the most recent import. */
     protected String importStderr;
 
-    protected final Map<String, String> importAndTakeEntries(String name, String text, String... options)
+    protected final Map<String, String> importAndDrainStore(String name, String text, String... options)
             throws IOException {
-        return importAndTakeEntries(name, text.getBytes(UTF_8), options);
+        return importAndDrainStore(name, text.getBytes(UTF_8), options);
     }
 
     /** Imports the content, then returns and deletes all stored keys. */
-    protected final Map<String, String> importAndTakeEntries(String name, byte[] content, String... options)
+    protected final Map<String, String> importAndDrainStore(String name, byte[] content, String... options)
             throws IOException {
         assertThat(runImport(name, content, options))
                 .as("%s: %s", new String(content, UTF_8), importStderr)

@@ -23,19 +23,21 @@ final class NodeRemovalSafetyCheckTest {
     private static final long COMMIT_INDEX = 10;
 
     /** The state that a node reports for its replica. */
-    private record ReportedReplica(String role, int leaderId, long lastIndex) {}
+    private record ReportedReplicaState(String role, int leaderId, long lastIndex) {}
 
-    private static final ReportedReplica FOLLOWER_REPLICA = new ReportedReplica("follower", LEADER_ID, COMMIT_INDEX);
-    private static final ReportedReplica LEADER_REPLICA = new ReportedReplica("leader", LEADER_ID, COMMIT_INDEX);
-    private static final ReportedReplica LEARNER_REPLICA = new ReportedReplica("learner", LEADER_ID, 3);
-    private static final ReportedReplica UNRESPONSIVE = null;
+    private static final ReportedReplicaState FOLLOWER_REPLICA =
+            new ReportedReplicaState("follower", LEADER_ID, COMMIT_INDEX);
+    private static final ReportedReplicaState LEADER_REPLICA =
+            new ReportedReplicaState("leader", LEADER_ID, COMMIT_INDEX);
+    private static final ReportedReplicaState LEARNER_REPLICA = new ReportedReplicaState("learner", LEADER_ID, 3);
+    private static final ReportedReplicaState UNRESPONSIVE = null;
 
     /**
      * Builds a cluster view with one group, whose current members are the nodes with the given replica states.
      *
      * @param plan the ids of the nodes that the shard map assigns to the group
      */
-    private static ClusterView clusterView(List<Integer> plan, ReportedReplica... reported) {
+    private static ClusterView clusterView(List<Integer> plan, ReportedReplicaState... reported) {
         List<ShardMap.Node> mapNodes = IntStream.rangeClosed(1, reported.length)
                 .mapToObj(id -> new ShardMap.Node(id, "n" + id, "127.0.0.1", 7100 + id))
                 .toList();
@@ -44,20 +46,21 @@ final class NodeRemovalSafetyCheckTest {
                 new ShardMap(1, 1, "id", new int[] {1}, new int[1], List.of(group), mapNodes, ShardMap.Steering.FREE);
         List<NodeStatus.Peer> peers = new ArrayList<>();
         for (int id = 1; id <= reported.length; id++) {
-            ReportedReplica each = reported[id - 1];
+            ReportedReplicaState each = reported[id - 1];
             if (id != LEADER_ID) {
                 peers.add(new NodeStatus.Peer(id, each == null ? 0 : each.lastIndex, each != null));
             }
         }
         List<ClusterView.Node> nodes = new ArrayList<>();
         for (ShardMap.Node mapNode : mapNodes) {
-            ReportedReplica each = reported[mapNode.nodeId() - 1];
+            ReportedReplicaState each = reported[mapNode.nodeId() - 1];
             nodes.add(new ClusterView.Node(mapNode, each == null ? null : nodeStatus(mapNode, each, peers), null));
         }
         return new ClusterView(map, nodes);
     }
 
-    private static NodeStatus nodeStatus(ShardMap.Node mapNode, ReportedReplica reported, List<NodeStatus.Peer> peers) {
+    private static NodeStatus nodeStatus(
+            ShardMap.Node mapNode, ReportedReplicaState reported, List<NodeStatus.Peer> peers) {
         NodeStatus.Replica replica = new NodeStatus.Replica(
                 1,
                 "g1",
@@ -84,7 +87,7 @@ final class NodeRemovalSafetyCheckTest {
                 List.of());
     }
 
-    private static NodeRemovalSafetyCheck createThreeNodeCheck(ReportedReplica first, ReportedReplica third) {
+    private static NodeRemovalSafetyCheck createThreeNodeCheck(ReportedReplicaState first, ReportedReplicaState third) {
         return createCheckFromSinglePoll(clusterView(List.of(1, 2, 3), first, LEADER_REPLICA, third));
     }
 
@@ -103,7 +106,7 @@ final class NodeRemovalSafetyCheckTest {
     @CsvSource({"learner,2,10", "forgetful,2,10", "wiped,0,0", "follower,0,10", "follower,2,9", "pre-candidate,0,0"})
     void nonVotingOrLaggingReplicaDoesNotCountTowardMajority(String role, int leaderId, long lastIndex) {
         NodeRemovalSafetyCheck check =
-                createThreeNodeCheck(new ReportedReplica(role, leaderId, lastIndex), FOLLOWER_REPLICA);
+                createThreeNodeCheck(new ReportedReplicaState(role, leaderId, lastIndex), FOLLOWER_REPLICA);
         assertThat(check.findGroupDependingOnNode(1)).isNull();
         assertThat(check.findGroupDependingOnNode(2).name()).isEqualTo("g1");
         assertThat(check.findGroupDependingOnNode(3).name()).isEqualTo("g1");
@@ -137,9 +140,12 @@ final class NodeRemovalSafetyCheckTest {
     void newVoterCountsOnlyAfterPromotionCommits() {
         List<Integer> plan = List.of(1, 2, 3);
         ClusterView asLearner = clusterView(
-                plan, new ReportedReplica("learner", LEADER_ID, COMMIT_INDEX), LEADER_REPLICA, FOLLOWER_REPLICA);
+                plan, new ReportedReplicaState("learner", LEADER_ID, COMMIT_INDEX), LEADER_REPLICA, FOLLOWER_REPLICA);
         ClusterView uncommitted = clusterView(
-                plan, new ReportedReplica("follower", LEADER_ID, COMMIT_INDEX + 1), LEADER_REPLICA, FOLLOWER_REPLICA);
+                plan,
+                new ReportedReplicaState("follower", LEADER_ID, COMMIT_INDEX + 1),
+                LEADER_REPLICA,
+                FOLLOWER_REPLICA);
         ClusterView asVoter = clusterView(plan, FOLLOWER_REPLICA, LEADER_REPLICA, FOLLOWER_REPLICA);
         assertThat(new NodeRemovalSafetyCheck(asLearner, uncommitted).findGroupDependingOnNode(3))
                 .isNotNull();
@@ -158,7 +164,7 @@ final class NodeRemovalSafetyCheckTest {
                 .isNull();
         assertThat(createThreeNodeCheck(FOLLOWER_REPLICA, LEARNER_REPLICA).findRestartBlocker(1, Set.of(), false))
                 .isEqualTo(new NodeRemovalSafetyCheck.BlockingNode(3, "it is still copying g1"));
-        assertThat(createThreeNodeCheck(FOLLOWER_REPLICA, new ReportedReplica("pre-candidate", 0, COMMIT_INDEX))
+        assertThat(createThreeNodeCheck(FOLLOWER_REPLICA, new ReportedReplicaState("pre-candidate", 0, COMMIT_INDEX))
                         .findRestartBlocker(1, Set.of(), false))
                 .isEqualTo(new NodeRemovalSafetyCheck.BlockingNode(3, "it does not follow n2 in g1"));
         assertThat(createThreeNodeCheck(LEARNER_REPLICA, FOLLOWER_REPLICA).findRestartBlocker(1, Set.of(), false))

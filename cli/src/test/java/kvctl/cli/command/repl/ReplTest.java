@@ -19,7 +19,7 @@ import kvctl.cli.FakeNode;
 import kvctl.cli.FakeShardedCluster;
 import kvctl.cli.TestConsole;
 import kvctl.cli.core.output.Console;
-import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.Tokenizer;
 import org.awaitility.Awaitility;
@@ -42,12 +42,12 @@ final class ReplTest {
     Path home;
 
     @AfterEach
-    void closeNode() throws IOException {
+    void closeFakeNode() throws IOException {
         node.close();
     }
 
     @Test
-    void dumbTerminalRunsTheSameCommandsWithoutRedraw() throws IOException {
+    void commandsWorkOnDumbTerminalWithoutEscapeSequences() throws IOException {
         String output = typeLines("put a 1", "append a 2", "get a", "get nobody", "\\format json", "get a", "\\q");
         assertThat(output)
                 .contains("ok  version 2", "> 12\n", "Key 'nobody' not found", "\"schema\":\"kvctl/get/1\"")
@@ -317,7 +317,7 @@ final class ReplTest {
         TestConsole streams = new TestConsole();
         streams.env.putAll(Map.of("KVCTL_HOME", home.toString(), "HOME", home.toString()));
         streams.env.put("TERM", "dumb");
-        try (Shell shell = new Shell(streams.console(), Settings.fromEnvironment(streams.env));
+        try (Shell shell = new Shell(streams.console(), GlobalSettings.fromEnvironment(streams.env));
                 Terminal terminal =
                         new DumbTerminal(new ByteArrayInputStream("\\q\n".getBytes(StandardCharsets.UTF_8)), screen)) {
             assertThat(shell.baseSettings().cluster()).isNull();
@@ -349,7 +349,7 @@ final class ReplTest {
         try (ReplClusterPoller poller = startPoller()) {
             assertThat(renderPrompt(poller, 0)).isEqualTo("demo 1/1 s4/4> ");
             assertThat(renderPrompt(poller, 5_000)).isEqualTo("~demo 1/1 s4/4> ");
-            node.setMode(FakeNode.Mode.LEADERLESS);
+            node.setResponseMode(FakeNode.ResponseMode.LEADERLESS);
             Awaitility.await()
                     .ignoreExceptions()
                     .until(() -> poller.latest().view().servedShardCount() == 0);
@@ -359,7 +359,7 @@ final class ReplTest {
 
     @Test
     void awaitFirstResultWaitsUntilNodesRespond() {
-        Settings unreachable = Settings.fromEnvironment(Map.of("KVCTL_CLUSTER", "127.0.0.1:1"));
+        GlobalSettings unreachable = GlobalSettings.fromEnvironment(Map.of("KVCTL_CLUSTER", "127.0.0.1:1"));
         try (ReplClusterPoller poller =
                 new ReplClusterPoller(Map.of("KVCTL_HOME", home.toString()), unreachable, notices -> {})) {
             Awaitility.await().until(() -> poller.latest().name() != null);
@@ -375,9 +375,9 @@ final class ReplTest {
         try (ReplClusterPoller poller =
                 new ReplClusterPoller(Map.of("KVCTL_HOME", home.toString()), settingsFor(node), notices::addAll)) {
             poller.awaitFirstResult(5_000);
-            node.setMode(FakeNode.Mode.LEADERLESS);
+            node.setResponseMode(FakeNode.ResponseMode.LEADERLESS);
             Awaitility.await().until(() -> notices.contains("g1: leader solo -> none"));
-            node.setMode(FakeNode.Mode.OK);
+            node.setResponseMode(FakeNode.ResponseMode.OK);
             Awaitility.await().until(() -> notices.contains("g1: leader none -> solo (term 3)"));
         }
     }
@@ -407,7 +407,7 @@ final class ReplTest {
 
     @Test
     void completionWalksTheCommandTree() {
-        new SetupCommands("put user:1 x", "put 'user 2' y");
+        new FakeNodeDataLoader("put user:1 x", "put 'user 2' y");
         try (ReplClusterPoller poller = startPoller()) {
             assertThat(completionsFor(poller, "ge")).contains("get", "cluster", "exit");
             assertThat(completionsFor(poller, "cluster "))
@@ -433,7 +433,7 @@ final class ReplTest {
      */
     @Test
     void completionOffersKeys() {
-        new SetupCommands("put user:1 x", "put 'user 2' y");
+        new FakeNodeDataLoader("put user:1 x", "put 'user 2' y");
         try (ReplClusterPoller poller = startPoller()) {
             for (String typed : List.of("get us", "expect get us", "\\watch 1 get us", "put a 1\n$ kvctl get us")) {
                 Awaitility.await()
@@ -489,7 +489,7 @@ final class ReplTest {
 
     @Test
     void highlighterDoesNotChangeText() {
-        Shell shell = new Shell(new TestConsole().console(), Settings.fromEnvironment(Map.of()));
+        Shell shell = new Shell(new TestConsole().console(), GlobalSettings.fromEnvironment(Map.of()));
         ReplHighlighter highlighter = new ReplHighlighter(new CommandDispatcher(shell).commandTree());
         for (String text : List.of(
                 "1. kvctl get a\n\\timing",
@@ -505,8 +505,8 @@ final class ReplTest {
         }
     }
 
-    private final class SetupCommands {
-        SetupCommands(String... lines) {
+    private final class FakeNodeDataLoader {
+        FakeNodeDataLoader(String... lines) {
             TestConsole kv = new TestConsole();
             kv.env.put("KVCTL_CLUSTER", node.address());
             for (String line : lines) {
@@ -519,12 +519,12 @@ final class ReplTest {
         ReplClusterPoller poller =
                 new ReplClusterPoller(Map.of("KVCTL_HOME", home.toString()), settingsFor(node), notices -> {});
         poller.awaitFirstResult(5_000);
-        Awaitility.await().ignoreExceptions().until(() -> poller.latest().view().upCount() > 0);
+        Awaitility.await().ignoreExceptions().until(() -> poller.latest().view().upNodeCount() > 0);
         return poller;
     }
 
-    private static Settings settingsFor(FakeNode node) {
-        return Settings.fromEnvironment(Map.of("KVCTL_CLUSTER", node.address()));
+    private static GlobalSettings settingsFor(FakeNode node) {
+        return GlobalSettings.fromEnvironment(Map.of("KVCTL_CLUSTER", node.address()));
     }
 
     private static String renderPrompt(ReplClusterPoller poller, long ageMs) {
@@ -537,7 +537,7 @@ final class ReplTest {
         home.resolve("home").toFile().mkdirs();
         TestConsole streams = new TestConsole();
         streams.env.putAll(Map.of("KVCTL_HOME", home.toString(), "HOME", home.toString()));
-        Shell shell = new Shell(streams.console(), Settings.fromEnvironment(streams.env));
+        Shell shell = new Shell(streams.console(), GlobalSettings.fromEnvironment(streams.env));
         List<Candidate> candidates = new ArrayList<>();
         new ReplCompleter(shell, new CommandDispatcher(shell).commandTree(), poller)
                 .complete(null, new ReplParser.CompletionLine(text, text.length()), candidates);
@@ -568,7 +568,7 @@ final class ReplTest {
         streams.env.put("TERM", "dumb");
         Console console = new Console(
                 streams.console().in(), screen, screen, new Console.TtyFlags(true, true, true), streams.env);
-        Settings settings = Settings.fromEnvironment(streams.env).withCluster(node.address());
+        GlobalSettings settings = GlobalSettings.fromEnvironment(streams.env).withCluster(node.address());
         byte[] input = typed.getBytes(StandardCharsets.UTF_8);
         try (Shell shell = new Shell(console, settings);
                 Terminal terminal = new DumbTerminal(
@@ -580,15 +580,15 @@ final class ReplTest {
     }
 
     @Test
-    void recorderDetectsPurgeWithoutClusterName() {
-        assertThat(SessionRecorder.purgesCurrentCluster("cluster", "down", "--purge"))
+    void recorderRecognizesPurgeCommandThatNamesNoCluster() {
+        assertThat(SessionRecorder.isImplicitClusterPurge("cluster", "down", "--purge"))
                 .isTrue();
-        assertThat(SessionRecorder.purgesCurrentCluster("cluster", "down", "--yes", "--purge"))
+        assertThat(SessionRecorder.isImplicitClusterPurge("cluster", "down", "--yes", "--purge"))
                 .isTrue();
-        assertThat(SessionRecorder.purgesCurrentCluster("cluster", "down", "lab", "--purge"))
+        assertThat(SessionRecorder.isImplicitClusterPurge("cluster", "down", "lab", "--purge"))
                 .isFalse();
-        assertThat(SessionRecorder.purgesCurrentCluster("cluster", "down")).isFalse();
-        assertThat(SessionRecorder.purgesCurrentCluster("put", "cluster")).isFalse();
+        assertThat(SessionRecorder.isImplicitClusterPurge("cluster", "down")).isFalse();
+        assertThat(SessionRecorder.isImplicitClusterPurge("put", "cluster")).isFalse();
     }
 
     /** A replayed script cannot answer a confirmation prompt, so the recorded command must include {@code --yes}. */
@@ -599,7 +599,7 @@ final class ReplTest {
                         "kvctl cluster clean", "kvctl cluster clean --yes",
                         "-c lab checkpoint restore 'a b'", "-c lab checkpoint restore --yes 'a b'")
                 .forEach((typed, written) -> assertThat(
-                                SessionRecorder.insertOption("--yes", typed, Tokenizer.tokenize(typed)))
+                                SessionRecorder.insertOptionAfterCommandName("--yes", typed, Tokenizer.tokenize(typed)))
                         .isEqualTo(written));
     }
 }

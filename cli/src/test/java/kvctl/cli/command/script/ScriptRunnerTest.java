@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Test;
 final class ScriptRunnerTest extends FakeNodeTestBase {
 
     @Test
-    void commandsRunTheSameFromOptionFileAndStdin() throws IOException {
+    void commandsBehaveTheSameInlineFromFileAndFromStdin() throws IOException {
         assertThat(kv.run("-e", "put a 1", "-e", "append a 2", "-e", "get a")).isZero();
         assertThat(kv.out()).isEqualTo("12");
         Path file = writeScript("put b 1\nappend b 2\nget b\n");
@@ -71,14 +71,14 @@ final class ScriptRunnerTest extends FakeNodeTestBase {
     @Test
     void failedScanLeavesJsonOutputUnterminated() {
         kv.run("put", "a", "1");
-        node.setMode(FakeNode.Mode.LEADERLESS);
+        node.setResponseMode(FakeNode.ResponseMode.LEADERLESS);
         assertThat(kv.run("scan", "-o", "json", "--timeout", "1s")).isNotZero();
         assertThat(kv.out()).doesNotEndWith("}\n");
-        node.setMode(FakeNode.Mode.OK);
+        node.setResponseMode(FakeNode.ResponseMode.OK);
     }
 
     @Test
-    void commandNameAsClusterOptionValueIsUsageError() {
+    void clusterOptionThatSwallowsCommandNameIsUsageError() {
         assertThat(kv.run("-c", "status")).isEqualTo(2);
         assertThat(kv.err()).startsWith("-c takes the name of a cluster, here 'status', and no command follows.");
     }
@@ -178,7 +178,7 @@ final class ScriptRunnerTest extends FakeNodeTestBase {
     }
 
     @Test
-    void echoShowsCommandsOnStandardError() {
+    void echoOptionPrintsCommandsToStandardError() {
         assertThat(kv.run("--echo", "-e", "echo hello")).isZero();
         assertThat(kv.out()).isEqualTo("hello\n");
         assertThat(kv.err()).isEqualTo("> echo hello\n");
@@ -231,7 +231,7 @@ final class ScriptRunnerTest extends FakeNodeTestBase {
     }
 
     @Test
-    void scriptOptionWithCommandOrMissingFileIsUsageError() {
+    void misplacedScriptOptionOrMissingScriptFileIsUsageError() {
         assertThat(kv.run("--keep-going", "get", "a")).isEqualTo(2);
         assertThat(kv.run("-f", dir.resolve("missing.kv").toString())).isEqualTo(2);
         assertThat(kv.err()).startsWith("There is no file ");
@@ -294,7 +294,7 @@ final class ScriptRunnerTest extends FakeNodeTestBase {
     @Test
     void E13_noWriteIsSentBeforeThePreviousOneCompletes() throws IOException {
         Path file = writeScript("put a 1\nput b 2\nput c 3\nget a\n");
-        node.setMode(FakeNode.Mode.UNRESPONSIVE);
+        node.setResponseMode(FakeNode.ResponseMode.UNRESPONSIVE);
         String connect = "status --timeout 30s";
         assertThat(kv.run("--timeout", "3s", "-e", connect, "-f", file.toString()))
                 .isEqualTo(6);
@@ -303,7 +303,7 @@ final class ScriptRunnerTest extends FakeNodeTestBase {
         assertThat(kv.run("--timeout", "3s", "--keep-going", "-e", connect, "-f", file.toString()))
                 .isEqualTo(6);
         assertThat(kv.err()).contains(file + ":1:1: ", file + ":2:1: ", file + ":3:1: ", file + ":4:1: ");
-        node.setMode(FakeNode.Mode.OK);
+        node.setResponseMode(FakeNode.ResponseMode.OK);
         assertThat(kv.run("-f", writeScript("put a 1\nput b\nput c 3\n").toString()))
                 .isEqualTo(2);
         assertThat(kv.err()).contains(":2:1: 'put' needs a VALUE");

@@ -79,7 +79,7 @@ final class SimulatedScriptsTest {
     }
 
     @Test
-    void oneWayPartitionAppliesWriteButDropsResponse() {
+    void cutReplyLinkLosesResponseButWriteIsApplied() {
         runScript("""
                 transfer g1 n1
                 client at n2
@@ -92,7 +92,7 @@ final class SimulatedScriptsTest {
     }
 
     @Test
-    void slowDiskFaultHealedDuringPauseIsRemovedOnResume() {
+    void slowDiskHealedWhileNodeIsPausedIsFastAfterResume() {
         runScript("""
                 disk n1 slow 60s
                 put a 1
@@ -110,7 +110,7 @@ final class SimulatedScriptsTest {
      */
     private static long runScript(String script, long seed) {
         try (SimulatedShell kvctl = new SimulatedShell(seed, 3, home)) {
-            for (CommandReader.Command command : CommandReader.readAll(script)) {
+            for (CommandReader.ParsedCommand command : CommandReader.readAll(script)) {
                 if (!command.parsed().tokens().isEmpty()) {
                     SimulatedShell.CommandResult result = kvctl.run(command.text());
                     assertThat(result.code())
@@ -121,7 +121,7 @@ final class SimulatedScriptsTest {
             assertThat(kvctl.run("faults --no-header").assertSuccess().out())
                     .as("a script removes all faults that it injected")
                     .isEmpty();
-            kvctl.cluster().awaitQuiescence();
+            kvctl.cluster().awaitQuiescenceAndVerify();
             return kvctl.cluster().traceHash();
         }
     }

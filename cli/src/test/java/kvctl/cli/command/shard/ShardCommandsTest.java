@@ -168,7 +168,7 @@ final class ShardCommandsTest extends FakeNodeTestBase {
     }
 
     @Test
-    void pipedChangeWaitsForMigrationsOnlyWithWaitOption() {
+    void nonInteractiveMoveWaitsForMigrationsOnlyWithWaitOption() {
         cluster.remainingMigrations.add(0, 1);
         assertOutput(0, "configuration 4: 1 shard moves\n", "move", "1", "g2");
         assertThat(cluster.remainingMigrations).as("progress was not polled").hasSize(2);
@@ -257,7 +257,7 @@ final class ShardCommandsTest extends FakeNodeTestBase {
     }
 
     @Test
-    void queryShowsAConfiguration() {
+    void queryCommandPrintsShardConfiguration() {
         assertOutput(
                 0,
                 "group\tweight\tnodes\tshard_count\tshards\ng1\t1\tsolo n2\t2\t0-1\ng2\t1\tsolo n2\t2\t2-3\n",
@@ -284,13 +284,14 @@ final class ShardCommandsTest extends FakeNodeTestBase {
     }
 
     @Test
-    void groupSymbolIsLastCharacterOfNameIfUnique() {
-        assertThat(ShardGrid.groupSymbols(groupsNamed("g2", "g3"))).isEqualTo("23");
-        assertThat(ShardGrid.groupSymbols(groupsNamed("g2", "g12"))).startsWith("12");
-        assertThat(ShardGrid.groupSymbols(groupsNamed("east.", "west"))).startsWith("12");
+    void gridSymbolOfGroupIsLastCharacterOfItsNameIfUnique() {
+        assertThat(ShardGrid.groupSymbols(createGroupsWithNames("g2", "g3"))).isEqualTo("23");
+        assertThat(ShardGrid.groupSymbols(createGroupsWithNames("g2", "g12"))).startsWith("12");
+        assertThat(ShardGrid.groupSymbols(createGroupsWithNames("east.", "west")))
+                .startsWith("12");
     }
 
-    private static List<ShardMap.Group> groupsNamed(String... names) {
+    private static List<ShardMap.Group> createGroupsWithNames(String... names) {
         return Stream.of(names)
                 .map(name -> new ShardMap.Group(1, name, List.of(1), 0))
                 .toList();
@@ -330,8 +331,8 @@ final class ShardCommandsTest extends FakeNodeTestBase {
     }
 
     @Test
-    void keysAreLocatedWithoutReadingThem() {
-        int shard = Shards.forKey(Bytes.of("city"), 4);
+    void locatePrintsKeyPlacementWithoutReadingTheKey() {
+        int shard = Shards.forKey(Bytes.fromText("city"), 4);
         String group = shard < 2 ? "g1" : "g2";
         assertOutput(
                 0,
@@ -349,7 +350,7 @@ final class ShardCommandsTest extends FakeNodeTestBase {
     }
 
     @Test
-    void migrationsShowsPhaseAndWaitReason() {
+    void migrationsCommandShowsPhaseAndWaitReason() {
         String header = "shard\tfrom\tto\tphase\tpercent\tcopied_bytes\ttotal_bytes\tbytes_per_s\twaits_for\n";
         assertOutput(0, header, "migrations");
         cluster.startMigratingShard1("copying", 512, 1024, "the drop of g2's old copy");
@@ -437,7 +438,7 @@ final class ShardCommandsTest extends FakeNodeTestBase {
     }
 
     @Test
-    void waitHonorsExplicitTimeoutEqualToDefaultRequestTimeout() {
+    void waitCommandHonorsTimeoutOptionEvenIfEqualToRequestDefault() {
         long startNs = System.nanoTime();
         cluster.remainingMigrations.set(0, 1);
         assertThat(kv.run("wait", "migrated", "--timeout", "2s")).isEqualTo(10);

@@ -9,8 +9,8 @@ import java.util.Map;
 import java.util.TreeMap;
 import kvctl.cli.FakeNode;
 import kvctl.cli.TestConsole;
-import kvctl.cli.core.output.Format;
-import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.output.OutputFormat;
+import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.view.ClusterView;
 import kvctl.protocol.FileFlaw;
@@ -46,7 +46,7 @@ final class DoctorCommandTest {
     private List<FileFlaw> permissionProblems = List.of();
     private boolean sendsHealthReport = true;
 
-    private List<Finding> runChecks() {
+    private List<DoctorFinding> runChecks() {
         List<ShardMap.Node> mapNodes = new ArrayList<>();
         List<ClusterView.Node> nodes = new ArrayList<>();
         Map<String, DoctorChecks.HealthSample> samples = new TreeMap<>();
@@ -70,15 +70,15 @@ final class DoctorCommandTest {
         }
         List<ShardMap.Group> groups = List.of(new ShardMap.Group(1, "g1", List.of(1, 2, 3), 0));
         ShardMap map = new ShardMap(1, 1, "id", new int[] {1}, new int[1], groups, mapNodes, ShardMap.Steering.FREE);
-        DoctorChecks.LocalInfo local = new DoctorChecks.LocalInfo(
+        DoctorChecks.LocalDiagnostics local = new DoctorChecks.LocalDiagnostics(
                 "db1:7101", "kvctl", BUILD, NOW_MS, false, Map.of(), List.of(), List.of(), DISTANT_EXPIRY);
         return DoctorChecks.runAll(local, new ClusterView(map, nodes), Map.of(1, build, 2, BUILD, 3, BUILD), samples);
     }
 
     /** Returns the warnings and problems as text, and asserts that each of them comes with advice. */
     private List<String> warningsAndProblemsAsText() {
-        List<Finding> found = runChecks().stream()
-                .filter(each -> each.level() != Finding.Level.OK)
+        List<DoctorFinding> found = runChecks().stream()
+                .filter(each -> each.level() != DoctorFinding.Level.OK)
                 .toList();
         assertThat(found).allMatch(each -> each.advice() != null);
         return found.stream()
@@ -86,9 +86,9 @@ final class DoctorCommandTest {
                 .toList();
     }
 
-    private String renderFindings(TestConsole kv, Format format) {
+    private String renderFindings(TestConsole kv, OutputFormat format) {
         try (Shell shell =
-                new Shell(kv.console(), Settings.fromEnvironment(Map.of()).withFormat(format))) {
+                new Shell(kv.console(), GlobalSettings.fromEnvironment(Map.of()).withFormat(format))) {
             new DoctorCommand(shell).printFindings(runChecks());
         }
         return kv.out();
@@ -98,7 +98,7 @@ final class DoctorCommandTest {
     void healthyClusterPassesEveryCheck() {
         assertThat(warningsAndProblemsAsText()).isEmpty();
         assertThat(runChecks())
-                .extracting(Finding::check)
+                .extracting(DoctorFinding::check)
                 .containsExactly(
                         "nodes",
                         "groups",
@@ -211,14 +211,14 @@ final class DoctorCommandTest {
         permissionProblems = List.of(new FileFlaw(false, "/var/lib/kvctl/my \u001b[2Jmap", "root", "kvctl"));
         TestConsole terminal = new TestConsole();
         terminal.simulateTerminal();
-        assertThat(renderFindings(terminal, Format.AUTO).lines())
+        assertThat(renderFindings(terminal, OutputFormat.AUTO).lines())
                 .allMatch(line -> line.length() <= 80 && !line.contains("\u001b"))
                 .anyMatch(line -> line.startsWith("problem  folders       /var/lib/kvctl/my "))
                 .anyMatch(line -> line.strip().startsWith("sudo chown -R kvctl "));
-        assertThat(renderFindings(new TestConsole(), Format.TSV).lines())
+        assertThat(renderFindings(new TestConsole(), OutputFormat.TSV).lines())
                 .hasSize(12)
                 .startsWith("level\tcheck\tnode\tfinding\tadvice", "ok\tnodes\t\tAll 3 nodes respond.\t");
-        assertThat(renderFindings(new TestConsole(), Format.JSON))
+        assertThat(renderFindings(new TestConsole(), OutputFormat.JSON))
                 .startsWith("{\"schema\":\"kvctl/doctor/1\",\"rows\":[")
                 .contains("{\"level\":\"problem\",\"check\":\"folders\",\"node\":\"n1\",");
     }

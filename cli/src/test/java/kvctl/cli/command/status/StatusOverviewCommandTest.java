@@ -8,8 +8,8 @@ import java.util.List;
 import java.util.Map;
 import kvctl.cli.FakeNode;
 import kvctl.cli.TestConsole;
-import kvctl.cli.core.output.Format;
-import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.output.OutputFormat;
+import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.Target;
 import kvctl.client.Credentials;
@@ -67,30 +67,30 @@ final class StatusOverviewCommandTest {
         return new ClusterView(map, nodes);
     }
 
-    private static Object[] replicaState(String role, int term, int leaderId) {
+    private static Object[] roleTermAndLeader(String role, int term, int leaderId) {
         return new Object[] {role, term, leaderId};
     }
 
-    private String renderStatus(ClusterView view, Format format) {
+    private String renderStatus(ClusterView view, OutputFormat format) {
         kv.outBytes.reset();
         kv.errBytes.reset();
         Target target = new Target("demo", "id", List.of("127.0.0.1:7101"), null, Credentials.NONE);
-        Settings settings = Settings.fromEnvironment(Map.of()).withFormat(format);
+        GlobalSettings settings = GlobalSettings.fromEnvironment(Map.of()).withFormat(format);
         try (Shell shell = new Shell(kv.console(), settings)) {
             new StatusOverviewCommand(shell).printStatus(view, Map.of(1, "0.2.0+28bc628d"), target);
         }
         return kv.out();
     }
 
-    private static final ClusterView PARTITIONED_VIEW =
-            clusterView(replicaState("leader", 3, 1), replicaState("leader", 4, 2), replicaState("follower", 4, 2));
+    private static final ClusterView PARTITIONED_VIEW = clusterView(
+            roleTermAndLeader("leader", 3, 1), roleTermAndLeader("leader", 4, 2), roleTermAndLeader("follower", 4, 2));
 
     @Test
     void showsBothLeadersOfPartitionedGroup() {
-        assertThat(renderStatus(PARTITIONED_VIEW, Format.TABLE))
+        assertThat(renderStatus(PARTITIONED_VIEW, OutputFormat.TABLE))
                 .containsPattern("g1 +\\*n2 +4 .* ~n1 \\*n2 n3\n")
                 .endsWith("~ n1 still leads g1 in term 3, but n2 leads it in term 4\n");
-        assertThat(renderStatus(PARTITIONED_VIEW, Format.JSON))
+        assertThat(renderStatus(PARTITIONED_VIEW, OutputFormat.JSON))
                 .contains(
                         "\"leader\":\"n2\",",
                         ",\"leaders\":[{\"node\":\"n2\",\"term\":4},{\"node\":\"n1\",\"term\":3}]");
@@ -99,13 +99,13 @@ final class StatusOverviewCommandTest {
     @Test
     void tablesFitIn80Columns() {
         kv.simulateTerminal();
-        assertThat(renderStatus(PARTITIONED_VIEW, Format.AUTO).lines()).allMatch(line -> line.length() <= 80);
+        assertThat(renderStatus(PARTITIONED_VIEW, OutputFormat.AUTO).lines()).allMatch(line -> line.length() <= 80);
     }
 
     @Test
-    void fullNodeReportsSpaceBeingReclaimed() {
+    void diskFullNodeReportsSpaceBeingReclaimed() {
         NodeStatus.Store full = new NodeStatus.Store(true, 200 << 20, 60, 0, 20 << 20, 64 << 20);
-        assertThat(renderStatus(clusterView(full, replicaState("leader", 3, 1)), Format.TABLE))
+        assertThat(renderStatus(clusterView(full, roleTermAndLeader("leader", 3, 1)), OutputFormat.TABLE))
                 .contains("full");
         assertThat(kv.err())
                 .contains("accepts no writes until its disk has 64 MiB free (now 20 MiB)")
@@ -116,10 +116,10 @@ final class StatusOverviewCommandTest {
     void reportsReplicasWithNoLeaderOrStaleLeader() {
         assertThat(renderStatus(
                         clusterView(
-                                replicaState("pre-candidate", 3, 0),
-                                replicaState("leader", 4, 2),
-                                replicaState("follower", 3, 1)),
-                        Format.TABLE))
+                                roleTermAndLeader("pre-candidate", 3, 0),
+                                roleTermAndLeader("leader", 4, 2),
+                                roleTermAndLeader("follower", 3, 1)),
+                        OutputFormat.TABLE))
                 .contains("~ n1 knows no leader of g1 in term 3, but n2 leads it in term 4\n")
                 .contains("~ n3 still follows n1 in g1 in term 3, but n2 leads it in term 4\n");
     }
@@ -128,29 +128,29 @@ final class StatusOverviewCommandTest {
     void describesHowManyNodeFailuresEachGroupTolerates() {
         assertThat(renderStatus(
                         clusterView(
-                                replicaState("leader", 3, 1),
-                                replicaState("follower", 3, 1),
-                                replicaState("follower", 3, 1)),
-                        Format.TABLE))
+                                roleTermAndLeader("leader", 3, 1),
+                                roleTermAndLeader("follower", 3, 1),
+                                roleTermAndLeader("follower", 3, 1)),
+                        OutputFormat.TABLE))
                 .endsWith("\ng1 can lose 1 more node.\n");
-        assertThat(renderStatus(PARTITIONED_VIEW, Format.TABLE))
+        assertThat(renderStatus(PARTITIONED_VIEW, OutputFormat.TABLE))
                 .contains("\ng1 can't lose another node: writes would wait.\n");
-        assertThat(renderStatus(PARTITIONED_VIEW, Format.JSON)).contains(",\"can_lose\":0}");
+        assertThat(renderStatus(PARTITIONED_VIEW, OutputFormat.JSON)).contains(",\"can_lose\":0}");
         assertThat(renderStatus(
-                        clusterView(replicaState("pre-candidate", 3, 0), replicaState("pre-candidate", 3, 0)),
-                        Format.TABLE))
+                        clusterView(roleTermAndLeader("pre-candidate", 3, 0), roleTermAndLeader("pre-candidate", 3, 0)),
+                        OutputFormat.TABLE))
                 .endsWith("\ng1 has no leader: writes wait until one is elected.\n");
         assertThat(renderStatus(
                         clusterView(
-                                replicaState("leader", 3, 1),
-                                replicaState("follower", 3, 1),
-                                replicaState("learner", 3, 1)),
-                        Format.TABLE))
+                                roleTermAndLeader("leader", 3, 1),
+                                roleTermAndLeader("follower", 3, 1),
+                                roleTermAndLeader("learner", 3, 1)),
+                        OutputFormat.TABLE))
                 .contains("\ng1 can't lose another node");
-        ClusterView alone = clusterView(replicaState("pre-candidate", 3, 0));
-        assertThat(renderStatus(alone, Format.TABLE))
+        ClusterView alone = clusterView(roleTermAndLeader("pre-candidate", 3, 0));
+        assertThat(renderStatus(alone, OutputFormat.TABLE))
                 .endsWith("\ng1 has lost its majority: only 1 of 3 nodes is available. Writes wait for 1 more.\n");
-        assertThat(renderStatus(alone, Format.JSON)).contains(",\"can_lose\":-1}");
+        assertThat(renderStatus(alone, OutputFormat.JSON)).contains(",\"can_lose\":-1}");
         assertThat(GroupFaultTolerance.describe(List.of(
                         new GroupFaultTolerance("a", new QuorumHealth(1, 5, 5, 3, false), ""),
                         new GroupFaultTolerance("b", new QuorumHealth(1, 5, 5, 3, false), ""))))
@@ -167,7 +167,7 @@ final class StatusOverviewCommandTest {
      */
     @Test
     void replicaMoveBlockedByDownNodesSuggestsRebalance() {
-        ClusterView runningView = clusterView(replicaState("leader", 3, 1));
+        ClusterView runningView = clusterView(roleTermAndLeader("leader", 3, 1));
         KvException unreachable = KvClient.failure(new IOException("refused"));
         ShardMap map = new ShardMap(
                 1,
@@ -182,7 +182,7 @@ final class StatusOverviewCommandTest {
                 runningView.node(1),
                 new ClusterView.Node(NODES.get(1), null, unreachable),
                 new ClusterView.Node(NODES.get(2), null, unreachable));
-        assertThat(renderStatus(new ClusterView(map, nodes), Format.TABLE))
+        assertThat(renderStatus(new ClusterView(map, nodes), OutputFormat.TABLE))
                 .doesNotContain("lost its majority")
                 .endsWith("\ng1 can't move its replicas yet: n2, n3, which should get replicas, do not respond. Start "
                         + "them, or leave out such nodes: kvctl rebalance --without n2,n3\n");
@@ -212,17 +212,17 @@ final class StatusOverviewCommandTest {
         ShardMap.Group group = new ShardMap.Group(1, "g1", List.of(1, 2, 4), 0);
         ShardMap map =
                 new ShardMap(1, 1, "id", new int[] {1}, new int[1], List.of(group), mapNodes, ShardMap.Steering.FREE);
-        assertThat(renderStatus(new ClusterView(map, nodes), Format.TABLE))
+        assertThat(renderStatus(new ClusterView(map, nodes), OutputFormat.TABLE))
                 .doesNotContain("can't move its replicas yet");
         nodes.set(3, new ClusterView.Node(mapNodes.get(3), null, unreachable));
-        assertThat(renderStatus(new ClusterView(map, nodes), Format.TABLE))
+        assertThat(renderStatus(new ClusterView(map, nodes), OutputFormat.TABLE))
                 .endsWith("\ng1 can't move its replicas yet: n4, which should get a replica, does not respond. Start "
                         + "it, or leave out such nodes: kvctl rebalance --without n4\n");
     }
 
     @Test
     void pipedOutputAppendsGroupColumnsAfterExistingColumns() {
-        assertThat(renderStatus(PARTITIONED_VIEW, Format.TSV).lines())
+        assertThat(renderStatus(PARTITIONED_VIEW, OutputFormat.TSV).lines())
                 .containsExactly(
                         "node\tstate\tpid\taddr\tgroups\tterm\tcommit\tapplied\tlag\tdata_bytes\tlive_percent"
                                 + "\tleads\tfollows\tapart\tversion\tbuild",
@@ -233,9 +233,12 @@ final class StatusOverviewCommandTest {
 
     @Test
     void wipedNodeIsShownAsWipedWithoutLag() {
-        ClusterView view =
-                clusterView(replicaState("leader", 4, 1), replicaState("follower", 4, 1), replicaState("wiped", 0, 0));
-        assertThat(renderStatus(view, Format.TSV)).contains("\nn3\twiped\t42\t127.0.0.1:7103\t0/1\t0\t9\t9\t\t4096\t");
-        assertThat(renderStatus(view, Format.JSON)).contains("\"state\":\"wiped\"", "\"lag\":null");
+        ClusterView view = clusterView(
+                roleTermAndLeader("leader", 4, 1),
+                roleTermAndLeader("follower", 4, 1),
+                roleTermAndLeader("wiped", 0, 0));
+        assertThat(renderStatus(view, OutputFormat.TSV))
+                .contains("\nn3\twiped\t42\t127.0.0.1:7103\t0/1\t0\t9\t9\t\t4096\t");
+        assertThat(renderStatus(view, OutputFormat.JSON)).contains("\"state\":\"wiped\"", "\"lag\":null");
     }
 }

@@ -72,12 +72,12 @@ class MessageLogReaderTest {
         MessageLogReader reader = new MessageLogReader(directory);
         for (long number : List.of(2L, 1234L, 3000L, 3001L, 3002L, 6000L)) {
             visited.clear();
-            reader.readBackward(reader.findPosition(number * 10), message -> !visited.add(message.number()));
-            reader.readForward(reader.findPosition(number * 10 - 9), message -> !visited.add(message.number()));
+            reader.readBackward(reader.findPositionByTime(number * 10), message -> !visited.add(message.number()));
+            reader.readForward(reader.findPositionByTime(number * 10 - 9), message -> !visited.add(message.number()));
             assertThat(visited).containsExactly(number - 1, number);
         }
-        assertThat(reader.findPosition(0)).isZero();
-        assertThat(reader.findPosition(60_001)).isEqualTo(reader.endPosition());
+        assertThat(reader.findPositionByTime(0)).isZero();
+        assertThat(reader.findPositionByTime(60_001)).isEqualTo(reader.endPosition());
     }
 
     @Test
@@ -106,14 +106,14 @@ class MessageLogReaderTest {
                         + logLine(5003, "n1", "vote", "held")
                         + logLine(5003, "n1", "vote", "cut"));
 
-        MessageTrafficSummary traffic = monitor.poll(List.of("n1", "n2"), 0);
+        MessageTrafficSummary traffic = monitor.summarizeNewMessages(List.of("n1", "n2"), 0);
         assertThat(traffic.sent())
                 .containsExactly(
                         new MessageTrafficSummary.SentMessage("n1", "n2", "beat", false),
                         new MessageTrafficSummary.SentMessage("clients", "n2", "read", false),
                         new MessageTrafficSummary.SentMessage("n1", "n2", "vote", true));
         assertThat(traffic.ratesByType()).isEqualTo(Map.of("beat", 5000, "read", 1, "vote", 1));
-        assertThat(monitor.poll(List.of("n1", "n2"), 1000))
+        assertThat(monitor.summarizeNewMessages(List.of("n1", "n2"), 1000))
                 .isEqualTo(new MessageTrafficSummary(List.of(), Map.of(), List.of()));
     }
 }

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import kvctl.cli.FakeNode;
 import kvctl.cli.FakeShardedCluster;
 import kvctl.cli.TestConsole;
-import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
 import org.junit.jupiter.api.Test;
 
@@ -17,7 +17,7 @@ final class LiveClusterInfoTest {
         try (FakeNode node = new FakeNode()) {
             kv.env.put("KVCTL_CLUSTER", node.address());
             FakeShardedCluster shards = node.enableSharding();
-            try (Shell shell = new Shell(kv.console(), Settings.fromEnvironment(kv.env))) {
+            try (Shell shell = new Shell(kv.console(), GlobalSettings.fromEnvironment(kv.env))) {
                 assertThat(new LiveClusterInfo(shell).nodeNames()).containsExactly("solo", "n2");
                 shards.secondName = "n3";
                 shards.configNumber++;

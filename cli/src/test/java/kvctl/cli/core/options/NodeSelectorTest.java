@@ -34,7 +34,8 @@ class NodeSelectorTest {
               g2: [n3, n4, n5]
             """);
 
-    private final Survey survey = createStatusSurvey(Map.of("g1", "n2", "g2", "n5"), List.of("n1", "n2", "n3", "n5"));
+    private final Survey survey =
+            createNodeStatusResponses(Map.of("g1", "n2", "g2", "n5"), List.of("n1", "n2", "n3", "n5"));
 
     @Test
     void namesResolveInTopologyOrderWithoutDuplicates() {
@@ -84,19 +85,19 @@ class NodeSelectorTest {
                         "n1", createReplica("controller", "follower", 1, 3), createReplica("g3", "leader", 1, 1)));
         responses.put("n3", createNodeStatus("n3", createReplica("controller", "leader", 1, 3)));
         Survey partialSurvey = new Survey(responses, shardMapWithGroups(groupsWithG1ReplacedByG3()));
-        assertThat(selectNodesWith(
+        assertThat(selectUsingSelector(
                         new NodeSelector(
                                 NodeSelector.clusterInfoFromStatuses(partialSurvey, FIVE_NODES),
                                 new SplittableRandom(1)),
                         "leader(controller)"))
                 .containsExactly("n3");
-        assertThat(selectNodesWith(
+        assertThat(selectUsingSelector(
                         new NodeSelector(
                                 NodeSelector.clusterInfoFromStatuses(partialSurvey, FIVE_NODES),
                                 new SplittableRandom(1)),
                         "follower(controller)"))
                 .containsExactly("n1");
-        assertThat(selectNodesWith(
+        assertThat(selectUsingSelector(
                         new NodeSelector(
                                 NodeSelector.clusterInfoFromStatuses(partialSurvey, FIVE_NODES),
                                 new SplittableRandom(1)),
@@ -112,7 +113,7 @@ class NodeSelectorTest {
         ShardMap now = new ShardMap(
                 9, 2, "five-1", owners, new int[owners.length], initial.groups(), initial.nodes(), initial.steering());
         Survey moved = new Survey(survey.answers(), now);
-        assertThat(selectNodesWith(
+        assertThat(selectUsingSelector(
                         new NodeSelector(
                                 NodeSelector.clusterInfoFromStatuses(moved, FIVE_NODES), new SplittableRandom(1)),
                         "leader(0)"))
@@ -122,13 +123,13 @@ class NodeSelectorTest {
     @Test
     void followerSelectorPicksOnlyResponsiveNodes() {
         for (int seed = 0; seed < 20; seed++) {
-            assertThat(selectNodesWith(
+            assertThat(selectUsingSelector(
                             new NodeSelector(
                                     NodeSelector.clusterInfoFromStatuses(survey, FIVE_NODES),
                                     new SplittableRandom(seed)),
                             "follower(g2)"))
                     .containsExactly("n3");
-            assertThat(selectNodesWith(
+            assertThat(selectUsingSelector(
                             new NodeSelector(
                                     NodeSelector.clusterInfoFromStatuses(survey, FIVE_NODES),
                                     new SplittableRandom(seed)),
@@ -158,8 +159,8 @@ class NodeSelectorTest {
 
     @Test
     void leaderlessGroupFailsWithNoQuorum() {
-        Survey leaderless = createStatusSurvey(Map.of("g2", "n5"), List.of("n1", "n5"));
-        assertThatThrownBy(() -> selectNodesWith(
+        Survey leaderless = createNodeStatusResponses(Map.of("g2", "n5"), List.of("n1", "n5"));
+        assertThatThrownBy(() -> selectUsingSelector(
                         new NodeSelector(
                                 NodeSelector.clusterInfoFromStatuses(leaderless, FIVE_NODES), new SplittableRandom(1)),
                         "leader(g1)"))
@@ -205,7 +206,7 @@ class NodeSelectorTest {
     @Test
     void removedGroupIsIgnoredBySelectorsAndOutageImpact() {
         Survey later = new Survey(survey.answers(), shardMapWithGroups(groupsWithG1ReplacedByG3()));
-        assertThatThrownBy(() -> selectNodesWith(
+        assertThatThrownBy(() -> selectUsingSelector(
                         new NodeSelector(
                                 NodeSelector.clusterInfoFromStatuses(later, FIVE_NODES), new SplittableRandom(1)),
                         "leader(g1)"))
@@ -233,16 +234,16 @@ class NodeSelectorTest {
     }
 
     private List<String> select(String... args) {
-        return selectNodesWith(
+        return selectUsingSelector(
                 new NodeSelector(NodeSelector.clusterInfoFromStatuses(survey, FIVE_NODES), new SplittableRandom(1)),
                 args);
     }
 
-    private static List<String> selectNodesWith(NodeSelector selector, String... args) {
+    private static List<String> selectUsingSelector(NodeSelector selector, String... args) {
         return selector.select(List.of(args));
     }
 
-    private static Survey createStatusSurvey(Map<String, String> leaders, List<String> responsive) {
+    private static Survey createNodeStatusResponses(Map<String, String> leaders, List<String> responsive) {
         Map<String, NodeStatus> responses = new LinkedHashMap<>();
         for (String name : responsive) {
             int id = FIVE_NODES.node(name).id();

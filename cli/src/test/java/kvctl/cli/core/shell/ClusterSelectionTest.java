@@ -46,8 +46,8 @@ class ClusterSelectionTest {
     void writeGoesToMostRecentlySelectedCluster() {
         assertThat(kv.run("-e", "cluster use first", "-e", "put a 1", "-e", "cluster use second", "-e", "put a 2"))
                 .isZero();
-        assertThat(readValueFrom("first")).isEqualTo("1");
-        assertThat(readValueFrom("second")).isEqualTo("2");
+        assertThat(readTestKeyFromCluster("first")).isEqualTo("1");
+        assertThat(readTestKeyFromCluster("second")).isEqualTo("2");
     }
 
     @Test
@@ -55,10 +55,10 @@ class ClusterSelectionTest {
         assertThat(kv.run("-c", "first", "-e", "cluster use second", "-e", "put a 1"))
                 .isZero();
         assertThat(kv.err()).contains("In this script they still go to 'first'");
-        assertThat(readValueFrom("first")).isEqualTo("1");
+        assertThat(readTestKeyFromCluster("first")).isEqualTo("1");
     }
 
-    private String readValueFrom(String cluster) {
+    private String readTestKeyFromCluster(String cluster) {
         kv.run("-c", cluster, "get", "a");
         return kv.out();
     }

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
-import kvctl.cli.core.syntax.Tokenizer.State;
+import kvctl.cli.core.syntax.Tokenizer.LineState;
 import kvctl.text.Bytes;
 import org.junit.jupiter.api.Test;
 
@@ -27,7 +27,7 @@ final class TokenizerTest {
     @Test
     void doubleQuotesSupportEscapes() {
         assertThat(tokenize("\"a\\n\\t\\r\\0\\\\\\\"\\x41\\u00e9\"")).containsExactly("a\n\t\r\0\\\"Aé");
-        assertThat(Bytes.of(tokenize("\"\\xff\\xc3\\xa9\"").get(0))).containsExactly(0xff, 0xc3, 0xa9);
+        assertThat(Bytes.fromText(tokenize("\"\\xff\\xc3\\xa9\"").get(0))).containsExactly(0xff, 0xc3, 0xa9);
         assertThat(tokenize("\"\\ud83d\\ude00\"")).containsExactly("😀");
     }
 
@@ -42,7 +42,7 @@ final class TokenizerTest {
     }
 
     @Test
-    void quotesMayFollowAnOption() {
+    void optionValueMayBeQuoted() {
         assertThat(tokenize("scan --from='a b' --limit=\"3\"")).containsExactly("scan", "--from=a b", "--limit=3");
         assertThat(tokenize("put k x='a")).containsExactly("put", "k", "x='a");
     }
@@ -57,9 +57,9 @@ final class TokenizerTest {
 
     @Test
     void openQuoteOrTrailingBackslashContinuesLine() {
-        assertThat(Tokenizer.tokenize("put k 'a").state()).isEqualTo(State.OPEN_QUOTE);
-        assertThat(Tokenizer.tokenize("put k \"a\\").state()).isEqualTo(State.OPEN_QUOTE);
-        assertThat(Tokenizer.tokenize("put k \\").state()).isEqualTo(State.CONTINUED);
+        assertThat(Tokenizer.tokenize("put k 'a").state()).isEqualTo(LineState.OPEN_QUOTE);
+        assertThat(Tokenizer.tokenize("put k \"a\\").state()).isEqualTo(LineState.OPEN_QUOTE);
+        assertThat(Tokenizer.tokenize("put k \\").state()).isEqualTo(LineState.CONTINUED);
         assertThat(tokenize("put k 'a\nb'")).containsExactly("put", "k", "a\nb");
         assertThat(tokenize("put k \\\n v")).containsExactly("put", "k", "v");
         assertThat(tokenize("put k v\\\nw")).containsExactly("put", "k", "vw");
@@ -67,7 +67,7 @@ final class TokenizerTest {
 
     @Test
     void textAfterPipeIsPassedToSystemShell() {
-        Tokenizer.Line line = Tokenizer.tokenize("scan a \\| grep 'x' | wc -l");
+        Tokenizer.TokenizedLine line = Tokenizer.tokenize("scan a \\| grep 'x' | wc -l");
         assertThat(line.args()).containsExactly("scan", "a");
         assertThat(line.pipe()).isEqualTo("grep 'x' | wc -l");
         assertThat(tokenize("put k a|b")).containsExactly("put", "k", "a|b");
@@ -120,14 +120,14 @@ final class TokenizerTest {
             for (int i = 0; i < length; i++) {
                 text.append(alphabet.charAt(random.nextInt(alphabet.length())));
             }
-            Tokenizer.Line line = Tokenizer.tokenize(text.toString());
+            Tokenizer.TokenizedLine line = Tokenizer.tokenize(text.toString());
             int end = 0;
             for (Tokenizer.Token token : line.tokens()) {
                 assertThat(token.start()).as("seed %d", seed).isGreaterThanOrEqualTo(end);
                 end = token.end();
                 assertThat(end).as("seed %d", seed).isLessThanOrEqualTo(text.length());
             }
-            assertThat(line.state() == State.INVALID).as("seed %d", seed).isEqualTo(line.error() != null);
+            assertThat(line.state() == LineState.INVALID).as("seed %d", seed).isEqualTo(line.error() != null);
         }
     }
 
@@ -137,19 +137,19 @@ final class TokenizerTest {
             SplittableRandom random = new SplittableRandom(seed);
             byte[] bytes = new byte[random.nextInt(0, 12)];
             random.nextBytes(bytes);
-            assertThat(Bytes.of(Bytes.toText(bytes))).as("seed %d", seed).isEqualTo(bytes);
+            assertThat(Bytes.fromText(Bytes.toText(bytes))).as("seed %d", seed).isEqualTo(bytes);
         }
     }
 
     private static List<String> tokenize(String text) {
-        Tokenizer.Line line = Tokenizer.tokenize(text);
-        assertThat(line.state()).as("%s: %s", text, line.error()).isEqualTo(State.COMPLETE);
+        Tokenizer.TokenizedLine line = Tokenizer.tokenize(text);
+        assertThat(line.state()).as("%s: %s", text, line.error()).isEqualTo(LineState.COMPLETE);
         return List.of(line.args());
     }
 
     private static void assertSyntaxError(String text, int offset, String error) {
-        Tokenizer.Line line = Tokenizer.tokenize(text);
-        assertThat(line.state()).isEqualTo(State.INVALID);
+        Tokenizer.TokenizedLine line = Tokenizer.tokenize(text);
+        assertThat(line.state()).isEqualTo(LineState.INVALID);
         assertThat(line.errorOffset()).isEqualTo(offset);
         assertThat(line.error()).contains(error);
     }

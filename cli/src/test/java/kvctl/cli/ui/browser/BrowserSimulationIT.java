@@ -47,7 +47,7 @@ final class BrowserSimulationIT {
     @BeforeEach
     void loadSimulation() {
         page.navigateViaBlankPage(HTML_FILE_URL + "#seed=7");
-        page.awaitValue(STATE_TEXT_JS, "g1 is available · survives 2 more failures");
+        page.awaitExpressionValue(STATE_TEXT_JS, "g1 is available · survives 2 more failures");
     }
 
     @Test
@@ -65,16 +65,16 @@ final class BrowserSimulationIT {
     void killedLeaderIsReplacedAndSharedLinkRestoresState() {
         String oldLeader = page.evaluate(LEADER_NAME_JS);
         page.click("document.getElementById('put')");
-        page.awaitValue("document.getElementById('said').textContent", "done");
+        page.awaitExpressionValue("document.getElementById('said').textContent", "done");
         page.click("document.querySelector('.figure.leads circle.body')");
-        page.click(BrowserPage.buttonExpression("#menu", "Kill"));
-        page.awaitValue(STATE_TEXT_JS, "g1 is available · survives 1 more failure");
+        page.click(BrowserPage.buttonLookupScript("#menu", "Kill"));
+        page.awaitExpressionValue(STATE_TEXT_JS, "g1 is available · survives 1 more failure");
         assertThat(page.evaluate(LEADER_NAME_JS)).isNotEqualTo(oldLeader);
         page.click("document.getElementById('pause')");
         String displayed = page.evaluate(NODES_AND_ENTRIES_JS);
         assertThat(displayed).contains("key1=1", "killed");
         page.navigateViaBlankPage(HTML_FILE_URL + page.evaluate("import('server.js').then(it => it.link())"));
-        page.awaitValue(NODES_AND_ENTRIES_JS, displayed);
+        page.awaitExpressionValue(NODES_AND_ENTRIES_JS, displayed);
     }
 
     @Test
@@ -84,11 +84,11 @@ final class BrowserSimulationIT {
                 .normalize()
                 .toUri()
                 .toString());
-        page.awaitValue("location.pathname.endsWith('/examples/raft.html')", "true");
-        page.awaitValue(STATE_TEXT_JS, "g1 is available · survives 2 more failures");
+        page.awaitExpressionValue("location.pathname.endsWith('/examples/raft.html')", "true");
+        page.awaitExpressionValue(STATE_TEXT_JS, "g1 is available · survives 2 more failures");
         page.click("document.querySelector('.figure.leads circle.body')");
-        page.click(BrowserPage.buttonExpression("#menu", "Kill"));
-        page.awaitValue(STATE_TEXT_JS, "g1 is available · survives 1 more failure");
+        page.click(BrowserPage.buttonLookupScript("#menu", "Kill"));
+        page.awaitExpressionValue(STATE_TEXT_JS, "g1 is available · survives 1 more failure");
     }
 
     @Tag("long")
@@ -96,13 +96,13 @@ final class BrowserSimulationIT {
     void lessonShowsOverwrittenLogEntries() {
         page.click("document.getElementById('faster')");
         page.click("document.getElementById('lessons')");
-        page.click(BrowserPage.buttonExpression("#menu", "overwritten"));
+        page.click(BrowserPage.buttonLookupScript("#menu", "overwritten"));
         for (String choice : new String[] {"Next", "2  ", "Next", "2  "}) {
-            page.click(BrowserPage.buttonExpression("#choices", choice));
+            page.click(BrowserPage.buttonLookupScript("#choices", choice));
         }
-        page.awaitValue("document.querySelectorAll('.entry.lost').length", "6");
+        page.awaitExpressionValue("document.querySelectorAll('.entry.lost').length", "6");
         page.click("document.getElementById('leave')");
-        page.awaitValue("document.getElementById('lesson').hidden", "true");
-        page.awaitValue(STATE_TEXT_JS, "g1 is available · survives 2 more failures");
+        page.awaitExpressionValue("document.getElementById('lesson').hidden", "true");
+        page.awaitExpressionValue(STATE_TEXT_JS, "g1 is available · survives 2 more failures");
     }
 }

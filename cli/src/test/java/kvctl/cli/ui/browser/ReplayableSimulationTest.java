@@ -33,10 +33,10 @@ final class ReplayableSimulationTest {
         }
 
         @Override
-        public void startLesson(String title, int groupId) {}
+        public void onLessonStarted(String title, int groupId) {}
 
         @Override
-        public void startStep(int number, int stepCount) {}
+        public void onStepStarted(int number, int stepCount) {}
 
         @Override
         public void showText(String text) {
@@ -49,7 +49,7 @@ final class ReplayableSimulationTest {
                 simulation.submitCommand(interferingCommand, 2_000, result -> {});
             }
             advanceTicks(simulation, random.nextInt(300));
-            return new QuestionReply(Navigation.CONTINUE, 1);
+            return new QuestionReply(NavigationChoice.CONTINUE, 1);
         }
 
         @Override
@@ -62,8 +62,8 @@ final class ReplayableSimulationTest {
         public void revealAnswer(int number, String choice, String verdict) {}
 
         @Override
-        public Navigation awaitNextStep() {
-            return Navigation.CONTINUE;
+        public NavigationChoice awaitNextStep() {
+            return NavigationChoice.CONTINUE;
         }
 
         @Override
@@ -98,7 +98,7 @@ final class ReplayableSimulationTest {
             ReplayableSimulation simulation = new ReplayableSimulation(seed, List.of());
             LessonCluster cluster = new SimulatedLessonCluster(simulation, simulation::tick);
             List<String> leftoverFaults = List.of("slow", "pause n2", "cut n1-n3", "kill n4");
-            cluster.run(leftoverFaults.get(seed % leftoverFaults.size()), LessonCluster.RunMode.VISIBLE);
+            cluster.runCommand(leftoverFaults.get(seed % leftoverFaults.size()), LessonCluster.CommandRunMode.VISIBLE);
             LessonView view = new SlowStudentLessonView(simulation, new Random(seed), null);
             assertThat(new LessonRunner(
                                     cluster, Lesson.findByName(Lesson.loadStandardLessons(), name), view, () -> false)

@@ -7,7 +7,7 @@ import java.util.Map;
 import kvctl.cli.CommandDispatcher;
 import kvctl.cli.FakeNode;
 import kvctl.cli.TestConsole;
-import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.protocol.ShardMap;
 import org.junit.jupiter.api.Test;
@@ -45,7 +45,7 @@ final class LessonCommandTest {
     /** A lesson runs many nested commands, and each of them must target the cluster selected with {@code -c}. */
     @Test
     void nestedCommandPreservesOuterCommandSettings() {
-        try (Shell shell = new Shell(new TestConsole().console(), Settings.fromEnvironment(Map.of()))) {
+        try (Shell shell = new Shell(new TestConsole().console(), GlobalSettings.fromEnvironment(Map.of()))) {
             shell.applySettings(shell.settings().withCluster("other"));
             assertThat(new CommandDispatcher(shell).runNested("echo", "a")).isZero();
             assertThat(shell.settings().cluster()).isEqualTo("other");

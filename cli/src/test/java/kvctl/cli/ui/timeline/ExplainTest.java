@@ -109,7 +109,7 @@ class ExplainTest {
         pollResults.put(MAP.nodes().get(0), one);
         pollResults.put(MAP.nodes().get(1), two);
         pollResults.put(MAP.nodes().get(2), three);
-        return PendingEntryDiagnostics.describeEntryStatus(GROUP, TRACE, pollResults);
+        return PendingLogEntryDiagnostics.describeEntryStatus(GROUP, TRACE, pollResults);
     }
 
     @Test

@@ -67,7 +67,7 @@ class MessageTimelineTest {
         logMessage(5, 302_000, 302_000, "n2 n1 ok arrived {\"term\":1,\"type\":\"ok\"}");
     }
 
-    private List<String> listMessageNumbers(String... options) {
+    private List<String> listShownMessageNumbers(String... options) {
         String[] args = Stream.concat(Stream.of("timeline", "--messages"), Stream.of(options))
                 .toArray(String[]::new);
         assertThat(kv.run(args)).as(kv.err()).isZero();
@@ -96,25 +96,25 @@ class MessageTimelineTest {
     @Test
     void filtersByNodeTypeTimeAndCount() throws IOException {
         logMessagesOfOneWrite();
-        assertThat(listMessageNumbers()).containsExactly("1", "2", "3", "4", "2", "5");
-        assertThat(listMessageNumbers("--node", "n3")).containsExactly("3", "4");
-        assertThat(listMessageNumbers("--node", "clients,services")).containsExactly("1", "4");
-        assertThat(listMessageNumbers("--type", "ok,write")).containsExactly("1", "5");
-        assertThat(listMessageNumbers("--until", "12:00:00.001")).containsExactly("1", "2", "3");
-        assertThat(listMessageNumbers("--until", "12:00:00.301", "--type", "append", "-n", "2"))
+        assertThat(listShownMessageNumbers()).containsExactly("1", "2", "3", "4", "2", "5");
+        assertThat(listShownMessageNumbers("--node", "n3")).containsExactly("3", "4");
+        assertThat(listShownMessageNumbers("--node", "clients,services")).containsExactly("1", "4");
+        assertThat(listShownMessageNumbers("--type", "ok,write")).containsExactly("1", "5");
+        assertThat(listShownMessageNumbers("--until", "12:00:00.001")).containsExactly("1", "2", "3");
+        assertThat(listShownMessageNumbers("--until", "12:00:00.301", "--type", "append", "-n", "2"))
                 .containsExactly("3", "2");
-        assertThat(listMessageNumbers("--since", "5m")).isEmpty();
+        assertThat(listShownMessageNumbers("--since", "5m")).isEmpty();
         assertThat(kv.err()).contains("No message matches. The log goes from 12:00:00.000 to 12:00:00.302.");
     }
 
     @Test
-    void untilTimeBeforeMidnightRefersToPreviousDay() throws IOException {
+    void untilOptionCanReferToPreviousDay() throws IOException {
         long minuteUs = 60_000_000;
         logMessage(1, 0, 710 * minuteUs, "n1 n2 a arrived {}");
         logMessage(2, 0, 718 * minuteUs, "n1 n2 a arrived {}");
         logMessage(3, 0, 725 * minuteUs, "n1 n2 a arrived {}");
-        assertThat(listMessageNumbers("--until", "23:55")).containsExactly("1");
-        assertThat(listMessageNumbers("--until", "0:10")).containsExactly("1", "2", "3");
+        assertThat(listShownMessageNumbers("--until", "23:55")).containsExactly("1");
+        assertThat(listShownMessageNumbers("--until", "0:10")).containsExactly("1", "2", "3");
     }
 
     @Test
@@ -127,7 +127,7 @@ class MessageTimelineTest {
     }
 
     @Test
-    void badOptionsAndNonProgramClustersAreUsageErrors() throws IOException {
+    void invalidOptionsOrClusterWithoutExternalProgramAreUsageErrors() throws IOException {
         assertThat(kv.run("timeline", "--messages", "--node", "n7")).isEqualTo(2);
         assertThat(kv.err()).contains("There is no node 'n7'.", "n1, n2, n3");
         assertThat(kv.run("timeline", "--messages", "--until", "5m")).isEqualTo(2);

@@ -19,8 +19,8 @@ import kvctl.cli.core.monitor.ClusterSnapshot;
 import kvctl.cli.core.monitor.NodePollResult;
 import kvctl.cli.core.monitor.NodeState;
 import kvctl.cli.core.monitor.WebUiBroadcaster;
-import kvctl.cli.core.output.Format;
-import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.output.OutputFormat;
+import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.Target;
 import kvctl.cli.ui.top.TopRenderer;
@@ -52,7 +52,7 @@ final class StatusViewsConsistencyTest {
     /** A failure scenario for a single group of three nodes, with the output that every view is expected to show. */
     enum Scenario {
         HEALTHY((cluster, node) -> {}, 1, "Each group can lose 1 more node.", "survives 1 more failure"),
-        KILLED(SimKvCluster::crash, 0, "No group can lose another node", "can't lose another node"),
+        KILLED(SimKvCluster::crashNode, 0, "No group can lose another node", "can't lose another node"),
         PAUSED(
                 (cluster, node) -> cluster.server(node).pause(),
                 0,
@@ -74,15 +74,15 @@ final class StatusViewsConsistencyTest {
                     // Isolate the node whose disk was wiped; otherwise the other nodes would readmit it to the group
                     // immediately.
                     cluster.network().isolate(node);
-                    cluster.start(node);
+                    cluster.startNode(node);
                 },
                 0,
                 "No group can lose another node",
                 "can't lose another node"),
         MAJORITY_LOST(
                 (cluster, node) -> {
-                    cluster.crash(node % 3 + 1);
-                    cluster.crash(node);
+                    cluster.crashNode(node % 3 + 1);
+                    cluster.crashNode(node);
                 },
                 -1,
                 "g1 has lost its majority: only 1 of 3 nodes is available",
@@ -138,7 +138,7 @@ final class StatusViewsConsistencyTest {
 
     @ParameterizedTest
     @EnumSource
-    void allViewsAgreeImmediatelyInSlowMotion(Scenario scenario) {
+    void allViewsAgreeBeforeNodesDetectFailure(Scenario scenario) {
         assertAllViewsAgree(scenario, "{ heartbeat: 1s, election: 5s }", 100);
     }
 
@@ -149,13 +149,13 @@ final class StatusViewsConsistencyTest {
                 groups: { g1: [n1, n2, n3] }
                 node: %s
                 """.formatted(timers));
-        cluster = new SimKvCluster(new Simulation(1), topology, false).startAll();
+        cluster = new SimKvCluster(new Simulation(1), topology, false).startAllNodes();
         KvClient client = cluster.newClient().kv();
-        cluster.await("leaders", () -> cluster.leader(0) != 0 && cluster.leader(1) != 0, 10 * SETTLE_TIME_MS);
+        cluster.await("leaders", () -> cluster.leaderId(0) != 0 && cluster.leaderId(1) != 0, 10 * SETTLE_TIME_MS);
         cluster.runFor(SETTLE_TIME_MS);
-        scenario.trigger.accept(cluster, afterMs == SETTLE_TIME_MS ? cluster.leader(1) : cluster.leader(1) % 3 + 1);
+        scenario.trigger.accept(cluster, afterMs == SETTLE_TIME_MS ? cluster.leaderId(1) : cluster.leaderId(1) % 3 + 1);
         cluster.runFor(afterMs);
-        List<FaultStatus> faults = cutLinksAsFaults();
+        List<FaultStatus> faults = brokenLinksAsFaultStatuses();
         ClusterView polled =
                 cluster.await(ClusterView.fetch(client, topology.shardMap(), NODE_TIMEOUT_MS), 10 * NODE_TIMEOUT_MS);
         ClusterView view = new ClusterView(polled.map(), polled.nodes(), faults);
@@ -204,7 +204,7 @@ final class StatusViewsConsistencyTest {
     }
 
     /** Returns the cut links as a fault, in the form that nodes report after a fault command. */
-    private List<FaultStatus> cutLinksAsFaults() {
+    private List<FaultStatus> brokenLinksAsFaultStatuses() {
         List<FaultStatus.Rule> cuts = cluster.nodeIds().stream()
                 .flatMap(one -> cluster.nodeIds().stream()
                         .filter(other -> one < other && cluster.network().isCut(one, other))
@@ -239,7 +239,7 @@ final class StatusViewsConsistencyTest {
     private String renderStatus(ClusterView view) {
         Target target = new Target("demo", "id", List.of("127.0.0.1:7101"), null, Credentials.NONE);
         try (Shell shell =
-                new Shell(kv.console(), Settings.fromEnvironment(Map.of()).withFormat(Format.TABLE))) {
+                new Shell(kv.console(), GlobalSettings.fromEnvironment(Map.of()).withFormat(OutputFormat.TABLE))) {
             new StatusOverviewCommand(shell).printStatus(view, Map.of(), target);
         }
         return kv.out();

@@ -14,7 +14,7 @@ import java.util.Map;
 import kvctl.cli.CommandDispatcher;
 import kvctl.cli.FakeNode;
 import kvctl.cli.TestConsole;
-import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -39,10 +39,10 @@ class WebUiServerTest {
     void startServer() throws IOException {
         Map<String, String> env =
                 Map.of("KVCTL_CLUSTER", node.address(), "KVCTL_HOME", home.toString(), "KVCTL_TIMEOUT", "20s");
-        Settings settings = Settings.fromEnvironment(env);
+        GlobalSettings settings = GlobalSettings.fromEnvironment(env);
         CommandDispatcher commands = new CommandDispatcher(new Shell(new TestConsole().console(), settings));
         server = new WebUi(commands, settings, env, "kvctl", 0);
-        address = URI.create(server.ownerServer().url());
+        address = URI.create(server.fullAccessServer().url());
     }
 
     @AfterEach
@@ -148,7 +148,7 @@ class WebUiServerTest {
     }
 
     @Test
-    void eventStreamSendsShardMapEventsAndSnapshots() throws IOException {
+    void eventStreamSendsShardMapThenEventsAndSnapshots() throws IOException {
         try (Socket socket = sendRequest("GET", address.getPath() + "events", "")) {
             BufferedReader lines = new BufferedReader(new InputStreamReader(socket.getInputStream(), UTF_8));
             assertThat(awaitEventData(lines, "event: map")).contains("\"name\":\"solo\"");

@@ -24,22 +24,26 @@ final class BenchPageIT {
     @Test
     void rendersChartsWithIncidentsAndEscapesInjectedHtml() throws Exception {
         BenchStatistics statistics = new BenchStatistics(0);
-        TimeSeries timeSeries = new TimeSeries(0);
+        BenchTimeSeries timeSeries = new BenchTimeSeries(0);
         for (int ms = 0; ms < 12_000; ms += 2) {
             long toMs = ms >= 5_000 && ms < 6_200 ? 6_200 + ms % 40 : ms + 3 + ms % 7;
-            statistics.recordSuccess(Workload.OperationType.WRITE, true, ms * MS, toMs * MS);
+            statistics.recordSuccess(BenchWorkload.OperationType.WRITE, true, ms * MS, toMs * MS);
             timeSeries.recordRequest(
-                    ms % 16, new TimeSeries.RequestSample(ms * MS, toMs * MS, ms < 5_000 ? "n1" : "n2", 1), true);
+                    ms % 16, new BenchTimeSeries.RequestSample(ms * MS, toMs * MS, ms < 5_000 ? "n1" : "n2", 1), true);
         }
-        TimeSeries.RequestSample longest = timeSeries.findSlowestWrite(shard -> true, 5_000 * MS, 6_200 * MS);
-        List<BenchIncident> incidents = List.of(
-                new BenchIncident(BenchIncident.Kind.FAULT, "kill n1", 5_000 * MS, 12_000 * MS, longest),
-                new BenchIncident(
-                        BenchIncident.Kind.ELECTION, "leader of " + INJECTION_PAYLOAD, 6_200 * MS, 6_200 * MS, longest),
-                new BenchIncident(BenchIncident.Kind.MOVE, "shard 3: g1 → g2", 9_000 * MS, 9_000 * MS, null));
+        BenchTimeSeries.RequestSample longest = timeSeries.findSlowestWrite(shard -> true, 5_000 * MS, 6_200 * MS);
+        List<ClusterIncident> incidents = List.of(
+                new ClusterIncident(ClusterIncident.Kind.FAULT, "kill n1", 5_000 * MS, 12_000 * MS, longest),
+                new ClusterIncident(
+                        ClusterIncident.Kind.ELECTION,
+                        "leader of " + INJECTION_PAYLOAD,
+                        6_200 * MS,
+                        6_200 * MS,
+                        longest),
+                new ClusterIncident(ClusterIncident.Kind.MOVE, "shard 3: g1 → g2", 9_000 * MS, 9_000 * MS, null));
         Path page = directory.resolve("bench.html");
-        BenchPage bench =
-                new BenchPage(List.of(INJECTION_PAYLOAD), statistics.snapshot(12_000 * MS), timeSeries, incidents);
+        BenchHtmlReport bench = new BenchHtmlReport(
+                List.of(INJECTION_PAYLOAD), statistics.snapshot(12_000 * MS), timeSeries, incidents);
         Files.writeString(page, bench.render());
 
         try (ReportBrowserFixture browser = new ReportBrowserFixture(directory)) {

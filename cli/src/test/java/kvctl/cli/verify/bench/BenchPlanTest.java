@@ -24,16 +24,17 @@ final class BenchPlanTest {
     Path home;
 
     @Test
-    void parsesMixAsReadThenWritePercentage() {
-        assertThat(Workload.parseMix("95/5").readPercent()).isEqualTo(95);
-        assertThat(Workload.parseMix("0/100").readPercent()).isZero();
-        assertThat(Workload.parseMix("100/0").readPercent()).isEqualTo(100);
+    void parsesMixOptionAsReadAndWritePercentages() {
+        assertThat(BenchWorkload.parseMix("95/5").readPercent()).isEqualTo(95);
+        assertThat(BenchWorkload.parseMix("0/100").readPercent()).isZero();
+        assertThat(BenchWorkload.parseMix("100/0").readPercent()).isEqualTo(100);
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"95", "95/6", "/100", "100/", "-1/101", "a/b", "95/5/0", ""})
-    void rejectsMalformedMix(String mix) {
-        assertThatThrownBy(() -> Workload.parseMix(mix)).hasMessageStartingWith("'" + mix + "' is not valid for --mix");
+    void rejectsMalformedReadWriteMix(String mix) {
+        assertThatThrownBy(() -> BenchWorkload.parseMix(mix))
+                .hasMessageStartingWith("'" + mix + "' is not valid for --mix");
     }
 
     @ParameterizedTest
@@ -46,16 +47,16 @@ final class BenchPlanTest {
         "F, 50, 0, 50, 0"
     })
     void ycsbWorkloadsHaveStandardOperationMixes(String name, int reads, int scans, int rmws, int writes) {
-        Workload workload = Workload.forYcsb(name);
-        Map<Workload.OperationType, Integer> sent = new EnumMap<>(Workload.OperationType.class);
+        BenchWorkload workload = BenchWorkload.forYcsb(name);
+        Map<BenchWorkload.OperationType, Integer> sent = new EnumMap<>(BenchWorkload.OperationType.class);
         for (int roll = 0; roll < 100; roll++) {
             sent.merge(workload.chooseOperation(roll), 1, Integer::sum);
         }
         assertThat(Stream.of(
-                                Workload.OperationType.READ,
-                                Workload.OperationType.SCAN,
-                                Workload.OperationType.RMW,
-                                Workload.OperationType.WRITE)
+                                BenchWorkload.OperationType.READ,
+                                BenchWorkload.OperationType.SCAN,
+                                BenchWorkload.OperationType.RMW,
+                                BenchWorkload.OperationType.WRITE)
                         .map(op -> sent.getOrDefault(op, 0)))
                 .containsExactly(reads, scans, rmws, writes);
         assertThat(workload.inserts()).isEqualTo(scans > 0 || name.endsWith("d"));
@@ -123,7 +124,7 @@ final class BenchPlanTest {
     }
 
     @Test
-    void failsImmediatelyWithoutCluster() {
+    void benchFailsImmediatelyWithoutCluster() {
         ByteArrayOutputStream err = new ByteArrayOutputStream();
         Console console = new Console(
                 new ByteArrayInputStream(new byte[0]),

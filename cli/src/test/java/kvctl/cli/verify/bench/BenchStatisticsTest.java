@@ -1,7 +1,7 @@
 package kvctl.cli.verify.bench;
 
-import static kvctl.cli.verify.bench.Workload.OperationType.READ;
-import static kvctl.cli.verify.bench.Workload.OperationType.WRITE;
+import static kvctl.cli.verify.bench.BenchWorkload.OperationType.READ;
+import static kvctl.cli.verify.bench.BenchWorkload.OperationType.WRITE;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 
@@ -67,7 +67,7 @@ final class BenchStatisticsTest {
     }
 
     @Test
-    void failuresDoNotEndAGap() {
+    void failedRequestDoesNotEndGapBetweenResponses() {
         recordResponse(READ, 10);
         statistics.recordFailure(unknownOutcomeFailure());
         recordResponse(READ, 110);
@@ -91,7 +91,7 @@ final class BenchStatisticsTest {
     }
 
     @Test
-    void responseAfterEndCountsForLatencyButNotForGap() {
+    void lateResponseCountsForLatencyButNotForResponseGap() {
         recordResponse(READ, 10);
         statistics.markEnded(START_NS + 100 * MS, 7);
         statistics.markEnded(START_NS + 900 * MS, 0);
@@ -121,7 +121,7 @@ final class BenchStatisticsTest {
         assertThat(statistics.lastFailure().code()).isEqualTo(KvException.Code.BAD_REQUEST);
     }
 
-    private void recordResponse(Workload.OperationType op, long atMs) {
+    private void recordResponse(BenchWorkload.OperationType op, long atMs) {
         statistics.recordSuccess(op, true, START_NS + (atMs - 1) * MS, START_NS + atMs * MS);
     }
 

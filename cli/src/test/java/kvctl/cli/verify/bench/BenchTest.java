@@ -70,7 +70,7 @@ final class BenchTest {
     }
 
     @Test
-    void fillWritesEveryKeyOnce() throws IOException {
+    void fillOptionWritesEveryKeyOnce() throws IOException {
         JsonNode json = runBench("--fill --keys 3000 --prefix fill:");
 
         assertThat(json.get("fill").asBoolean()).isTrue();

@@ -97,9 +97,10 @@ final class KeySpaceTest {
     @Test
     void latestDistributionFavorsNewestKeys() {
         KeySpace keys = KeySpace.forDataset(createDataset("bench:", 16, 999), SHARDS);
-        assertThat(sampleKeyFrequencies(keys, Workload.KeyDistribution.LATEST)).isNotEmpty();
+        assertThat(sampleKeyFrequencies(keys, BenchWorkload.KeyDistribution.LATEST))
+                .isNotEmpty();
         keys.completeInsert(keys.startInsert());
-        int[] counts = sampleKeyFrequencies(keys, Workload.KeyDistribution.LATEST);
+        int[] counts = sampleKeyFrequencies(keys, BenchWorkload.KeyDistribution.LATEST);
         assertThat(counts[999] / 100_000.0).isCloseTo(0.128, within(0.01));
         assertThat(counts[998] / 100_000.0).isCloseTo(0.064, within(0.01));
         assertThat(counts[990]).isGreaterThan(counts[900]);
@@ -109,7 +110,7 @@ final class KeySpaceTest {
     @Test
     void zipfDistributionFavorsFewScatteredKeys() {
         int[] counts = sampleKeyFrequencies(
-                KeySpace.forDataset(createDataset("bench:", 16, 1000), SHARDS), Workload.KeyDistribution.ZIPF);
+                KeySpace.forDataset(createDataset("bench:", 16, 1000), SHARDS), BenchWorkload.KeyDistribution.ZIPF);
         int[] sorted = Arrays.stream(counts).sorted().toArray();
         assertThat(sorted[999] / 100_000.0).isCloseTo(0.038, within(0.005));
         assertThat(sorted[998] / 100_000.0).isCloseTo(0.019, within(0.005));
@@ -117,7 +118,7 @@ final class KeySpaceTest {
         assertThat(Arrays.stream(counts, 0, 500).sum()).isBetween(30_000, 70_000);
     }
 
-    private static int[] sampleKeyFrequencies(KeySpace keys, Workload.KeyDistribution distribution) {
+    private static int[] sampleKeyFrequencies(KeySpace keys, BenchWorkload.KeyDistribution distribution) {
         SplittableRandom random = new SplittableRandom(7);
         int[] counts = new int[keys.availableKeyCount()];
         for (int i = 0; i < 100_000; i++) {

@@ -3,7 +3,7 @@ package kvctl.cli.verify.bench;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
-import kvctl.cli.verify.workload.Timeline;
+import kvctl.cli.verify.workload.ClusterTimeline;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -16,7 +16,7 @@ final class TimeSeriesTest {
     /** The start time is negative because a monotonic clock has an arbitrary origin. */
     private static final long START_NS = -50 * MS;
 
-    private final TimeSeries timeSeries = new TimeSeries(START_NS);
+    private final BenchTimeSeries timeSeries = new BenchTimeSeries(START_NS);
 
     @Test
     void stallShowsAsThroughputDipAndLatencySpikeInSameBuckets() {
@@ -36,9 +36,9 @@ final class TimeSeriesTest {
             recordWrite(ms / 1_000 % 4, ms, ms + 5, "n1", 1);
         }
         timeSeries.recordRequest(
-                -1, new TimeSeries.RequestSample(timeAtMs(299_000), timeAtMs(299_500), null, 0), false);
+                -1, new BenchTimeSeries.RequestSample(nanoTimeAtMs(299_000), nanoTimeAtMs(299_500), null, 0), false);
         assertThat(timeSeries.bucketNs()).isEqualTo(800 * MS);
-        assertThat(timeSeries.buckets()).hasSizeLessThanOrEqualTo(TimeSeries.MAX_BUCKETS);
+        assertThat(timeSeries.buckets()).hasSizeLessThanOrEqualTo(BenchTimeSeries.MAX_BUCKETS);
         assertThat(timeSeries.buckets().stream()
                         .mapToLong(bucket -> bucket.successCount)
                         .sum())
@@ -48,7 +48,7 @@ final class TimeSeriesTest {
                         .sum())
                 .isEqualTo(1);
         assertThat(timeSeries
-                        .findSlowestWrite(shard -> shard == 3, timeAtMs(0), timeAtMs(300_000))
+                        .findSlowestWrite(shard -> shard == 3, nanoTimeAtMs(0), nanoTimeAtMs(300_000))
                         .latencyNs())
                 .isEqualTo(5 * MS);
         timeSeries.mergeSparseBuckets();
@@ -60,63 +60,64 @@ final class TimeSeriesTest {
      * long writes were delayed.
      */
     @Test
-    void electionIsDatedByNewLeadersFirstResponse() {
+    void electionTimeIsThatOfNewLeadersFirstResponse() {
         recordWrite(1, 100, 105, "n1", 1);
         recordWrite(2, 100, 900, "n3", 2); // This write goes to a group that the election does not affect.
         recordWrite(1, 200, 1_000, "n2", 1);
         recordWrite(1, 1_300, 1_305, "n2", 1);
-        Timeline timeline = new Timeline(
-                timeAtMs(0),
-                timeAtMs(2_000),
+        ClusterTimeline timeline = new ClusterTimeline(
+                nanoTimeAtMs(0),
+                nanoTimeAtMs(2_000),
                 List.of(
-                        new Timeline.FaultInterval("kill n1", timeAtMs(150), timeAtMs(2_000)),
-                        new Timeline.FaultInterval("heal", timeAtMs(1_900), timeAtMs(2_000))),
+                        new ClusterTimeline.FaultInterval("kill n1", nanoTimeAtMs(150), nanoTimeAtMs(2_000)),
+                        new ClusterTimeline.FaultInterval("heal", nanoTimeAtMs(1_900), nanoTimeAtMs(2_000))),
                 List.of(
-                        new Timeline.LeaderInterval("g1", "n1", 1, timeAtMs(0), timeAtMs(1_200)),
-                        new Timeline.LeaderInterval("g1", "n2", 2, timeAtMs(1_200), timeAtMs(2_000))),
+                        new ClusterTimeline.LeaderInterval("g1", "n1", 1, nanoTimeAtMs(0), nanoTimeAtMs(1_200)),
+                        new ClusterTimeline.LeaderInterval("g1", "n2", 2, nanoTimeAtMs(1_200), nanoTimeAtMs(2_000))),
                 List.of(
-                        new Timeline.OwnerInterval(1, "g1", timeAtMs(0), timeAtMs(2_000)),
-                        new Timeline.OwnerInterval(2, "g2", timeAtMs(0), timeAtMs(2_000))));
+                        new ClusterTimeline.ShardOwnerInterval(1, "g1", nanoTimeAtMs(0), nanoTimeAtMs(2_000)),
+                        new ClusterTimeline.ShardOwnerInterval(2, "g2", nanoTimeAtMs(0), nanoTimeAtMs(2_000))));
 
-        List<BenchIncident> incidents = BenchIncident.fromTimeline(timeline, timeSeries);
+        List<ClusterIncident> incidents = ClusterIncident.fromTimeline(timeline, timeSeries);
 
-        assertThat(incidents.stream().map(BenchIncident::text))
+        assertThat(incidents.stream().map(ClusterIncident::text))
                 .containsExactly("kill n1", "leader of g1: n1 → n2, term 2");
-        assertThat(incidents.stream().map(BenchIncident::fromNs)).containsExactly(timeAtMs(150), timeAtMs(1_000));
+        assertThat(incidents.stream().map(ClusterIncident::fromNs))
+                .containsExactly(nanoTimeAtMs(150), nanoTimeAtMs(1_000));
         assertThat(incidents.stream().map(incident -> incident.slowestWrite().latencyNs()))
                 .containsExactly(800 * MS, 800 * MS);
     }
 
     @Test
-    void migrationIsDatedByNewOwnersFirstResponse() {
+    void migrationTimeIsThatOfNewOwnersFirstResponse() {
         recordWrite(5, 100, 102, "n1", 1);
         recordWrite(5, 200, 260, "n1", 2); // The same node leads both groups.
         recordWrite(6, 200, 900, "n1", 1);
         recordWrite(5, 300, 301, "n1", 2);
-        Timeline timeline = new Timeline(
-                timeAtMs(0),
-                timeAtMs(1_000),
+        ClusterTimeline timeline = new ClusterTimeline(
+                nanoTimeAtMs(0),
+                nanoTimeAtMs(1_000),
                 List.of(),
                 List.of(),
                 List.of(
-                        new Timeline.OwnerInterval(5, "g1", timeAtMs(0), timeAtMs(500)),
-                        new Timeline.OwnerInterval(5, "g2", timeAtMs(500), timeAtMs(1_000))));
+                        new ClusterTimeline.ShardOwnerInterval(5, "g1", nanoTimeAtMs(0), nanoTimeAtMs(500)),
+                        new ClusterTimeline.ShardOwnerInterval(5, "g2", nanoTimeAtMs(500), nanoTimeAtMs(1_000))));
 
-        assertThat(BenchIncident.fromTimeline(timeline, timeSeries))
-                .containsExactly(new BenchIncident(
-                        BenchIncident.Kind.MOVE,
+        assertThat(ClusterIncident.fromTimeline(timeline, timeSeries))
+                .containsExactly(new ClusterIncident(
+                        ClusterIncident.Kind.MOVE,
                         "shard 5: g1 → g2",
-                        timeAtMs(260),
-                        timeAtMs(260),
-                        new TimeSeries.RequestSample(timeAtMs(200), timeAtMs(260), "n1", 2)));
+                        nanoTimeAtMs(260),
+                        nanoTimeAtMs(260),
+                        new BenchTimeSeries.RequestSample(nanoTimeAtMs(200), nanoTimeAtMs(260), "n1", 2)));
     }
 
     private void recordWrite(int shard, long fromMs, long toMs, String node, int group) {
         timeSeries.recordRequest(
-                shard, new TimeSeries.RequestSample(timeAtMs(fromMs), timeAtMs(toMs), node, group), true);
+                shard, new BenchTimeSeries.RequestSample(nanoTimeAtMs(fromMs), nanoTimeAtMs(toMs), node, group), true);
     }
 
-    private static long timeAtMs(long ms) {
+    private static long nanoTimeAtMs(long ms) {
         return START_NS + ms * MS;
     }
 }

@@ -59,7 +59,7 @@ final class CheckFileTest {
     }
 
     @Test
-    void printsReasonBelowTableOnTerminal() {
+    void printsVerdictReasonBelowTableOnTerminal() {
         kv.simulateTerminal();
         kv.setInput(HISTORY_STARTING_AT_ZERO);
         assertThat(kv.run("check", "-", "--initial", "nil")).isEqualTo(11);

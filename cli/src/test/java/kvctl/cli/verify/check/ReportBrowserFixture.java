@@ -52,7 +52,7 @@ public final class ReportBrowserFixture implements AutoCloseable {
      */
     private void load(Path page) {
         tab.navigateViaBlankPage(page.toUri().toString());
-        tab.awaitValue("location.protocol + document.readyState", "file:complete");
+        tab.awaitExpressionValue("location.protocol + document.readyState", "file:complete");
     }
 
     @Override

@@ -9,7 +9,7 @@ import kvctl.check.Call;
 import kvctl.check.History;
 import kvctl.check.Linearizability;
 import kvctl.check.Operation;
-import kvctl.cli.verify.workload.Timeline;
+import kvctl.cli.verify.workload.ClusterTimeline;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -38,7 +38,7 @@ final class ReportPageIT {
 
     @Test
     void rendersViolationAndSurroundingTimeline() throws Exception {
-        SampleCheckRun run = SampleCheckRun.generate(true, 60, 30_000);
+        SyntheticCheckRun run = SyntheticCheckRun.generate(true, 60, 30_000);
         Path page = directory.resolve("violated.html");
         ReportPage.write(page, run.verdict(), run.history(), run.timeline(), "kvctl check, seed 42");
 
@@ -52,7 +52,7 @@ final class ReportPageIT {
 
     @Test
     void rendersImportedAndEmptyHistoriesWithoutTimeline() throws Exception {
-        SampleCheckRun run = SampleCheckRun.generate(false, 60, 30_000);
+        SyntheticCheckRun run = SyntheticCheckRun.generate(false, 60, 30_000);
         Path page = directory.resolve("ok.html");
         ReportPage.write(page, run.verdict(), run.history(), null, "another's");
         History emptyHistory = new History(List.of());
@@ -72,11 +72,11 @@ final class ReportPageIT {
         History history = new History(List.of(
                 Call.put(1, attack, attack, 1_000).written(2_000, 1),
                 Call.get(2, attack, 3_000).read(4_000, attack + "?", 1)));
-        Timeline timeline = new Timeline(
+        ClusterTimeline timeline = new ClusterTimeline(
                 0,
                 5_000,
-                List.of(new Timeline.FaultInterval(attack, 500, 4_500)),
-                List.of(new Timeline.LeaderInterval(attack, attack, 1, 0, 5_000)),
+                List.of(new ClusterTimeline.FaultInterval(attack, 500, 4_500)),
+                List.of(new ClusterTimeline.LeaderInterval(attack, attack, 1, 0, 5_000)),
                 List.of());
         Path page = directory.resolve("hostile.html");
         ReportPage.write(page, Linearizability.check(history), history, timeline, attack);
@@ -86,7 +86,7 @@ final class ReportPageIT {
 
     @Test
     void rendersReportOfMaximumSize() throws Exception {
-        SampleCheckRun run = SampleCheckRun.generate(true, 4_000, 400);
+        SyntheticCheckRun run = SyntheticCheckRun.generate(true, 4_000, 400);
         List<Operation> operations = new ArrayList<>(run.history().operations());
         Path page = directory.resolve("much.html");
         ReportPage.write(page, run.verdict(), new History(operations), run.timeline(), "much");

@@ -14,8 +14,8 @@ import kvctl.check.History;
 import kvctl.check.Linearizability;
 import kvctl.check.Operation;
 import kvctl.check.Verdict;
-import kvctl.cli.core.output.HtmlText;
-import kvctl.cli.verify.workload.Timeline;
+import kvctl.cli.core.output.HtmlFormatter;
+import kvctl.cli.verify.workload.ClusterTimeline;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -25,8 +25,8 @@ final class ReportPageTest {
             "</script><script>document.title='{{data}}$1'</script>\u0000\u2028\"'\\<!--";
 
     @Test
-    void showsVerdictAndFailingWindowWithoutJavaScript() throws Exception {
-        SampleCheckRun run = SampleCheckRun.generate(true, 20, 30_000);
+    void showsVerdictAndViolatingOperationsWithoutJavaScript() throws Exception {
+        SyntheticCheckRun run = SyntheticCheckRun.generate(true, 20, 30_000);
 
         String page = ReportPage.render(run.verdict(), run.history(), run.timeline(), "seed 42");
 
@@ -48,14 +48,14 @@ final class ReportPageTest {
                         .unknown(),
                 Call.get(3, INJECTION_PAYLOAD, 30).read(40, INJECTION_PAYLOAD + "?", 2));
         History history = new History(operations);
-        Timeline timeline = new Timeline(
+        ClusterTimeline timeline = new ClusterTimeline(
                 0,
                 50,
-                List.of(new Timeline.FaultInterval(INJECTION_PAYLOAD, 5, 45)),
-                List.of(new Timeline.LeaderInterval(INJECTION_PAYLOAD, INJECTION_PAYLOAD, 1, 0, 50)),
+                List.of(new ClusterTimeline.FaultInterval(INJECTION_PAYLOAD, 5, 45)),
+                List.of(new ClusterTimeline.LeaderInterval(INJECTION_PAYLOAD, INJECTION_PAYLOAD, 1, 0, 50)),
                 List.of(
-                        new Timeline.OwnerInterval(1, INJECTION_PAYLOAD, 0, 25),
-                        new Timeline.OwnerInterval(1, INJECTION_PAYLOAD + 2, 25, 50)));
+                        new ClusterTimeline.ShardOwnerInterval(1, INJECTION_PAYLOAD, 0, 25),
+                        new ClusterTimeline.ShardOwnerInterval(1, INJECTION_PAYLOAD + 2, 25, 50)));
 
         String page = ReportPage.render(Linearizability.check(history), history, timeline, INJECTION_PAYLOAD);
 
@@ -79,7 +79,7 @@ final class ReportPageTest {
 
     @Test
     void staysWithinSizeLimitAndKeepsAllOperationsOfViolatedKey() throws Exception {
-        SampleCheckRun run = SampleCheckRun.generate(true, 4_000, 400);
+        SyntheticCheckRun run = SyntheticCheckRun.generate(true, 4_000, 400);
         Path file = Files.createTempFile(directory, "report", ".html");
 
         ReportPage.write(file, run.verdict(), run.history(), run.timeline(), "much");
@@ -102,8 +102,8 @@ final class ReportPageTest {
         }
         operations.add(Call.get(2, "k", 99_000_000_000L).read(99_000_000_001L, "nobody wrote this", 98_000));
         History history = new History(operations);
-        Timeline.FaultInterval fault = new Timeline.FaultInterval("\u00ff<".repeat(500), 0, 1);
-        Timeline timeline = new Timeline(0, 1, Collections.nCopies(50_000, fault), List.of(), List.of());
+        ClusterTimeline.FaultInterval fault = new ClusterTimeline.FaultInterval("\u00ff<".repeat(500), 0, 1);
+        ClusterTimeline timeline = new ClusterTimeline(0, 1, Collections.nCopies(50_000, fault), List.of(), List.of());
 
         Verdict verdict = createViolationVerdict("k", operations);
         String page = ReportPage.render(verdict, history, timeline, "");
@@ -158,7 +158,7 @@ final class ReportPageTest {
     }
 
     @Test
-    void marksResultOutsideFailingWindowAsIgnored() {
+    void marksResultOutsideViolationTimeRangeAsIgnored() {
         Call edge = Call.put(1, "k", "a", 10);
         Operation stuck = Call.get(2, "k", 30).read(40, "b", 2);
         List<Operation> window = List.of(edge.written(20, 7), stuck);
@@ -169,10 +169,11 @@ final class ReportPageTest {
                 List.of(edge.unknown(), stuck),
                 window,
                 true,
-                createSampleCounts(),
+                createSampleVerdictCounts(),
                 false);
 
-        FailingWindow.Row first = FailingWindow.fromVerdict(verdict).rows().get(0);
+        ViolatingOperations.OperationRow first =
+                ViolatingOperations.fromVerdict(verdict).rows().get(0);
 
         assertThat(first.resultIgnored()).isTrue();
         assertThat(first.operation().version()).isEqualTo(7);
@@ -181,11 +182,11 @@ final class ReportPageTest {
 
     @Test
     void decodesEscapesAndAbbreviatesDisplayedValues() {
-        assertThat(HtmlText.formatValue(new String("grün".getBytes(UTF_8), ISO_8859_1), 100))
+        assertThat(HtmlFormatter.formatValue(new String("grün".getBytes(UTF_8), ISO_8859_1), 100))
                 .isEqualTo("grün");
-        assertThat(HtmlText.formatValue("\u00ff\n\u0001", 100)).isEqualTo("ÿ\\n\\x01");
-        assertThat(HtmlText.formatValue("a\u202eb\ud800", 100)).isEqualTo("a\\u{202e}b\\u{d800}");
-        assertThat(HtmlText.formatValue("x".repeat(1_000) + "end", 100))
+        assertThat(HtmlFormatter.formatValue("\u00ff\n\u0001", 100)).isEqualTo("ÿ\\n\\x01");
+        assertThat(HtmlFormatter.formatValue("a\u202eb\ud800", 100)).isEqualTo("a\\u{202e}b\\u{d800}");
+        assertThat(HtmlFormatter.formatValue("x".repeat(1_000) + "end", 100))
                 .hasSizeLessThan(105)
                 .contains("…[1,003 characters total]…")
                 .endsWith("end");
@@ -197,10 +198,17 @@ final class ReportPageTest {
     private static Verdict createViolationVerdict(String key, List<Operation> operations) {
         Operation last = operations.get(operations.size() - 1);
         return new Verdict(
-                Verdict.Kind.VIOLATED, key, "bad", operations, List.of(last), false, createSampleCounts(), false);
+                Verdict.Kind.VIOLATED,
+                key,
+                "bad",
+                operations,
+                List.of(last),
+                false,
+                createSampleVerdictCounts(),
+                false);
     }
 
-    private static Verdict.Counts createSampleCounts() {
+    private static Verdict.Counts createSampleVerdictCounts() {
         return new Verdict.Counts(1, 1, 0, 0, 1, 0, 1, 0);
     }
 

@@ -16,8 +16,8 @@ import kvctl.check.Operation;
 import kvctl.check.Verdict;
 import kvctl.cli.Main;
 import kvctl.cli.core.output.Console;
+import kvctl.cli.verify.workload.ClusterTimeline;
 import kvctl.cli.verify.workload.FaultLog;
-import kvctl.cli.verify.workload.Timeline;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -34,8 +34,8 @@ class ReproScriptTest {
         return START_NS + (long) (seconds * SECOND_NS);
     }
 
-    private static Timeline.FaultInterval createFaultInterval(String command, double from, double to) {
-        return new Timeline.FaultInterval(command, timeAtSeconds(from), timeAtSeconds(to));
+    private static ClusterTimeline.FaultInterval createFaultInterval(String command, double from, double to) {
+        return new ClusterTimeline.FaultInterval(command, timeAtSeconds(from), timeAtSeconds(to));
     }
 
     /**
@@ -58,12 +58,12 @@ class ReproScriptTest {
         return verdict;
     }
 
-    private static Timeline createTimeline(Timeline.FaultInterval... faults) {
-        return new Timeline(START_NS, timeAtSeconds(60), List.of(faults), List.of(), List.of());
+    private static ClusterTimeline createTimeline(ClusterTimeline.FaultInterval... faults) {
+        return new ClusterTimeline(START_NS, timeAtSeconds(60), List.of(faults), List.of(), List.of());
     }
 
     @Test
-    void includesOnlyFaultsNearFailingWindow() {
+    void includesOnlyFaultsNearTimeOfViolation() {
         ReproScript script = ReproScript.forViolation(
                 createStaleReadVerdict(),
                 createTimeline(
@@ -100,7 +100,7 @@ class ReproScriptTest {
     }
 
     @Test
-    void fallsBackToLastEarlierFaultAndRunsPastFailingWindow() {
+    void usesLastEarlierFaultIfNoneIsNearAndRunsPastViolation() {
         ReproScript script = ReproScript.forViolation(
                 createStaleReadVerdict(),
                 createTimeline(
@@ -128,9 +128,9 @@ class ReproScriptTest {
                 new NemesisSchedule.ClusterLayout(List.of("n1", "n2", "n3"), List.of("g1", "g2"), 16);
         NemesisSchedule schedule =
                 NemesisSchedule.generate(3, NemesisSchedule.parseFaultTypes("all"), layout, 60_000, 1_000, false);
-        Timeline.FaultInterval[] faults = schedule.faults().stream()
+        ClusterTimeline.FaultInterval[] faults = schedule.faults().stream()
                 .map(scheduled -> createFaultInterval(scheduled.command(), scheduled.atMs() / 1000.0, 31))
-                .toArray(Timeline.FaultInterval[]::new);
+                .toArray(ClusterTimeline.FaultInterval[]::new);
         Path file = temp.resolve("c.kv");
         ReproScript script = ReproScript.forViolation(
                 createStaleReadVerdict(), createTimeline(faults), WORKLOAD_ARGS, "kvctl -f c.kv");

@@ -10,7 +10,7 @@ import kvctl.cli.CommandDispatcher;
 import kvctl.cli.FakeNode;
 import kvctl.cli.TestConsole;
 import kvctl.cli.command.cluster.LocalNodeProcessControl;
-import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.StopSignalHandler;
 import kvctl.cli.verify.workload.FaultLog;
@@ -31,7 +31,7 @@ final class SecondInterruptTest {
 
     @Test
     void interruptIsReportedAsCancellation() {
-        try (Shell shell = new Shell(kv.console(), Settings.fromEnvironment(Map.of()))) {
+        try (Shell shell = new Shell(kv.console(), GlobalSettings.fromEnvironment(Map.of()))) {
             UserException error = shell.errorReporter().toUserException(new InterruptedException());
             assertThat(error.code()).isEqualTo(ExitCode.INTERRUPTED);
             assertThat(error).hasMessage("Cancelled.");
@@ -41,7 +41,7 @@ final class SecondInterruptTest {
     @Test
     void stopRequestIsSeenEvenIfInterruptFollowsImmediately() {
         Thread command = Thread.currentThread();
-        try (Shell shell = new Shell(kv.console(), Settings.fromEnvironment(Map.of()));
+        try (Shell shell = new Shell(kv.console(), GlobalSettings.fromEnvironment(Map.of()));
                 StopSignalHandler stop = new StopSignalHandler(shell)) {
             new Thread(() -> {
                         await().until(() -> command.getState() == Thread.State.TIMED_WAITING);
@@ -57,7 +57,7 @@ final class SecondInterruptTest {
     void interruptedNemesisCloseWarnsThatFaultsMayRemain() throws Exception {
         try (FakeNode node = new FakeNode()) {
             kv.env.put("KVCTL_CLUSTER", node.address());
-            try (Shell shell = new Shell(kv.console(), Settings.fromEnvironment(kv.env));
+            try (Shell shell = new Shell(kv.console(), GlobalSettings.fromEnvironment(kv.env));
                     SystemUnderTest cluster = new SystemUnderTest(
                             shell, new CommandDispatcher(shell), new FaultLog(), LocalNodeProcessControl::new)) {
                 Nemesis nemesis = new Nemesis(new NemesisSchedule(List.of()), cluster, message -> {});

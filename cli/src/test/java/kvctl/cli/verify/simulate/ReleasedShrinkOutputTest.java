@@ -5,8 +5,8 @@ import java.util.List;
 import java.util.Map;
 import kvctl.ReleasedNames;
 import kvctl.cli.TestConsole;
-import kvctl.cli.core.output.Format;
-import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.output.OutputFormat;
+import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.node.sim.ScheduleShrinker;
 import kvctl.sim.Fault;
@@ -22,14 +22,18 @@ final class ReleasedShrinkOutputTest {
     @Test
     void shrunkFailureKeepsItsFields() throws IOException {
         SeedResult failure = new SeedResult(1, null, new IllegalStateException("failed"), 1, 1, 1, List.of(), "", "");
-        SimulateResult result = new SimulateResult();
-        result.add(failure);
+        SimulationSummary result = new SimulationSummary();
+        result.addSeedResult(failure);
         result.shrunkFailure = new ScheduleShrinker(
                 List.of(new FaultSchedule.InjectedFault(1, Fault.Kind.KILL, "n1", 1, 1)), 1, 1, true, failure);
         TestConsole console = new TestConsole();
 
         result.write(
-                new Shell(console.console(), Settings.fromEnvironment(Map.of()).withFormat(Format.JSON)), 1, false);
+                new Shell(
+                        console.console(),
+                        GlobalSettings.fromEnvironment(Map.of()).withFormat(OutputFormat.JSON)),
+                1,
+                false);
 
         ReleasedNames fields = new ReleasedNames("released-json-shrink.txt");
         fields.addJsonFields("simulate --shrink", console.out());

@@ -35,14 +35,15 @@ final class SimulatedCasesTest {
                 .stream()
                         .filter(TestCaseDefinition::isRunnable)
                         .map(each -> DynamicTest.dynamicTest(
-                                each.fullName(), () -> SEEDS.seeds().forEach(seed -> SimulatedCase.run(each, seed))));
+                                each.fullName(),
+                                () -> SEEDS.seeds().forEach(seed -> SimulatedCaseRunner.run(each, seed))));
     }
 
     @Test
     void sameSeedProducesSameRun() {
-        long hash = SimulatedCase.run("UnreliableChurn", 7);
-        assertThat(SimulatedCase.run("UnreliableChurn", 7)).isEqualTo(hash);
-        assertThat(SimulatedCase.run("UnreliableChurn", 8)).isNotEqualTo(hash);
+        long hash = SimulatedCaseRunner.run("UnreliableChurn", 7);
+        assertThat(SimulatedCaseRunner.run("UnreliableChurn", 7)).isEqualTo(hash);
+        assertThat(SimulatedCaseRunner.run("UnreliableChurn", 8)).isNotEqualTo(hash);
     }
 
     /**
@@ -63,7 +64,7 @@ final class SimulatedCasesTest {
                 .orElseThrow();
         try (InMemoryCompiler sources = new InMemoryCompiler()) {
             Map<String, byte[]> mutatedClasses = sources.compile(mutant.file(), mutant.mutatedSource(Path.of("..")));
-            Method run = Class.forName(SimulatedCase.class.getName(), true, new MutantClassLoader(mutatedClasses))
+            Method run = Class.forName(SimulatedCaseRunner.class.getName(), true, new MutantClassLoader(mutatedClasses))
                     .getMethod("run", String.class, long.class);
             assertThatThrownBy(() -> {
                         for (long seed = 1; seed <= 3; seed++) {

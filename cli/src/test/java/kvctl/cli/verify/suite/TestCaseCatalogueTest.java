@@ -175,12 +175,12 @@ final class TestCaseCatalogueTest {
     @Test
     void metricsKeepMaximumAndAreFormattedWithLimits() {
         CaseMetrics metrics = new CaseMetrics();
-        metrics.add("leader_ms", 812);
-        metrics.add("leader_ms", 1_500);
-        metrics.add("leader_ms", 3);
+        metrics.recordMax("leader_ms", 812);
+        metrics.recordMax("leader_ms", 1_500);
+        metrics.recordMax("leader_ms", 3);
         metrics.setLimit("leader_ms", 5_000);
-        metrics.add("log_bytes", 2_048);
-        metrics.add("most_shares_apart", 1);
+        metrics.recordMax("log_bytes", 2_048);
+        metrics.recordMax("most_shares_apart", 1);
         assertThat(metrics.format()).isEqualTo("leader 1.5 s (limit 5.0 s), log 2 KiB, most shares apart 1");
     }
 }

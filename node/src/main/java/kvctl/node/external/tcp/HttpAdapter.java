@@ -96,13 +96,13 @@ record HttpAdapter(HttpPaths paths) implements ProtocolAdapter {
         if (status == STATUS_NOT_FOUND && request.op() != Op.PUT) {
             return request.op() == Op.GET
                     ? ProgramResponseFactory.NOT_FOUND
-                    : ProgramResponseFactory.unchangedResponse(false);
+                    : ProgramResponseFactory.keyUnchangedResponse(false);
         }
         String errorText = http.status() + " for " + requestTemplate(request);
         return switch (http.status().codeClass()) {
             case SUCCESS ->
                 request instanceof Request.Write write
-                        ? ProgramResponseFactory.writtenResponse(write.value().length)
+                        ? ProgramResponseFactory.writeSucceededResponse(write.value().length)
                         : ProgramResponseFactory.valueResponse(ByteBufUtil.getBytes(http.content()));
             case REDIRECTION -> ProgramResponseFactory.errorResponse(Code.NOT_LEADER, errorText);
             case CLIENT_ERROR -> ProgramResponseFactory.errorResponse(Code.BAD_REQUEST, errorText);

@@ -133,8 +133,8 @@ final class LinkProxy {
         ProxyStreamForwarder requests = new ProxyStreamForwarder(outbound);
         ProxyStreamForwarder replies = new ProxyStreamForwarder(inbound);
         loop.register(targetChannel);
-        requests.attach(clientChannel, replies);
-        replies.attach(targetChannel, requests);
+        requests.attachToSourceSocket(clientChannel, replies);
+        replies.attachToSourceSocket(targetChannel, requests);
         streams.addAll(List.of(requests, replies));
         clientChannel
                 .closeFuture()

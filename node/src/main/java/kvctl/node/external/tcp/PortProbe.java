@@ -35,7 +35,7 @@ final class PortProbe {
      * only on Linux.
      */
     static Optional<Integer> findExposedPort(Process process, int assignedPort) {
-        Map<String, Integer> exposed = ListeningSocket.findExposedPorts();
+        Map<String, Integer> exposed = ListeningSocket.findNonLoopbackPorts();
         if (exposed.isEmpty() || exposed.containsValue(assignedPort)) {
             return exposed.isEmpty() ? Optional.empty() : Optional.of(assignedPort);
         }
@@ -49,13 +49,13 @@ final class PortProbe {
 
     private static List<String> listOpenFiles(long pid) {
         try (Stream<Path> links = Files.list(Path.of("/proc", Long.toString(pid), "fd"))) {
-            return links.map(PortProbe::readLinkTarget).toList();
+            return links.map(PortProbe::readSymlinkTarget).toList();
         } catch (IOException | UncheckedIOException e) {
             return List.of(); // The process has just exited.
         }
     }
 
-    private static String readLinkTarget(Path link) {
+    private static String readSymlinkTarget(Path link) {
         try {
             return Files.readSymbolicLink(link).toString();
         } catch (IOException e) {

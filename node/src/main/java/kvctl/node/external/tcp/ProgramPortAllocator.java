@@ -53,7 +53,7 @@ public final class ProgramPortAllocator {
      * Returns the values of the {@code port} and {@code peers} placeholders for a node that is about to start. The node
      * gets a new port if its previous one is now in use.
      */
-    public synchronized Map<String, String> resolvePlaceholders(String node) throws IOException {
+    public synchronized Map<String, String> portPlaceholderValues(String node) throws IOException {
         if (allocatePortIfNeeded(node)) {
             save();
         }
@@ -66,15 +66,15 @@ public final class ProgramPortAllocator {
     }
 
     InetSocketAddress programAddress(String node) {
-        return address(node);
+        return allocatedAddress(node);
     }
 
     /** Returns the address of the proxy that node {@code from} connects to in order to reach node {@code to}. */
     InetSocketAddress proxyAddress(String from, String to) {
-        return address(from + ">" + to);
+        return allocatedAddress(from + ">" + to);
     }
 
-    private synchronized InetSocketAddress address(String name) {
+    private synchronized InetSocketAddress allocatedAddress(String name) {
         return new InetSocketAddress(HOST, Integer.parseInt(ports.getProperty(name)));
     }
 
@@ -92,7 +92,7 @@ public final class ProgramPortAllocator {
         do {
             // Skip ports that are already assigned, because the operating system considers a port free until its
             // program listens.
-            port = Integer.toString(probePort(0));
+            port = Integer.toString(bindAndReleasePort(0));
         } while (ports.containsValue(port));
         ports.setProperty(name, port);
         return true;
@@ -100,13 +100,13 @@ public final class ProgramPortAllocator {
 
     private static boolean isFree(int port) {
         try {
-            return probePort(port) == port;
+            return bindAndReleasePort(port) == port;
         } catch (IOException | IllegalArgumentException e) {
             return false;
         }
     }
 
-    private static int probePort(int port) throws IOException {
+    private static int bindAndReleasePort(int port) throws IOException {
         try (ServerSocket socket = new ServerSocket()) {
             socket.bind(new InetSocketAddress(HOST, port));
             return socket.getLocalPort();

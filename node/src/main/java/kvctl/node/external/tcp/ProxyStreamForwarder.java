@@ -53,7 +53,7 @@ final class ProxyStreamForwarder extends SimpleChannelInboundHandler<ByteBuf> {
     }
 
     /** Attaches this stream to its source socket and pairs it with the stream for the opposite direction. */
-    void attach(SocketChannel newSource, ProxyStreamForwarder newOpposite) {
+    void attachToSourceSocket(SocketChannel newSource, ProxyStreamForwarder newOpposite) {
         source = newSource;
         opposite = newOpposite;
         source.config().setAllowHalfClosure(true);

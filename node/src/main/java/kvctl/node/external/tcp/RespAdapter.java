@@ -74,7 +74,7 @@ final class RespAdapter implements ProtocolAdapter {
 
     static Object encodeCommand(String commandName, byte[]... arguments) {
         List<RedisMessage> elements = new ArrayList<>();
-        elements.add(new FullBulkStringRedisMessage(Unpooled.wrappedBuffer(Bytes.of(commandName))));
+        elements.add(new FullBulkStringRedisMessage(Unpooled.wrappedBuffer(Bytes.fromText(commandName))));
         for (byte[] argument : arguments) {
             elements.add(new FullBulkStringRedisMessage(Unpooled.wrappedBuffer(argument)));
         }
@@ -86,14 +86,16 @@ final class RespAdapter implements ProtocolAdapter {
         if (reply instanceof ErrorRedisMessage error) {
             return ProgramResponseFactory.errorResponse(toResponseCode(error.content()), error.content());
         } else if (request instanceof Request.Put put) {
-            return "OK".equals(replyText(reply)) ? ProgramResponseFactory.writtenResponse(put.value().length) : null;
+            return "OK".equals(replyText(reply))
+                    ? ProgramResponseFactory.writeSucceededResponse(put.value().length)
+                    : null;
         } else if (request instanceof Request.Append && reply instanceof IntegerRedisMessage length) {
-            return ProgramResponseFactory.writtenResponse(
+            return ProgramResponseFactory.writeSucceededResponse(
                     (int) Math.max(0, Math.min(length.value(), Integer.MAX_VALUE)));
         } else if (request instanceof Request.Delete && reply instanceof IntegerRedisMessage deleted) {
             return deleted.value() == 0
-                    ? ProgramResponseFactory.unchangedResponse(false)
-                    : ProgramResponseFactory.writtenResponse(0);
+                    ? ProgramResponseFactory.keyUnchangedResponse(false)
+                    : ProgramResponseFactory.writeSucceededResponse(0);
         } else if (request instanceof Request.Get && reply instanceof FullBulkStringRedisMessage value) {
             return value.isNull()
                     ? ProgramResponseFactory.NOT_FOUND

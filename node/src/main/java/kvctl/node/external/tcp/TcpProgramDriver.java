@@ -16,7 +16,7 @@ import kvctl.node.external.ExternalProgramHost;
 import kvctl.node.external.ExternalProgramNode;
 import kvctl.node.external.tcp.ConnectionPool.FailureReason;
 import kvctl.node.fault.FaultRegistry;
-import kvctl.node.loop.RealClock;
+import kvctl.node.loop.MonotonicClock;
 import kvctl.node.topology.Program;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Limits;
@@ -107,14 +107,14 @@ public final class TcpProgramDriver implements ExternalProgramDriver {
     @Override
     public String awaitReady(ExternalProgramNode programNode, long timeoutMs) throws InterruptedException {
         InetSocketAddress address = ports.programAddress(programNode.name());
-        long deadlineMs = RealClock.nowMs() + timeoutMs;
+        long deadlineMs = MonotonicClock.nowMs() + timeoutMs;
         for (int polls = 1; !PortProbe.acceptsConnections(address); polls++) {
             String terminationReason =
-                    polls % POLLS_PER_EXPOSURE_CHECK == 0 ? findTerminationReason(programNode) : null;
+                    polls % POLLS_PER_EXPOSURE_CHECK == 0 ? findReasonToTerminate(programNode) : null;
             if (terminationReason != null
                     || programNode.process().waitFor(READY_POLL_INTERVAL_MS, TimeUnit.MILLISECONDS)) {
                 return terminationReason;
-            } else if (RealClock.nowMs() > deadlineMs) {
+            } else if (MonotonicClock.nowMs() > deadlineMs) {
                 return ("%s is not accepting connections after %s. It must listen on %s, port %d, which is passed"
                                 + " to its command as {port}.")
                         .formatted(
@@ -124,7 +124,7 @@ public final class TcpProgramDriver implements ExternalProgramDriver {
                                 address.getPort());
             }
         }
-        String terminationReason = findTerminationReason(programNode);
+        String terminationReason = findReasonToTerminate(programNode);
         if (terminationReason == null) {
             CountDownLatch registered = new CountDownLatch(1);
             host.eventLoop().execute(() -> registerReadyProcess(programNode, registered::countDown));
@@ -151,7 +151,7 @@ public final class TcpProgramDriver implements ExternalProgramDriver {
     }
 
     @Override
-    public @Nullable String findTerminationReason(ExternalProgramNode programNode) {
+    public @Nullable String findReasonToTerminate(ExternalProgramNode programNode) {
         return PortProbe.findExposedPort(
                         programNode.process(),
                         ports.programAddress(programNode.name()).getPort())
@@ -201,7 +201,7 @@ public final class TcpProgramDriver implements ExternalProgramDriver {
             Role role = RespAdapter.parseRole(reply);
             if (role != Role.UNTOLD && role != state.role) {
                 state.role = role;
-                host.setRole(state.programNode, role);
+                host.setRoleOfNonRaftProgram(state.programNode, role);
             }
             state.shouldQueryRole = !RespAdapter.isUnknownCommand(reply);
             onDone.run();
@@ -228,7 +228,7 @@ public final class TcpProgramDriver implements ExternalProgramDriver {
         } else {
             state.connections.sendRequest(
                     () -> protocol.encodeRequest(request, state.address),
-                    deadlineMs + REPLY_GRACE_MS - RealClock.nowMs(),
+                    deadlineMs + REPLY_GRACE_MS - MonotonicClock.nowMs(),
                     reply -> callback.accept(toResponse(programNode.name(), request, reply)));
         }
     }

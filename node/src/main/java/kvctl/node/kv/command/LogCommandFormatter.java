@@ -30,8 +30,8 @@ public final class LogCommandFormatter {
             return MigrationCommand.summarize(command);
         } else if (RestoreCommand.matchesOpcode(command)) {
             return "restore";
-        } else if (ShardUpgradeCommand.matchesOpcode(command)) {
-            return summarize(ShardUpgradeCommand.unwrap(command));
+        } else if (ShardFormatUpgradeCommand.matchesOpcode(command)) {
+            return summarize(ShardFormatUpgradeCommand.unwrap(command));
         } else if (RaiseKeyVersionsCommand.matchesOpcode(command)) {
             return "raise versions";
         } else if (ClockTickCommand.matchesOpcode(command)) {

@@ -34,7 +34,7 @@ final class ExpiryCommands {
      * The ways to specify an expiry: relative or absolute, in seconds or milliseconds. The constants are named after
      * the options of {@code SET}.
      */
-    enum ExpiryUnit {
+    enum ExpiryFormat {
         EX(1000, false, RedisCommand.EXPIRE, RedisCommand.TTL),
         PX(1, false, RedisCommand.PEXPIRE, RedisCommand.PTTL),
         EXAT(1000, true, RedisCommand.EXPIREAT, RedisCommand.EXPIRETIME),
@@ -45,7 +45,7 @@ final class ExpiryCommands {
         private final int unitMs;
         private final boolean isAbsolute;
 
-        ExpiryUnit(int unitMs, boolean isAbsolute, RedisCommand setCommand, RedisCommand getCommand) {
+        ExpiryFormat(int unitMs, boolean isAbsolute, RedisCommand setCommand, RedisCommand getCommand) {
             this.unitMs = unitMs;
             this.isAbsolute = isAbsolute;
             this.setCommand = setCommand;
@@ -83,7 +83,7 @@ final class ExpiryCommands {
          * expiry is delayed by the latency of the write that set it, and the comparison by its own latency, so equal
          * timestamps never match exactly.
          */
-        long toleranceMs(long ttlMs) {
+        long comparisonToleranceMs(long ttlMs) {
             if (!isAbsolute || ttlMs == 0) {
                 return 0;
             }
@@ -95,7 +95,7 @@ final class ExpiryCommands {
         }
     }
 
-    static Reply getExpiry(ExpiryUnit unit, byte[] key, OptimisticTxn txn) {
+    static Reply getExpiry(ExpiryFormat unit, byte[] key, OptimisticTxn txn) {
         if (!txn.exists(key)) {
             return Reply.ofInteger(-2);
         }
@@ -104,11 +104,11 @@ final class ExpiryCommands {
                 ttlMs == 0 ? -1 : (ttlMs + (unit.isAbsolute ? txn.wallClockMs() : 0) + unit.unitMs / 2) / unit.unitMs);
     }
 
-    static Reply expire(ExpiryUnit unit, byte[][] args, OptimisticTxn txn) {
+    static Reply expire(ExpiryFormat unit, byte[][] args, OptimisticTxn txn) {
         byte[] key = args[1];
         Set<String> options = parseOptions(args);
         long ttlMs = unit.parseTtlMs(unit.setCommand, args[2], txn);
-        long toleranceMs = txn.hasChangedTtl(key) ? 0 : unit.toleranceMs(ttlMs);
+        long toleranceMs = txn.hasChangedTtl(key) ? 0 : unit.comparisonToleranceMs(ttlMs);
         boolean met = txn.checkCondition(Condition.exists(key))
                 && (!options.contains("NX") || txn.checkCondition(Condition.hasNoTtl(key)))
                 && (!options.contains("XX") || txn.checkCondition(Condition.hasTtl(key)))
@@ -116,7 +116,7 @@ final class ExpiryCommands {
                         || txn.checkCondition(Condition.ttlBelow(key, Math.max(0, ttlMs - toleranceMs))))
                 && (!options.contains("LT") || txn.checkCondition(Condition.ttlAbove(key, ttlMs + toleranceMs)));
         if (met) {
-            expireOrDelete(key, ttlMs, txn);
+            setTtlOrDelete(key, ttlMs, txn);
         }
         return Reply.ofBoolean(met);
     }
@@ -139,7 +139,7 @@ final class ExpiryCommands {
         return options;
     }
 
-    private static void expireOrDelete(byte[] key, long ttlMs, OptimisticTxn txn) {
+    private static void setTtlOrDelete(byte[] key, long ttlMs, OptimisticTxn txn) {
         if (ttlMs == 0) {
             txn.delete(key);
         } else {
@@ -155,19 +155,19 @@ final class ExpiryCommands {
         return Reply.ofBoolean(hasTtl);
     }
 
-    static Reply getAndExpire(byte[][] args, OptimisticTxn txn) {
+    static Reply getAndUpdateExpiry(byte[][] args, OptimisticTxn txn) {
         String option = args.length > 2 ? RedisCommand.toUpperCase(args[2]) : "";
         boolean persists = args.length == 3 && option.equals("PERSIST");
         boolean expires = args.length == 4
-                && Arrays.stream(ExpiryUnit.values())
+                && Arrays.stream(ExpiryFormat.values())
                         .anyMatch(unit -> unit.name().equals(option));
         if (args.length > 2 && !persists && !expires) {
             throw new RedisCommandException(RedisCommandException.SYNTAX_ERROR);
         }
         byte[] value = txn.value(args[1]);
         if (value != null && expires) {
-            expireOrDelete(
-                    args[1], ExpiryUnit.valueOf(option).parsePositiveTtlMs(RedisCommand.GETEX, args[3], txn), txn);
+            setTtlOrDelete(
+                    args[1], ExpiryFormat.valueOf(option).parsePositiveTtlMs(RedisCommand.GETEX, args[3], txn), txn);
         } else if (value != null && persists) {
             persist(args, txn);
         }

@@ -27,50 +27,55 @@ final class KeyCommands {
             new EnumMap<>(RedisCommand.class);
 
     static {
-        register((args, txn) -> Reply.ofBulkString(txn.value(args[1])), RedisCommand.GET);
-        register((args, txn) -> Reply.ofInteger(StringOps.nullToEmpty(txn.value(args[1])).length), RedisCommand.STRLEN);
-        register((args, txn) -> Reply.ofSimpleString(txn.exists(args[1]) ? "string" : "none"), RedisCommand.TYPE);
-        register((args, txn) -> Reply.ofInteger(getBit(args, txn)), RedisCommand.GETBIT);
-        register(KeyCommands::getRange, RedisCommand.GETRANGE, RedisCommand.SUBSTR);
-        register(Lcs::run, RedisCommand.LCS);
-        register(KeyCommands::getAll, RedisCommand.MGET);
-        register(KeyCommands::countExisting, RedisCommand.EXISTS, RedisCommand.TOUCH);
-        register(SetCommands::set, RedisCommand.SET);
-        register(
-                (args, txn) -> SetCommands.setWithTtl(ExpiryCommands.ExpiryUnit.EX, RedisCommand.SETEX, args, txn),
+        registerHandler((args, txn) -> Reply.ofBulkString(txn.value(args[1])), RedisCommand.GET);
+        registerHandler(
+                (args, txn) -> Reply.ofInteger(StringOps.nullToEmpty(txn.value(args[1])).length), RedisCommand.STRLEN);
+        registerHandler(
+                (args, txn) -> Reply.ofSimpleString(txn.exists(args[1]) ? "string" : "none"), RedisCommand.TYPE);
+        registerHandler((args, txn) -> Reply.ofInteger(getBit(args, txn)), RedisCommand.GETBIT);
+        registerHandler(KeyCommands::getRange, RedisCommand.GETRANGE, RedisCommand.SUBSTR);
+        registerHandler(LcsCommand::run, RedisCommand.LCS);
+        registerHandler(KeyCommands::getAll, RedisCommand.MGET);
+        registerHandler(KeyCommands::countExisting, RedisCommand.EXISTS, RedisCommand.TOUCH);
+        registerHandler(SetValueCommands::set, RedisCommand.SET);
+        registerHandler(
+                (args, txn) ->
+                        SetValueCommands.setWithTtl(ExpiryCommands.ExpiryFormat.EX, RedisCommand.SETEX, args, txn),
                 RedisCommand.SETEX);
-        register(
-                (args, txn) -> SetCommands.setWithTtl(ExpiryCommands.ExpiryUnit.PX, RedisCommand.PSETEX, args, txn),
+        registerHandler(
+                (args, txn) ->
+                        SetValueCommands.setWithTtl(ExpiryCommands.ExpiryFormat.PX, RedisCommand.PSETEX, args, txn),
                 RedisCommand.PSETEX);
-        register(SetCommands::setAll, RedisCommand.MSET);
-        register(SetCommands::setAllIfAbsent, RedisCommand.SETNX, RedisCommand.MSETNX);
-        register(SetCommands::getAndSet, RedisCommand.GETSET);
-        register(KeyCommands::append, RedisCommand.APPEND);
-        register(KeyCommands::setRange, RedisCommand.SETRANGE);
-        register(KeyCommands::setBit, RedisCommand.SETBIT);
-        register((args, txn) -> incrementBy(args[1], 1, txn), RedisCommand.INCR);
-        register((args, txn) -> incrementBy(args[1], -1, txn), RedisCommand.DECR);
-        register((args, txn) -> incrementBy(args[1], parseInteger(args[2]), txn), RedisCommand.INCRBY);
-        register(KeyCommands::decrementBy, RedisCommand.DECRBY);
-        register(KeyCommands::incrementByFloat, RedisCommand.INCRBYFLOAT);
-        register(KeyCommands::deleteAll, RedisCommand.DEL, RedisCommand.UNLINK);
-        register(KeyCommands::getAndDelete, RedisCommand.GETDEL);
-        register(KeyCommands::conditionalDelete, RedisCommand.DELEX);
-        register((args, txn) -> deleteIfConditionsHold(txn, Condition.value(args[1], args[2])), RedisCommand.DELIFEQ);
-        register((args, txn) -> rename(args, true, txn), RedisCommand.RENAME);
-        register((args, txn) -> rename(args, false, txn), RedisCommand.RENAMENX);
-        register(KeyCommands::copy, RedisCommand.COPY);
-        for (ExpiryCommands.ExpiryUnit unit : ExpiryCommands.ExpiryUnit.values()) {
-            register((args, txn) -> ExpiryCommands.expire(unit, args, txn), unit.setCommand);
-            register((args, txn) -> ExpiryCommands.getExpiry(unit, args[1], txn), unit.getCommand);
+        registerHandler(SetValueCommands::setAll, RedisCommand.MSET);
+        registerHandler(SetValueCommands::setAllIfAbsent, RedisCommand.SETNX, RedisCommand.MSETNX);
+        registerHandler(SetValueCommands::getAndSet, RedisCommand.GETSET);
+        registerHandler(KeyCommands::append, RedisCommand.APPEND);
+        registerHandler(KeyCommands::setRange, RedisCommand.SETRANGE);
+        registerHandler(KeyCommands::setBit, RedisCommand.SETBIT);
+        registerHandler((args, txn) -> incrementBy(args[1], 1, txn), RedisCommand.INCR);
+        registerHandler((args, txn) -> incrementBy(args[1], -1, txn), RedisCommand.DECR);
+        registerHandler((args, txn) -> incrementBy(args[1], parseInteger(args[2]), txn), RedisCommand.INCRBY);
+        registerHandler(KeyCommands::decrementBy, RedisCommand.DECRBY);
+        registerHandler(KeyCommands::incrementByFloat, RedisCommand.INCRBYFLOAT);
+        registerHandler(KeyCommands::deleteAll, RedisCommand.DEL, RedisCommand.UNLINK);
+        registerHandler(KeyCommands::getAndDelete, RedisCommand.GETDEL);
+        registerHandler(KeyCommands::handleDelex, RedisCommand.DELEX);
+        registerHandler(
+                (args, txn) -> deleteIfConditionsHold(txn, Condition.value(args[1], args[2])), RedisCommand.DELIFEQ);
+        registerHandler((args, txn) -> rename(args, true, txn), RedisCommand.RENAME);
+        registerHandler((args, txn) -> rename(args, false, txn), RedisCommand.RENAMENX);
+        registerHandler(KeyCommands::copy, RedisCommand.COPY);
+        for (ExpiryCommands.ExpiryFormat unit : ExpiryCommands.ExpiryFormat.values()) {
+            registerHandler((args, txn) -> ExpiryCommands.expire(unit, args, txn), unit.setCommand);
+            registerHandler((args, txn) -> ExpiryCommands.getExpiry(unit, args[1], txn), unit.getCommand);
         }
-        register(ExpiryCommands::persist, RedisCommand.PERSIST);
-        register(ExpiryCommands::getAndExpire, RedisCommand.GETEX);
+        registerHandler(ExpiryCommands::persist, RedisCommand.PERSIST);
+        registerHandler(ExpiryCommands::getAndUpdateExpiry, RedisCommand.GETEX);
     }
 
     private KeyCommands() {}
 
-    private static void register(BiFunction<byte[][], OptimisticTxn, Reply> handler, RedisCommand... commands) {
+    private static void registerHandler(BiFunction<byte[][], OptimisticTxn, Reply> handler, RedisCommand... commands) {
         for (RedisCommand command : commands) {
             HANDLERS.put(command, handler);
         }
@@ -97,7 +102,7 @@ final class KeyCommands {
     }
 
     private static Reply getAll(byte[][] args, OptimisticTxn txn) {
-        txn.requireFetched(keyArguments(args));
+        txn.abortUnlessFetched(keyArguments(args));
         List<Reply> values = new ArrayList<>();
         keyArguments(args).forEach(key -> values.add(Reply.ofBulkString(txn.value(key))));
         return new Reply.ArrayReply(values);
@@ -105,7 +110,7 @@ final class KeyCommands {
 
     private static Reply countExisting(byte[][] args, OptimisticTxn txn) {
         if (args.length > 2) {
-            txn.requireFetched(keyArguments(args));
+            txn.abortUnlessFetched(keyArguments(args));
         }
         return Reply.ofInteger(keyArguments(args).stream().filter(txn::exists).count());
     }
@@ -133,7 +138,7 @@ final class KeyCommands {
 
     private static Reply overwriteAt(byte[] key, long offset, byte[] part, OptimisticTxn txn) {
         checkValueSize(offset, part.length);
-        byte[] value = StringOps.withRange(txn.value(key), (int) offset, part);
+        byte[] value = StringOps.withRangeOverwritten(txn.value(key), (int) offset, part);
         txn.put(key, value, Txn.KEEP_TTL);
         return Reply.ofInteger(value.length);
     }
@@ -232,7 +237,7 @@ final class KeyCommands {
         return Reply.ofBulkString(old);
     }
 
-    private static Reply conditionalDelete(byte[][] args, OptimisticTxn txn) {
+    private static Reply handleDelex(byte[][] args, OptimisticTxn txn) {
         byte[] key = args[1];
         if (args.length == 2) {
             return deleteIfConditionsHold(txn, Condition.exists(key));
@@ -259,7 +264,7 @@ final class KeyCommands {
         if (!txn.exists(args[1])) {
             throw new RedisCommandException("ERR no such key");
         }
-        boolean moved = !Arrays.equals(args[1], args[2]) && copyValue(args[1], args[2], replace, txn);
+        boolean moved = !Arrays.equals(args[1], args[2]) && copyValueAndTtl(args[1], args[2], replace, txn);
         if (moved) {
             txn.delete(args[1]);
         }
@@ -282,10 +287,10 @@ final class KeyCommands {
         if (Arrays.equals(args[1], args[2])) {
             throw new RedisCommandException("ERR source and destination objects are the same");
         }
-        return Reply.ofBoolean(txn.exists(args[1]) && copyValue(args[1], args[2], replace, txn));
+        return Reply.ofBoolean(txn.exists(args[1]) && copyValueAndTtl(args[1], args[2], replace, txn));
     }
 
-    private static boolean copyValue(byte[] from, byte[] to, boolean replace, OptimisticTxn txn) {
+    private static boolean copyValueAndTtl(byte[] from, byte[] to, boolean replace, OptimisticTxn txn) {
         byte[] value = txn.value(from);
         long ttlMs = txn.ttlMs(from);
         boolean canWrite = replace || txn.checkCondition(Condition.absent(to));

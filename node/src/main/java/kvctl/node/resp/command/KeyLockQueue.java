@@ -35,14 +35,14 @@ public final class KeyLockQueue {
         Key lockKey = new Key(key);
         ArrayDeque<Waiter> queue = waiting.putIfAbsent(lockKey, new ArrayDeque<>());
         if (queue == null) {
-            start(lockKey, waiter);
+            runWaiter(lockKey, waiter);
         } else {
             queue.add(waiter);
         }
         return waiter.reply;
     }
 
-    private void start(Key lockKey, Waiter waiter) {
+    private void runWaiter(Key lockKey, Waiter waiter) {
         waiter.change.get().whenComplete((reply, failure) -> {
             startNextWaiter(lockKey);
             if (failure == null) {
@@ -63,7 +63,7 @@ public final class KeyLockQueue {
         if (waiter == null) {
             waiting.remove(lockKey);
         } else {
-            start(lockKey, waiter);
+            runWaiter(lockKey, waiter);
         }
     }
 }

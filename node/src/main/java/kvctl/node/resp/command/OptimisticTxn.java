@@ -126,9 +126,9 @@ public final class OptimisticTxn {
      */
     public Reply execute(RedisCommand command, byte[][] args) {
         try {
-            command.extractKeys(args).forEach(this::validateKey);
+            command.extractKeys(args).forEach(this::validateKeyAndShard);
             Reply reply = KeyCommands.run(command, args, this);
-            chargeWorkBudget(reply.retainedBytes());
+            chargeCpuBudget(reply.retainedBytes());
             return reply;
         } catch (RedisCommandException e) {
             return Reply.error(e.getMessage());
@@ -141,10 +141,10 @@ public final class OptimisticTxn {
      *
      * @throws AttemptAbortedException unless all keys have already been fetched
      */
-    void requireFetched(List<byte[]> keys) {
+    void abortUnlessFetched(List<byte[]> keys) {
         boolean anyMissing = false;
         for (byte[] key : keys) {
-            Key mapKey = validateKey(key);
+            Key mapKey = validateKeyAndShard(key);
             if (!fetched.containsKey(mapKey)) {
                 missingKeys.add(mapKey);
                 anyMissing = true;
@@ -160,8 +160,8 @@ public final class OptimisticTxn {
      * keys.
      */
     public void publish(byte[] channel, byte[] message) {
-        validateKey(channel);
-        chargeWorkBudget(message.length);
+        validateKeyAndShard(channel);
+        chargeCpuBudget(message.length);
         messages.add(Write.publish(channel, message));
         checkKeyCount(messages.size());
     }
@@ -187,7 +187,7 @@ public final class OptimisticTxn {
      */
     public boolean keysHaveVersions(Map<Key, Long> versions) {
         if (!maySpeculate) {
-            requireFetched(versions.keySet().stream().map(Key::bytes).toList());
+            abortUnlessFetched(versions.keySet().stream().map(Key::bytes).toList());
         }
         return versions.entrySet().stream()
                 .allMatch(each -> checkCondition(Condition.version(each.getKey().bytes(), each.getValue())));
@@ -199,7 +199,7 @@ public final class OptimisticTxn {
 
     /** Returns the key's value including this attempt's changes, or null if the key does not exist. */
     byte @Nullable [] value(byte[] key) {
-        BufferedWrite change = changes.get(validateKey(key));
+        BufferedWrite change = changes.get(validateKeyAndShard(key));
         return change != null && change.hasValue
                 ? change.value
                 : readFetchedKey(key).value();
@@ -207,7 +207,7 @@ public final class OptimisticTxn {
 
     /** Returns the key's remaining TTL, or 0 if the key has no TTL or does not exist. */
     long ttlMs(byte[] key) {
-        BufferedWrite change = changes.get(validateKey(key));
+        BufferedWrite change = changes.get(validateKeyAndShard(key));
         return change != null && change.ttlMs != Txn.KEEP_TTL
                 ? change.ttlMs
                 : readFetchedKey(key).ttlMs();
@@ -215,12 +215,12 @@ public final class OptimisticTxn {
 
     /** Returns true if a command in this attempt has set or removed the key's TTL. */
     boolean hasChangedTtl(byte[] key) {
-        BufferedWrite change = changes.get(validateKey(key));
+        BufferedWrite change = changes.get(validateKeyAndShard(key));
         return change != null && change.ttlMs != Txn.KEEP_TTL;
     }
 
     boolean exists(byte[] key) {
-        BufferedWrite change = changes.get(validateKey(key));
+        BufferedWrite change = changes.get(validateKeyAndShard(key));
         return change == null ? readFetchedKey(key).value() != null : !change.hasValue || change.value != null;
     }
 
@@ -235,7 +235,7 @@ public final class OptimisticTxn {
             assumptions.add(condition);
             return assumptions.size() - 1 != failedAssumption;
         }
-        BufferedWrite change = changes.get(validateKey(key));
+        BufferedWrite change = changes.get(validateKeyAndShard(key));
         boolean onlyIncremented = change != null && change.increment != null && change.ttlMs == Txn.KEEP_TTL;
         if (onlyIncremented
                 && condition.test() == Txn.Test.TTL_ABOVE
@@ -262,7 +262,7 @@ public final class OptimisticTxn {
     }
 
     private boolean canSkipReadingKey(byte[] key) {
-        Key mapKey = validateKey(key);
+        Key mapKey = validateKeyAndShard(key);
         return maySpeculate && !fetched.containsKey(mapKey) && !changes.containsKey(mapKey);
     }
 
@@ -277,7 +277,7 @@ public final class OptimisticTxn {
             // of older releases also support.
             ttlMs(key);
         }
-        chargeWorkBudget(value.length);
+        chargeCpuBudget(value.length);
         BufferedWrite change = setValue(key, value);
         change.ttlMs = ttlMs == Txn.KEEP_TTL ? change.ttlMs : ttlMs;
     }
@@ -322,13 +322,13 @@ public final class OptimisticTxn {
     }
 
     private BufferedWrite bufferedWriteFor(byte[] key) {
-        BufferedWrite change = changes.computeIfAbsent(validateKey(key), none -> new BufferedWrite());
+        BufferedWrite change = changes.computeIfAbsent(validateKeyAndShard(key), none -> new BufferedWrite());
         checkKeyCount(changes.size());
         return change;
     }
 
     private FetchedKey readFetchedKey(byte[] key) {
-        Key mapKey = validateKey(key);
+        Key mapKey = validateKeyAndShard(key);
         FetchedKey entry = fetched.get(mapKey);
         if (entry == null) {
             missingKeys.add(mapKey);
@@ -338,7 +338,7 @@ public final class OptimisticTxn {
         return entry;
     }
 
-    private Key validateKey(byte[] key) {
+    private Key validateKeyAndShard(byte[] key) {
         if (key != firstKey) {
             String problem = Limits.validateKey(key);
             if (problem != null) {
@@ -357,7 +357,7 @@ public final class OptimisticTxn {
      * Charges CPU work against the limit of this transaction attempt. Work is measured as the number of bytes that
      * could be copied in the same time.
      */
-    void chargeWorkBudget(int bytes) {
+    void chargeCpuBudget(int bytes) {
         workBytes += bytes;
         if (workBytes > MAX_WORK_BYTES) {
             throw reject(
@@ -365,8 +365,8 @@ public final class OptimisticTxn {
         }
     }
 
-    private void checkKeyCount(int keys) {
-        if (keys > Limits.MAX_TXN_STEPS) {
+    private void checkKeyCount(int keyCount) {
+        if (keyCount > Limits.MAX_TXN_STEPS) {
             throw reject(TOO_MANY_KEYS_ERROR);
         }
     }
@@ -377,7 +377,7 @@ public final class OptimisticTxn {
         return rejection;
     }
 
-    Set<Key> missingKeys() {
+    Set<Key> keysToFetch() {
         return missingKeys;
     }
 
@@ -395,7 +395,7 @@ public final class OptimisticTxn {
      * without reading its key. The new attempt treats the condition at {@code index} as false and all earlier ones as
      * true.
      */
-    OptimisticTxn withFailedAssumption(int index) {
+    OptimisticTxn newAttemptAfterFailedAssumption(int index) {
         OptimisticTxn next = new OptimisticTxn(fetched, shardCount, wallClockMs, true);
         next.failedAssumption = index;
         return next;

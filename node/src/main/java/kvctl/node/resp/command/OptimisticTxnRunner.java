@@ -71,7 +71,7 @@ public final class OptimisticTxnRunner {
     }
 
     /** Computes the reply to a single-key read command from the result of reading that key. */
-    public static Reply replyToRead(RedisCommand command, byte[][] args, Result result) {
+    public static Reply replyFromReadResult(RedisCommand command, byte[][] args, Result result) {
         Map<Key, OptimisticTxn.FetchedKey> singleKey = Map.of(new Key(args[1]), toFetchedKey(result));
         return new OptimisticTxn(singleKey, 1, System.currentTimeMillis(), false).execute(command, args);
     }
@@ -86,7 +86,7 @@ public final class OptimisticTxnRunner {
      */
     public CompletableFuture<Reply> run(Function<OptimisticTxn, Reply> commands) {
         work = commands;
-        return runAttempt().whenComplete((reply, failure) -> releaseFetched());
+        return runAttempt().whenComplete((reply, failure) -> releaseFetchedValues());
     }
 
     private CompletableFuture<Reply> runAttempt() {
@@ -104,8 +104,8 @@ public final class OptimisticTxnRunner {
         if (attempt.isRejected()) {
             return completedFuture(attempt.rejectionError());
         }
-        if (!attempt.missingKeys().isEmpty()) {
-            return lockAndFetch(attempt.missingKeys());
+        if (!attempt.keysToFetch().isEmpty()) {
+            return lockAndFetchKeys(attempt.keysToFetch());
         }
         if (attempt.canSkipCommit()) {
             return completedFuture(reply);
@@ -113,7 +113,7 @@ public final class OptimisticTxnRunner {
         return attempt.hasFailedAssumption() ? runAttempt() : commit(attempt, reply);
     }
 
-    private CompletableFuture<Reply> lockAndFetch(Set<Key> keys) {
+    private CompletableFuture<Reply> lockAndFetchKeys(Set<Key> keys) {
         if (fetched.size() + keys.size() > Limits.MAX_TXN_STEPS) {
             return completedFuture(Reply.error(OptimisticTxn.TOO_MANY_KEYS_ERROR));
         }
@@ -129,13 +129,13 @@ public final class OptimisticTxnRunner {
         int to = Math.min(keys.size(), from + KEY_BATCH_SIZE);
         KvClient latest = client.with(Reads.LINEARIZABLE);
         return CompletableFuture.allOf(keys.subList(from, to).stream()
-                        .map(key -> latest.getAsync(key.bytes()).thenAccept(result -> storeFetched(key, result)))
+                        .map(key -> latest.getAsync(key.bytes()).thenAccept(result -> storeFetchedValue(key, result)))
                         .toArray(CompletableFuture<?>[]::new))
                 .thenCompose(done -> {
                     if (fetchedBytes > MAX_READ_BYTES) {
                         return completedFuture(Reply.REPLY_TOO_LARGE);
                     }
-                    if (fetched.size() > 1 && !gateway.memory().canHoldResponse(fetchedBytes)) {
+                    if (fetched.size() > 1 && !gateway.memory().canBufferPartialResult(fetchedBytes)) {
                         // Fail the command instead of waiting for memory, because other half-finished commands may need
                         // the same memory.
                         return completedFuture(Reply.RESPONSE_BUDGET_EXCEEDED);
@@ -145,17 +145,17 @@ public final class OptimisticTxnRunner {
     }
 
     /** Stores a fetched value and charges it to the memory budget for unread responses (HAZARDS A1). */
-    private void storeFetched(Key key, Result result) {
+    private void storeFetchedValue(Key key, Result result) {
         if (fetchedBytes <= MAX_READ_BYTES) {
             fetched.put(key, toFetchedKey(result));
             fetchedBytes += result.valueBytes();
-            gateway.memory().adjustHeldResponseBytes(result.valueBytes());
+            gateway.memory().adjustPartialResultBytes(result.valueBytes());
         }
     }
 
-    private void releaseFetched() {
+    private void releaseFetchedValues() {
         fetched.clear();
-        gateway.memory().adjustHeldResponseBytes(-fetchedBytes);
+        gateway.memory().adjustPartialResultBytes(-fetchedBytes);
         fetchedBytes = 0;
     }
 
@@ -171,7 +171,7 @@ public final class OptimisticTxnRunner {
         if (!gateway.memory().tryReserve(reservedBytes)) {
             return completedFuture(Reply.error(Reply.REQUEST_BUDGET_ERROR));
         }
-        return send(txn)
+        return sendTxn(txn)
                 .handle((result, thrown) -> {
                     gateway.memory().release(reservedBytes);
                     if (thrown != null) {
@@ -191,7 +191,7 @@ public final class OptimisticTxnRunner {
      * Sends the transaction as a plain put, CAS or delete where that is equivalent, because a cluster that has a node
      * of an older release accepts only those.
      */
-    private CompletableFuture<Result> send(Txn txn) {
+    private CompletableFuture<Result> sendTxn(Txn txn) {
         if (txn.writes().size() != 1 || txn.conditions().size() > 1) {
             return client.txnAsync(txn, null);
         }
@@ -231,14 +231,14 @@ public final class OptimisticTxnRunner {
     private CompletableFuture<Reply> handleFailedCondition(OptimisticTxn attempt, int condition) {
         maySpeculate = false;
         if (fetched.isEmpty()) {
-            return runAttempt(attempt.withFailedAssumption(condition));
+            return runAttempt(attempt.newAttemptAfterFailedAssumption(condition));
         }
         if (++conflicts == MAX_CONFLICT_RETRIES) {
             return completedFuture(Reply.error(
                     "TRYAGAIN other clients changed the key " + MAX_CONFLICT_RETRIES + " times in between"));
         }
         Set<Key> keysToRefetch = new LinkedHashSet<>(fetched.keySet());
-        releaseFetched();
-        return lockAndFetch(keysToRefetch);
+        releaseFetchedValues();
+        return lockAndFetchKeys(keysToRefetch);
     }
 }

@@ -42,7 +42,7 @@ public interface Reply {
         return new SimpleStringReply(text);
     }
 
-    static Reply ofText(String text) {
+    static Reply ofUtf8BulkString(String text) {
         return ofBulkString(text.getBytes(UTF_8));
     }
 

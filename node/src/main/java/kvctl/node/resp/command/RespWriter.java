@@ -44,7 +44,7 @@ public final class RespWriter {
         writeHeader('$', length);
     }
 
-    public void writeText(String text) {
+    public void writeUtf8BulkString(String text) {
         writeBulkString(text.getBytes(UTF_8));
     }
 

@@ -43,7 +43,7 @@ final class StringOps {
      *
      * @param offset may be past the end of the value, in which case the gap is filled with zeros
      */
-    static byte[] withRange(byte[] value, int offset, byte[] part) {
+    static byte[] withRangeOverwritten(byte[] value, int offset, byte[] part) {
         byte[] result = Arrays.copyOf(nullToEmpty(value), Math.max(nullToEmpty(value).length, offset + part.length));
         System.arraycopy(part, 0, result, offset, part.length);
         return result;

@@ -89,12 +89,12 @@ final class LinkProxyTest {
     @Test
     void halfClosedConnectionStillReceivesReply() throws IOException {
         Connection connection = connect();
-        write(connection.client, "ping");
+        writeToSocket(connection.client, "ping");
         connection.client.shutdownOutput();
         assertThat(connection.server.getInputStream().readAllBytes())
                 .asString(UTF_8)
                 .isEqualTo("ping");
-        write(connection.server, "pong");
+        writeToSocket(connection.server, "pong");
         connection.server.close();
         assertThat(connection.client.getInputStream().readAllBytes())
                 .asString(UTF_8)
@@ -106,12 +106,12 @@ final class LinkProxyTest {
         Connection used = connect();
         Connection idle = connect();
         inject(new Fault.Cut(1, 2), 2); // Injecting the fault on one of the two nodes is enough.
-        write(used.client, "lost");
+        writeToSocket(used.client, "lost");
         assertReceivesNothing(used.server);
-        write(used.server, "back");
+        writeToSocket(used.server, "back");
         assertReads(used.client, "back");
         await().until(() -> loop.submit(() -> faults.get(1)
-                                .listStatuses()
+                                .listFaultStatuses()
                                 .get(0)
                                 .rules()
                                 .get(0)
@@ -121,7 +121,7 @@ final class LinkProxyTest {
         heal();
         assertReset(used.client);
         assertReset(used.server);
-        write(idle.client, "whole");
+        writeToSocket(idle.client, "whole");
         assertReads(idle.server, "whole");
     }
 
@@ -146,7 +146,7 @@ final class LinkProxyTest {
         await().untilAsserted(() -> assertThatThrownBy(this::openClientSocket).isInstanceOf(ConnectException.class));
         setProxyTarget((InetSocketAddress) targetServer.getLocalSocketAddress());
         Connection connection = connect();
-        write(connection.client, "again");
+        writeToSocket(connection.client, "again");
         assertReads(connection.server, "again");
     }
 
@@ -159,7 +159,7 @@ final class LinkProxyTest {
                         .getNow())
                 .isEqualTo(200_000_000L);
         long startNs = System.nanoTime();
-        write(connection.client, "late");
+        writeToSocket(connection.client, "late");
         connection.client.close();
         assertThat(connection.server.getInputStream().readAllBytes())
                 .asString(UTF_8)
@@ -197,8 +197,8 @@ final class LinkProxyTest {
         Connection other = connect();
         inject(new Fault.Throttle(1, 2, 20_000), 1, 2);
         long startNs = System.nanoTime();
-        write(bulk.client, "x".repeat(100_000));
-        write(other.client, "y".repeat(4_000));
+        writeToSocket(bulk.client, "x".repeat(100_000));
+        writeToSocket(other.client, "y".repeat(4_000));
         assertReads(other.server, "y".repeat(4_000));
         assertReads(bulk.server, "x".repeat(4_000));
         assertThat(msSince(startNs)).as("8,000 bytes at 20,000 per second").isGreaterThanOrEqualTo(390);
@@ -259,7 +259,7 @@ final class LinkProxyTest {
         return connection;
     }
 
-    private static void write(Socket socket, String text) throws IOException {
+    private static void writeToSocket(Socket socket, String text) throws IOException {
         socket.getOutputStream().write(text.getBytes(UTF_8));
     }
 

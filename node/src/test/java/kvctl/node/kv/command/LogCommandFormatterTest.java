@@ -17,7 +17,7 @@ final class LogCommandFormatterTest {
     }
 
     private static String summarize(Op op, String key, String value) {
-        return summarize(op, Bytes.of(key), Bytes.of(value));
+        return summarize(op, Bytes.fromText(key), Bytes.fromText(value));
     }
 
     @Test

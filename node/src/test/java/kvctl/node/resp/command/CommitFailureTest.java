@@ -28,7 +28,7 @@ class CommitFailureTest {
     }
 
     @Test
-    void keyQuotedInAnotherErrorIsNotARejectedIncrement() {
+    void errorTextQuotedInKeyIsNotMistakenForRejectedIncrement() {
         String crossShardError =
                 Txn.apart(List.of(("{a}" + Txn.NO_INTEGER).getBytes(UTF_8), "{b}".getBytes(UTF_8)), 64);
 

@@ -34,7 +34,7 @@ final class OptimisticTxnTest {
         return last;
     }
 
-    private static String formatSteps(Txn txn) {
+    private static String formatConditionsAndWrites(Txn txn) {
         return Stream.concat(
                         txn.conditions().stream().map(each -> each.test() + ":" + each.number()),
                         txn.writes().stream().map(each -> each.action() + ":" + each.number()))
@@ -59,7 +59,7 @@ final class OptimisticTxnTest {
     void speculativeCommandsCommitWithoutReading(String commands, String steps) {
         OptimisticTxn attempt = newAttempt(Map.of(), true);
         executeAll(attempt, commands);
-        assertThat(formatSteps(attempt.buildTxn())).isEqualTo(steps);
+        assertThat(formatConditionsAndWrites(attempt.buildTxn())).isEqualTo(steps);
     }
 
     /**
@@ -87,8 +87,8 @@ final class OptimisticTxnTest {
     }
 
     @Test
-    void failedAssumptionYieldsReplyWithoutReading() {
-        OptimisticTxn corrected = newAttempt(Map.of(), true).withFailedAssumption(1);
+    void falseWriteConditionYieldsReplyWithoutReadingKeys() {
+        OptimisticTxn corrected = newAttempt(Map.of(), true).newAttemptAfterFailedAssumption(1);
         assertThat(executeAll(corrected, "msetnx k 1 j 2 i 3")).isEqualTo(Reply.ofInteger(0));
         assertThat(corrected.canSkipCommit()).isTrue();
     }
@@ -98,7 +98,7 @@ final class OptimisticTxnTest {
         OptimisticTxn attempt = newAttempt(Map.of(), true);
         assertThatThrownBy(() -> executeAll(attempt, "incr k; del k"))
                 .isInstanceOf(OptimisticTxn.AttemptAbortedException.class);
-        assertThat(attempt.missingKeys()).containsExactly(KEY);
+        assertThat(attempt.keysToFetch()).containsExactly(KEY);
     }
 
     /**
@@ -110,6 +110,6 @@ final class OptimisticTxnTest {
     void singleKeyWritesBecomeCasWithoutSpeculation(String command) {
         OptimisticTxn attempt = newAttempt(Map.of(KEY, new OptimisticTxn.FetchedKey(new byte[] {'1'}, 7, 0)), false);
         executeAll(attempt, command);
-        assertThat(formatSteps(attempt.buildTxn())).isEqualTo("VERSION_IS:7 PUT:0");
+        assertThat(formatConditionsAndWrites(attempt.buildTxn())).isEqualTo("VERSION_IS:7 PUT:0");
     }
 }

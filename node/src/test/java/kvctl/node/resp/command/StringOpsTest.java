@@ -9,30 +9,30 @@ import org.junit.jupiter.api.Test;
 final class StringOpsTest {
     private static final byte[] HELLO = "Hello World".getBytes(ISO_8859_1);
 
-    private static String range(long first, long last) {
+    private static String getRangeOfHelloWorld(long first, long last) {
         return new String(StringOps.getRange(HELLO, first, last), ISO_8859_1);
     }
 
     @Test
     void rangeAcceptsPositiveAndNegativeOffsets() {
-        assertThat(range(0, 3)).isEqualTo("Hell");
-        assertThat(range(0, -1)).isEqualTo("Hello World");
-        assertThat(range(-4, -1)).isEqualTo("orld");
-        assertThat(range(5, 3)).isEmpty();
-        assertThat(range(-1, -3)).isEmpty();
-        assertThat(range(5, 5000)).isEqualTo(" World");
-        assertThat(range(-5000, 10_000)).isEqualTo("Hello World");
-        assertThat(range(0, -5000)).isEqualTo("H");
-        assertThat(range(Long.MIN_VALUE, Long.MAX_VALUE)).isEqualTo("Hello World");
-        assertThat(range(11, 20)).isEmpty();
+        assertThat(getRangeOfHelloWorld(0, 3)).isEqualTo("Hell");
+        assertThat(getRangeOfHelloWorld(0, -1)).isEqualTo("Hello World");
+        assertThat(getRangeOfHelloWorld(-4, -1)).isEqualTo("orld");
+        assertThat(getRangeOfHelloWorld(5, 3)).isEmpty();
+        assertThat(getRangeOfHelloWorld(-1, -3)).isEmpty();
+        assertThat(getRangeOfHelloWorld(5, 5000)).isEqualTo(" World");
+        assertThat(getRangeOfHelloWorld(-5000, 10_000)).isEqualTo("Hello World");
+        assertThat(getRangeOfHelloWorld(0, -5000)).isEqualTo("H");
+        assertThat(getRangeOfHelloWorld(Long.MIN_VALUE, Long.MAX_VALUE)).isEqualTo("Hello World");
+        assertThat(getRangeOfHelloWorld(11, 20)).isEmpty();
         assertThat(StringOps.getRange(null, 0, -1)).isEmpty();
     }
 
     @Test
     void writePastEndPadsWithZeros() {
-        assertThat(StringOps.withRange(HELLO, 6, "Redis".getBytes(ISO_8859_1)))
+        assertThat(StringOps.withRangeOverwritten(HELLO, 6, "Redis".getBytes(ISO_8859_1)))
                 .isEqualTo("Hello Redis".getBytes(ISO_8859_1));
-        assertThat(StringOps.withRange(null, 2, new byte[] {'x'})).containsExactly(0, 0, 'x');
+        assertThat(StringOps.withRangeOverwritten(null, 2, new byte[] {'x'})).containsExactly(0, 0, 'x');
     }
 
     @Test

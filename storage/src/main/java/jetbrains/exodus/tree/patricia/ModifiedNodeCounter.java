@@ -5,7 +5,7 @@ import java.util.Deque;
 import jetbrains.exodus.tree.ITreeMutable;
 
 /**
- * Inspects the modified nodes of a Patricia tree for {@link jetbrains.exodus.env.SpillingEnvironment}. This class is part of kvctl.
+ * Inspects the modified nodes of a Patricia tree for {@link jetbrains.exodus.env.DiskSpillingEnvironment}. This class is part of kvctl.
  * It is in a package of Xodus because the node types are package-private.
  */
 public final class ModifiedNodeCounter {

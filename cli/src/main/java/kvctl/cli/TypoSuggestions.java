@@ -1,0 +1,106 @@
+package kvctl.cli;
+
+import java.text.Normalizer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Set;
+import java.util.function.Predicate;
+import kvctl.cli.command.repl.MetaCommands;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.CliText;
+import kvctl.cli.core.syntax.CommandTable;
+import picocli.CommandLine.Model.CommandSpec;
+
+/**
+ * Suggests corrections for an unknown command or option. A read-only command is suggested for any similar input. A
+ * command or option that modifies data or injects a fault is suggested only for a single typo in its own name.
+ */
+final class TypoSuggestions {
+    /**
+     * Command names from other tools that have no kvctl equivalent, or more than one. They never get a spelling
+     * suggestion.
+     */
+    private static final List<String> NAMES_WITHOUT_EQUIVALENT =
+            List.of("clear", "head", "heap", "lease", "mode", "more", "parse", "snapshot", "step");
+
+    private static final List<String> CLUSTER_NAMES_WITHOUT_EQUIVALENT =
+            List.of("clear", "purge", "delete", "rm", "remove", "destroy");
+
+    private static final Set<String> DANGEROUS_OPTIONS =
+            Set.of("--all", "--apply", "--insecure", "--no-keep-quorum", "--prefix", "--purge", "--yes");
+
+    private TypoSuggestions() {}
+
+    /**
+     * Returns {@code " Did you mean 'x'?"} for an unknown command, or an empty string if there is no suitable
+     * suggestion.
+     */
+    static String suggestCommand(Shell shell, CommandSpec parent, String input) {
+        String typed = normalizeFullWidth(input).toLowerCase(Locale.ROOT).replaceFirst("^[$%>#*\u2022]+", "");
+        boolean isRoot = parent.parent() == null;
+        if (isRoot && shell.isRepl() && !typed.equals("set") && MetaCommands.NAMES.contains("\\" + typed)) {
+            return formatDidYouMean(List.of("\\" + typed));
+        }
+        List<String> candidates = new ArrayList<>(parent.subcommands().keySet());
+        if (isRoot && shell.isRepl()) {
+            candidates.addAll(List.of("history", "clear"));
+        }
+        boolean isCluster = parent.name().equals("cluster");
+        boolean isFromOtherTool =
+                (isCluster ? CLUSTER_NAMES_WITHOUT_EQUIVALENT : NAMES_WITHOUT_EQUIVALENT).contains(typed);
+        List<String> translated = new ArrayList<>();
+        for (CommandTable.CommandInfo row : CommandTable.commands()) {
+            if ((isCluster ? row.subcommandSynonyms() : row.synonyms()).contains(typed)) {
+                isFromOtherTool = true;
+                String equivalent = isCluster ? row.name().substring("cluster ".length()) : row.name();
+                if (isRoot || candidates.contains(equivalent)) {
+                    translated.add(equivalent);
+                }
+            }
+        }
+        return formatDidYouMean(
+                isFromOtherTool
+                        ? translated
+                        : findClosestMatch(typed, candidates, name -> !isReadOnlyCommand(parent, isRoot, name)));
+    }
+
+    private static boolean isReadOnlyCommand(CommandSpec parent, boolean isRoot, String name) {
+        CommandTable.CommandInfo row = isRoot ? CommandTable.lookup(name) : CommandTable.lookup(parent.name(), name);
+        return row != null && row.effect() == CommandTable.ClusterEffect.READS;
+    }
+
+    /**
+     * Returns {@code " Did you mean '--x'?"} for an unknown option, or an empty string if there is no suitable
+     * suggestion.
+     */
+    static String suggestOption(String typed, List<String> candidates) {
+        return formatDidYouMean(findClosestMatch(normalizeFullWidth(typed), candidates, DANGEROUS_OPTIONS::contains));
+    }
+
+    /** Converts full-width letters, which Chinese and Japanese keyboards can produce, to their ASCII equivalents. */
+    private static String normalizeFullWidth(String typed) {
+        return Normalizer.normalize(typed, Normalizer.Form.NFKC);
+    }
+
+    private static List<String> findClosestMatch(String typed, List<String> candidates, Predicate<String> isHarmful) {
+        String best = null;
+        int bestRank = Integer.MAX_VALUE;
+        for (String name : candidates) {
+            int distance = CliText.editDistance(typed, name);
+            boolean harmful = isHarmful.test(name);
+            boolean samePrefix = typed.regionMatches(0, name, 0, name.startsWith("--") ? 3 : 1);
+            boolean isSimilar = harmful ? distance <= 1 && samePrefix : distance <= Math.max(1, typed.length() / 3);
+            int rank = 2 * distance + (harmful ? 1 : 0);
+            if (isSimilar && rank < bestRank) {
+                best = name;
+                bestRank = rank;
+            }
+        }
+        return best == null ? List.of() : List.of(best);
+    }
+
+    private static String formatDidYouMean(List<String> suggestions) {
+        return suggestions.isEmpty() ? "" : " Did you mean '" + String.join("' or '", suggestions) + "'?";
+    }
+}

@@ -1,0 +1,147 @@
+package kvctl.cli.command.cluster;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.ConfirmPrompt;
+import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.Endpoints;
+import kvctl.cluster.local.KvctlHome;
+import kvctl.cluster.process.CdsArchive;
+import kvctl.cluster.process.NodeLauncher;
+import kvctl.cluster.process.NodeProcessManager;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** Implements {@code kvctl cluster down}, which stops the nodes of local clusters and optionally deletes their data. */
+@Command(
+        name = "down",
+        header = "Stop a cluster; its data is kept.",
+        description = "%nNodes that have not stopped after 10 seconds are killed.",
+        footer = {
+            "  Stop the current cluster:",
+            "    kvctl cluster down",
+            "  Stop a cluster and delete its data:",
+            "    kvctl cluster down demo --purge --yes",
+            "  Stop all clusters:",
+            "    kvctl cluster down --all"
+        })
+public final class ClusterDownCommand implements Callable<Integer> {
+    public static final long STOP_TIMEOUT_MS = 10_000;
+
+    private final Shell shell;
+
+    @Parameters(
+            paramLabel = "NAME",
+            arity = "0..1",
+            description = "The cluster (default: the current one). With --purge it must be named if there are several.")
+    private @Nullable String name;
+
+    @Option(names = "--all", description = "All your clusters on this machine.")
+    private boolean all;
+
+    @Option(names = "--purge", description = "Also delete the cluster's data, logs and settings.")
+    private boolean purge;
+
+    @Option(
+            names = {"-y", "--yes"},
+            description = "Don't ask before deleting.")
+    private boolean yes;
+
+    ClusterDownCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() throws IOException {
+        Path home = KvctlHome.locate(shell.console().env());
+        List<ClusterDir> dirs = all
+                ? ClusterDir.all(home).stream().filter(ClusterDir::exists).toList()
+                : List.of(ClusterDir.selected(
+                        home, name != null ? name : shell.settings().cluster()));
+        if (purge && !all && name == null && shell.settings().cluster() == null) {
+            requireOnlyOneClusterExists(home);
+        }
+        if (all && name != null) {
+            throw UserException.usage("Give either a cluster's name or --all, not both.", null);
+        }
+        if (purge && !yes && !dirs.isEmpty()) {
+            confirmPurge(dirs);
+        }
+        Optional<ClusterDir> before = CurrentCluster.resolve(shell);
+        int code = 0;
+        try (RowWriter rows = shell.openRowWriter(
+                "cluster-down",
+                Column.ofText("cluster"),
+                Column.ofInteger("stopped"),
+                Column.ofInteger("killed"),
+                Column.ofBoolean("purged"))) {
+            for (ClusterDir dir : dirs) {
+                try {
+                    ClusterLock.withLock(shell, dir, () -> stopCluster(dir, rows));
+                } catch (UserException | IOException | UncheckedIOException e) {
+                    if (!all) {
+                        throw e;
+                    }
+                    int errorCode = shell.errorReporter()
+                            .report(e); // Continue with the remaining clusters despite this failure.
+                    code = code == 0 ? errorCode : code;
+                }
+            }
+        }
+        CurrentCluster.reportChange(shell, before, CurrentCluster.resolve(shell));
+        buildCdsArchives(shell);
+        return code;
+    }
+
+    /**
+     * Builds any missing class data sharing archives in the background. Call this only after the nodes have stopped,
+     * because on a small machine the build would take half of the resources away from them.
+     */
+    static void buildCdsArchives(Shell shell) {
+        new CdsArchive(shell.console().env(), NodeLauncher.jarPath()).buildInBackground();
+    }
+
+    private static void requireOnlyOneClusterExists(Path home) {
+        long clusterCount =
+                ClusterDir.all(home).stream().filter(ClusterDir::exists).count();
+        if (clusterCount > 1) {
+            throw UserException.usage(
+                    "There are " + clusterCount + " clusters; name the one whose data should be deleted.",
+                    "kvctl cluster list shows them");
+        }
+    }
+
+    private RowWriter stopCluster(ClusterDir dir, RowWriter rows) throws IOException {
+        NodeProcessManager manager = new NodeProcessManager(dir);
+        List<String> alive = manager.filterAlive(
+                dir.endpoints().nodes().stream().map(Endpoints.Node::name).toList());
+        dir.forgetLaunch();
+        int killed = manager.stop(alive, STOP_TIMEOUT_MS).size();
+        manager.stopProgramHost();
+        if (purge) {
+            dir.delete();
+        }
+        rows.writeRow(dir.name(), alive.size() - killed, killed, purge);
+        return rows;
+    }
+
+    private void confirmPurge(List<ClusterDir> dirs) {
+        String names = String.join(
+                ", ", dirs.stream().map(dir -> "'" + dir.name() + "'").toList());
+        if (!ConfirmPrompt.confirm(shell.console(), "Delete all data of " + names + "?")) {
+            throw new UserException(
+                    ExitCode.UNSAFE, "Not confirmed: nothing was stopped or deleted.", "--yes deletes without asking");
+        }
+    }
+}

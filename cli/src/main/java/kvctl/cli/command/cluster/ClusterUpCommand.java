@@ -1,0 +1,447 @@
+package kvctl.cli.command.cluster;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import java.util.stream.Collectors;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.OutputFormat;
+import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.CommandRunner;
+import kvctl.cli.core.shell.GlobalSettings;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.CliText;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.KvctlHome;
+import kvctl.cluster.local.Launch;
+import kvctl.cluster.local.ProcessRef;
+import kvctl.cluster.local.ProgramHostDir;
+import kvctl.cluster.process.ExternalProgramCommand;
+import kvctl.cluster.process.NodeLauncher;
+import kvctl.cluster.process.NodeProcessManager;
+import kvctl.cluster.process.NodeStartupCoordinator;
+import kvctl.node.topology.Program;
+import kvctl.node.topology.Topology;
+import kvctl.text.Durations;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/**
+ * Implements {@code kvctl cluster up}, which creates or restarts a local cluster, or applies an edited topology file to
+ * a running one.
+ */
+@Command(
+        name = "up",
+        header = "Start a cluster of node processes on this machine.",
+        description = {
+            "%nWithout a NAME the current cluster starts again ('cluster list' marks it). If there is none, three new nodes",
+            "start on ports 7101 to 7103. On a terminal a REPL opens, and the nodes stop when you leave"
+                    + " it; otherwise the",
+            "command runs until SIGINT or SIGTERM and then stops the nodes. With --detach it returns at once, and the nodes",
+            "keep running. The data is always kept. If the cluster is already running as requested, the exit code is 0 with",
+            "--detach and 8 without."
+        },
+        footer = {
+            "  Start three nodes and an interactive shell (REPL):",
+            "    kvctl cluster up",
+            "  Start an existing cluster again:",
+            "    kvctl cluster up lab",
+            "  Start a cluster from a topology file, in the background:",
+            "    kvctl cluster up -f topology.yaml --detach",
+            "  Apply changes in the file while the cluster runs:",
+            "    kvctl cluster up -f topology.yaml --apply",
+            "  Start a second cluster with five nodes and three groups:",
+            "    kvctl cluster up --name big --nodes 5 --groups 3 --base-port 7201 -d",
+            "  Start your own Raft on five nodes:",
+            "    kvctl cluster up --program './my-raft {data}' --nodes 5"
+        })
+final class ClusterUpCommand implements Callable<Integer> {
+    private static final String ALL_STOPPED_MESSAGE = "All its nodes were stopped.";
+
+    private final Shell shell;
+    private final CommandRunner commands;
+
+    @Parameters(paramLabel = "NAME", arity = "0..1", description = "The name of an existing cluster.")
+    private @Nullable String existingName;
+
+    @Option(
+            names = {"-f", "--file"},
+            paramLabel = "FILE",
+            description = "The topology file (YAML).")
+    private @Nullable Path file;
+
+    @Option(
+            names = "--name",
+            paramLabel = "NAME",
+            description = "The name for a new cluster; it overrides the one in " + "the file.")
+    private @Nullable String name;
+
+    @Option(
+            names = {"-d", "--detach"},
+            description = "Return at once and leave the nodes running.")
+    private boolean detach;
+
+    @Option(
+            names = "--wait",
+            paramLabel = "TIME",
+            description = "How long to wait until every group has a leader (default 30s); 0 does not wait at all.")
+    private @Nullable String wait;
+
+    @Option(names = "--dry-run", description = "Only show what would be started.")
+    private boolean dryRun;
+
+    @Option(
+            names = "--apply",
+            description = "Change the running cluster to match FILE: nodes and groups are added and removed"
+                    + " without downtime.")
+    private boolean apply;
+
+    @Option(names = "--nodes", paramLabel = "N", description = "The number of nodes, without a file (default 3).")
+    private Integer nodes;
+
+    @Option(names = "--groups", paramLabel = "G", description = "The number of groups, without a file (default 2).")
+    private Integer groups;
+
+    @Option(names = "--base-port", paramLabel = "P", description = "The port of the first node, without a file.")
+    private Integer basePort;
+
+    @Mixin
+    private final ExternalProgramOptions programOptions = new ExternalProgramOptions();
+
+    @Option(names = "--no-repl", description = "Don't open the REPL; run until Ctrl-C.")
+    private boolean noRepl;
+
+    @Option(
+            names = "--jvm-arg",
+            paramLabel = "ARG",
+            description = "An extra argument for the JVM of each node; can be repeated.")
+    private @Nullable List<String> jvmArgs;
+
+    @Option(names = "--insecure", description = "Accept connections from other machines even without TLS and tokens.")
+    private boolean insecure;
+
+    /** True while this command owns running nodes that it must kill if a second signal forces it to exit. */
+    private volatile boolean killNodesOnAbort;
+
+    ClusterUpCommand(Shell shell, CommandRunner commands) {
+        this.shell = shell;
+        this.commands = commands;
+    }
+
+    @Override
+    public Integer call() throws IOException {
+        long waitMs = LocalNodeStarter.startTimeoutMs(shell, wait);
+        Path home = KvctlHome.locate(shell.console().env());
+        if (apply && file == null) {
+            throw UserException.usage("--apply needs the topology: -f FILE.", null);
+        }
+        TopologyDiff diff = file == null ? null : TopologyDiff.compute(home, file, requestedClusterName(home), apply);
+        if (diff != null) {
+            return printOrApplyTopologyDiff(diff);
+        }
+        ClusterStartPlan plan = createPlan(home, requestedClusterName(home));
+        if (apply) {
+            String dir = plan.dir().name();
+            throw new UserException(
+                    ExitCode.UNREACHABLE,
+                    "Cluster '" + dir + "' is not running.",
+                    "kvctl cluster up " + dir + " first");
+        }
+        plan.topology().warnings().forEach(shell::printInfo);
+        if (dryRun) {
+            return printPlan(plan);
+        }
+        NodeProcessManager manager = new NodeProcessManager(plan.dir());
+        Optional<ClusterDir> before = CurrentCluster.resolve(shell);
+        try (SignalHandler signals =
+                new SignalHandler(shell.console().ownsProcessStreams(), () -> killNodesAndHalt(manager, plan))) {
+            StartupProgressPrinter progress = new StartupProgressPrinter(shell);
+            // Another command may be starting the same cluster right now, so the plan is computed again once the lock
+            // is held.
+            NodeStartupCoordinator boot = ClusterLock.withLock(
+                    shell,
+                    plan.dir(),
+                    waitMs,
+                    () -> signals.exitCode() != 0,
+                    () -> startNodes(createPlan(home, plan.dir().name()), waitMs, signals, progress));
+            if (boot == null) {
+                return signals.exitCode();
+            }
+            ClusterDir.chooseNone(home);
+            return reportStartupAndSupervise(plan, boot, before, progress.elapsedMs(), signals);
+        }
+    }
+
+    /**
+     * Prints the result once the nodes respond and, unless detached, supervises them in the foreground. If some groups
+     * have no leader, the cluster keeps running, because the other groups can still serve requests.
+     */
+    private int reportStartupAndSupervise(
+            ClusterStartPlan plan,
+            NodeStartupCoordinator boot,
+            Optional<ClusterDir> before,
+            long readyMs,
+            SignalHandler signals)
+            throws IOException {
+        GlobalSettings clusterSettings =
+                shell.baseSettings().withCluster(plan.dir().name());
+        if (shell.isRepl()) {
+            shell.setBaseSettings(clusterSettings);
+        }
+        int code = boot.readinessError() == null
+                ? 0
+                : shell.errorReporter().report(appendNodesKeepRunningNote(boot.readinessError()));
+        if (code == 0) {
+            printResult(plan, boot.dataGroupCount(), readyMs);
+        }
+        CurrentCluster.reportChange(shell, before, CurrentCluster.resolve(shell));
+        shell.setBaseSettings(
+                clusterSettings); // Later commands in the same script use this cluster, regardless of $KVCTL_CLUSTER.
+        if (detach) {
+            return code;
+        }
+        if (shell.isRepl() || shouldOpenRepl()) {
+            shell.printInfo("The nodes stop when you leave the REPL; --detach leaves them running.");
+        }
+        if (shell.isRepl()) {
+            shell.console().setImpliedOption("--detach");
+            return code;
+        }
+        int sessionCode = new ForegroundClusterSession(shell, plan, boot.startedProcesses(), signals)
+                .run(shouldOpenRepl() ? commands : null);
+        ClusterDownCommand.buildCdsArchives(shell);
+        return sessionCode == 0 ? code : sessionCode;
+    }
+
+    private static UserException appendNodesKeepRunningNote(UserException error) {
+        return new UserException(error.code(), error.getMessage() + " Its nodes keep running.", error.hint(), error);
+    }
+
+    private int printOrApplyTopologyDiff(TopologyDiff diff) throws IOException {
+        if (dryRun) {
+            return diff.printCommands(shell);
+        }
+        if (!apply) {
+            throw diff.applyOptionRequiredError();
+        }
+        return diff.apply(shell, commands);
+    }
+
+    private ClusterStartPlan createPlan(Path home, String clusterName) {
+        Program requested = programOptions.toProgram(wait == null ? 0 : Durations.parseMs(wait));
+        return ClusterStartPlan.fromRequest(
+                home, new ClusterStartPlan.ClusterUpOptions(file, clusterName, nodes, groups, basePort, requested));
+    }
+
+    /**
+     * Returns the name of the cluster to start, or null if none was named. The name then comes from the topology file,
+     * or is that of the current cluster if no topology option was given, or else is the default.
+     */
+    private @Nullable String requestedClusterName(Path home) {
+        if (existingName != null && name != null) {
+            throw UserException.usage("Name the cluster once: '" + existingName + "' or --name " + name + ".", null);
+        }
+        if (existingName != null) {
+            return file == null ? ClusterDir.known(home, existingName).name() : existingName;
+        }
+        return name != null || file != null || programOptions.toProgram(0) != null
+                ? name
+                : shell.settings().cluster();
+    }
+
+    private boolean shouldOpenRepl() {
+        boolean terminal = shell.console().isStdinTty() && shell.console().isStdoutTty();
+        return terminal && !noRepl && shell.settings().outputFormat() == OutputFormat.AUTO;
+    }
+
+    /**
+     * Starts the cluster's nodes and waits until they are ready. Stops them again if the startup fails.
+     *
+     * @return null if a signal interrupted the startup or the cluster is already running as requested
+     */
+    private @Nullable NodeStartupCoordinator startNodes(
+            ClusterStartPlan requestedPlan, long waitMs, SignalHandler signals, StartupProgressPrinter progress)
+            throws IOException {
+        NodeProcessManager manager = new NodeProcessManager(requestedPlan.dir());
+        if (isAlreadyRunning(requestedPlan, manager)) {
+            printResult(requestedPlan, requestedPlan.topology().groups().size(), 0);
+            return null;
+        }
+        Launch launch = createLaunchOptions();
+        // Stop any program host (the process that runs a user's external programs) left over from an earlier run: it
+        // has no live programs and may be configured with a different command.
+        manager.stopProgramHost();
+        requestedPlan.checkPortsAndDataDirsAvailable(launch);
+        Program program = requestedPlan.topology().program();
+        if (program != null) {
+            shell.printInfo("Starting '" + program.command() + "' in " + program.folder()
+                    + ". It runs with your privileges: kvctl does not sandbox it.");
+        }
+        Topology topology = LocalNodeStarter.resetStoppedInMemoryCluster(
+                shell,
+                requestedPlan.dir(),
+                requestedPlan.topology(),
+                "Cluster '" + requestedPlan.dir().name() + "' had its data in memory, so it starts again empty.");
+        ClusterStartPlan plan = new ClusterStartPlan(requestedPlan.dir(), topology, requestedPlan.existing());
+        plan.persist(launch);
+        NodeStartupCoordinator boot =
+                new NodeStartupCoordinator(plan.dir(), plan.topology(), createNodeLauncher(plan, launch), progress);
+        boolean ready = false;
+        killNodesOnAbort = true;
+        try {
+            boot.start(plan.topology().present());
+            ready = waitMs == 0 || boot.awaitReady(waitMs, () -> signals.exitCode() != 0);
+            return ready ? boot : null;
+        } catch (UserException e) {
+            if (program != null) {
+                // The error message may end with the output of the user's external program, so the note that all nodes
+                // were stopped is not appended.
+                throw e;
+            }
+            String separator = e.getMessage().endsWith(".") ? " " : "; ";
+            throw new UserException(e.code(), e.getMessage() + separator + ALL_STOPPED_MESSAGE, e.hint(), e);
+        } finally {
+            if (!ready) {
+                manager.stop(plan.nodeNames(), ClusterDownCommand.STOP_TIMEOUT_MS);
+                manager.stopProgramHost();
+                plan.dir().forgetLaunch();
+                if (signals.exitCode() != 0) {
+                    shell.printInfo("Interrupted. " + ALL_STOPPED_MESSAGE);
+                }
+            }
+            killNodesOnAbort = !detach; // From here on, a forced exit of this command must not kill detached nodes.
+        }
+    }
+
+    /**
+     * Returns true if the cluster is already running as requested, and false if none of its nodes is running.
+     *
+     * @throws UserException if the cluster is running in a different way than requested
+     */
+    private boolean isAlreadyRunning(ClusterStartPlan plan, NodeProcessManager manager) {
+        List<String> alive = manager.filterAlive(plan.nodeNames());
+        if (alive.isEmpty()) {
+            return false;
+        }
+        boolean allAlive = alive.size() == plan.nodeNames().size();
+        boolean detached = plan.dir()
+                .launch()
+                .map(existingName -> existingName.launcher().isEmpty())
+                .orElse(false);
+        if (allAlive && detach && detached && plan.matchesStoredTopology()) {
+            String restartHint = plan.topology().program() == null ? "" : " kvctl restart all restarts its program.";
+            shell.printInfo("Cluster '" + plan.dir().name() + "' is already running." + restartHint);
+            return true;
+        }
+        String hint = plan.nodeNames().stream()
+                .filter(node -> !alive.contains(node))
+                .findFirst()
+                .map(node -> "kvctl start " + node + " -c " + plan.dir().name())
+                .orElse("kvctl -c " + plan.dir().name() + " connects to it");
+        throw new UserException(
+                ExitCode.CONFIG,
+                "Cluster '" + plan.dir().name() + "' is already running (" + alive.size() + " of "
+                        + plan.nodeNames().size() + " nodes).",
+                hint + "; kvctl cluster down " + plan.dir().name()
+                        + " stops it; --name NAME with --base-port PORT starts a second cluster");
+    }
+
+    private void killNodesAndHalt(NodeProcessManager manager, ClusterStartPlan plan) {
+        try {
+            manager.kill(killNodesOnAbort ? plan.nodeNames() : List.of());
+            if (killNodesOnAbort && plan.topology().program() != null) {
+                // Delete the file that records the cluster's launch, which makes the process that hosts the user's
+                // external programs exit.
+                plan.dir().forgetLaunch();
+            }
+        } catch (IOException e) {
+            // Ignore the failure: this process is exiting anyway, and non-detached nodes exit with it.
+        }
+        Runtime.getRuntime().halt(ExitCode.INTERRUPTED.code());
+    }
+
+    private void printResult(ClusterStartPlan plan, int groups, long readyMs) {
+        ClusterDir dir = plan.dir();
+        Topology topology = plan.topology();
+        NodeProcessManager manager = new NodeProcessManager(dir);
+        if (readyMs > 0) {
+            String shards = ", " + CliText.formatCount(groups, "group") + ", "
+                    + CliText.formatCount(topology.shards(), "shard");
+            shell.printInfo(String.format(
+                    "Cluster '%s' is up: %s%s, ready in %s.",
+                    dir.name(),
+                    CliText.formatCount(topology.present().size(), "node"),
+                    topology.program() == null ? shards : "",
+                    Durations.format(readyMs)));
+        }
+        try (RowWriter rows = shell.openRowWriter(
+                "cluster-up", Column.ofText("node"), Column.ofText("addr"), Column.ofInteger("pid"))) {
+            for (Topology.Node node : topology.present()) {
+                rows.writeRow(node.name(), node.address(), manager.pid(node.name()));
+            }
+            rows.writeTrailingField("cluster", dir.name());
+            rows.writeTrailingField("data_dir", dir.root().toString());
+            rows.writeTrailingField("ready_ms", readyMs);
+        }
+        shell.printInfo("data  " + dir.dataDir("NODE"));
+        shell.printInfo("logs  " + NodeLauncher.logFile(dir, "NODE"));
+        String option = CurrentCluster.resolve(shell).filter(dir::equals).isPresent() ? "" : " -c " + dir.name();
+        shell.printInfo("next  kvctl" + option + " put city Delhi");
+        shell.printInfo("      kvctl" + option + " ui");
+        shell.printInfo(
+                topology.program() == null
+                        ? "      kvctl cluster status" + (option.isEmpty() ? "" : " " + dir.name())
+                        : "      kvctl" + option + " check run --nemesis "
+                                + (topology.program().keepsData() ? "kill," : "") + "partition");
+        shell.printInfo("      kvctl cluster down " + dir.name());
+        ProgramHostDir.forCluster(dir)
+                .readDiagnostics(0)
+                .forEach(diagnostic -> shell.console().printErr(diagnostic.text()));
+    }
+
+    private int printPlan(ClusterStartPlan plan) {
+        NodeLauncher launcher = createNodeLauncher(
+                plan, new Launch(Optional.empty(), createLaunchOptions().jvmArgs(), insecure));
+        try (RowWriter rows = shell.openRowWriter(
+                "cluster-plan",
+                Column.ofText("node"),
+                Column.ofText("addr"),
+                Column.ofText("groups"),
+                Column.ofText("data_dir"),
+                Column.ofText("command"))) {
+            for (Topology.Node node : plan.topology().present()) {
+                rows.writeRow(
+                        node.name(),
+                        node.address(),
+                        plan.topology().groupsOn(node.id()).stream()
+                                .map(Topology.Group::name)
+                                .toList(),
+                        plan.dir().dataDir(node.name()).toString(),
+                        quoteForShell(launcher.commandLine(plan.topology(), node)));
+            }
+            rows.writeTrailingField("cluster", plan.dir().name());
+        }
+        return 0;
+    }
+
+    /** Joins arguments into a command line, quoted so that a shell parses it back into the same arguments. */
+    static String quoteForShell(List<String> args) {
+        return args.stream().map(ExternalProgramCommand::shellQuote).collect(Collectors.joining(" "));
+    }
+
+    private NodeLauncher createNodeLauncher(ClusterStartPlan plan, Launch launch) {
+        return new NodeLauncher(plan.dir(), launch, shell.console().env());
+    }
+
+    private Launch createLaunchOptions() {
+        Optional<ProcessRef> launcher = detach ? Optional.empty() : Optional.of(ProcessRef.self());
+        return new Launch(launcher, jvmArgs == null ? List.of() : jvmArgs, insecure);
+    }
+}

@@ -1,0 +1,57 @@
+package kvctl.cli.command.cluster;
+
+import java.io.IOException;
+import java.util.concurrent.Callable;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.KvctlHome;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
+
+/** Implements {@code kvctl cluster use}, which selects the cluster that commands use when none is named. */
+@Command(
+        name = "use",
+        header = "Choose the cluster that commands use if you name none.",
+        description = "%nThe choice applies until you choose or start another cluster. -c NAME and"
+                + " KVCTL_CLUSTER override it.",
+        footer = {
+            "  Use the cluster lab from now on:",
+            "    kvctl cluster use lab",
+            "  Show all clusters:",
+            "    kvctl cluster list"
+        })
+final class ClusterUseCommand implements Callable<Integer> {
+    private final Shell shell;
+
+    @Parameters(paramLabel = "NAME", description = "A cluster on this machine; it need not be running.")
+    private String name;
+
+    ClusterUseCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() throws IOException {
+        ClusterDir dir = ClusterDir.known(KvctlHome.locate(shell.console().env()), name);
+        dir.choose();
+        if (shell.isRepl()) {
+            shell.setBaseSettings(shell.baseSettings().withCluster(name));
+        }
+        String scriptCluster = shell.baseSettings().cluster();
+        if (scriptCluster == null) {
+            // Disconnect, or a script that names no cluster would keep its connection to the previously selected
+            // cluster.
+            shell.disconnect();
+        }
+        shell.printInfo("Commands without -c now go to '" + name + "'."
+                + (dir.running() ? "" : " It is not running; kvctl cluster up " + name + " starts it."));
+        String envCluster = shell.console().env().getOrDefault("KVCTL_CLUSTER", "");
+        if (!shell.isRepl() && !envCluster.isEmpty() && !envCluster.equals(name)) {
+            shell.printInfo("In this shell they still go to '" + envCluster + "', because KVCTL_CLUSTER is set.");
+        } else if (scriptCluster != null && !scriptCluster.equals(name)) {
+            shell.printInfo("In this script they still go to '" + scriptCluster
+                    + "', which the script named or started; -c " + name + " sends a command to the chosen cluster.");
+        }
+        return 0;
+    }
+}

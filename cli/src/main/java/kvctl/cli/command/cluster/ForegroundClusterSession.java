@@ -1,0 +1,156 @@
+package kvctl.cli.command.cluster;
+
+import java.io.IOException;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalInt;
+import kvctl.cli.core.shell.CommandRunner;
+import kvctl.cli.core.shell.GlobalSettings;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cluster.local.Launch;
+import kvctl.cluster.local.NodeRun.State;
+import kvctl.cluster.local.ProcessRef;
+import kvctl.cluster.local.ProgramHostDir;
+import kvctl.cluster.process.NodeProcessManager;
+import kvctl.cluster.process.NodeWatcher;
+import kvctl.cluster.process.StartedProcess;
+import kvctl.node.external.ExternalProgramDiagnostic;
+import kvctl.node.topology.Topology;
+import kvctl.text.Durations;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Supervises a cluster that {@code cluster up} started without {@code --detach}. It runs the REPL or waits for a
+ * signal, and then stops the nodes.
+ */
+final class ForegroundClusterSession {
+    private static final long POLL_INTERVAL_MS = 200;
+
+    /**
+     * How long to wait for the exit code of a dead node. The code becomes available shortly after the process exits,
+     * but can be delayed on a busy machine.
+     */
+    private static final long EXIT_CODE_TIMEOUT_MS = 10_000;
+
+    private final Shell shell;
+    private final ClusterStartPlan plan;
+    private final Map<Topology.Node, StartedProcess> processes;
+    private final SignalHandler signals;
+
+    ForegroundClusterSession(
+            Shell shell, ClusterStartPlan plan, Map<Topology.Node, StartedProcess> processes, SignalHandler signals) {
+        this.shell = shell;
+        this.plan = plan;
+        this.processes = processes;
+        this.signals = signals;
+    }
+
+    /**
+     * Runs until the user or another command ends the session, stops the nodes and returns the exit code.
+     *
+     * @param commands runs the REPL until the user leaves it; if null, this method waits for a signal instead
+     */
+    int run(@Nullable CommandRunner commands) throws IOException {
+        if (commands != null) {
+            GlobalSettings base = shell.baseSettings();
+            shell.setBaseSettings(base.withCluster(plan.dir().name()));
+            commands.runRepl(signals::setFirstSignalAction);
+            shell.setBaseSettings(base);
+        } else {
+            shell.printInfo("Ctrl-C stops the nodes.");
+            NodeWatcher watch = new NodeWatcher(plan.dir(), plan.nodeNames(), this::reportStateChange);
+            try {
+                awaitShutdownRequest();
+            } finally {
+                watch.close();
+            }
+        }
+        int code = signals.exitCode();
+        signals.markShuttingDown();
+        return stopNodes(code);
+    }
+
+    private boolean isLaunchedByThisProcess() {
+        return plan.dir()
+                .launch()
+                .flatMap(Launch::launcher)
+                .filter(ProcessRef.self()::equals)
+                .isPresent();
+    }
+
+    private void awaitShutdownRequest() {
+        try {
+            long lastReportedMs = System.currentTimeMillis();
+            while (!signals.awaitSignal(POLL_INTERVAL_MS)) {
+                for (ExternalProgramDiagnostic diagnostic :
+                        ProgramHostDir.forCluster(plan.dir()).readDiagnostics(lastReportedMs + 1)) {
+                    shell.printInfo(diagnostic.formatWithTime());
+                    lastReportedMs = diagnostic.atMs();
+                }
+                if (!isLaunchedByThisProcess()) {
+                    shell.printInfo("Cluster '" + plan.dir().name() + "' was stopped by another command.");
+                    return;
+                }
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    /** Stops the running nodes gracefully. A second signal during the shutdown kills them. */
+    private int stopNodes(int code) throws IOException {
+        if (!isLaunchedByThisProcess()) {
+            // Another command is stopping the cluster, or has stopped and perhaps restarted it. That command now owns
+            // the nodes.
+            awaitProcessExits();
+            return code;
+        }
+        long startNs = System.nanoTime();
+        NodeProcessManager manager = new NodeProcessManager(plan.dir());
+        List<String> alive = manager.filterAlive(plan.nodeNames());
+        if (!alive.isEmpty()) {
+            shell.printInfo("Stopping " + String.join(", ", alive) + " ...");
+            List<String> killed = manager.stop(alive, ClusterDownCommand.STOP_TIMEOUT_MS);
+            String killedSuffix = killed.isEmpty() ? "" : " (" + String.join(", ", killed) + " had to be killed)";
+            long tookMs = (System.nanoTime() - startNs) / 1_000_000;
+            shell.printInfo("Stopped in " + Durations.format(tookMs) + killedSuffix + ". Data is kept in "
+                    + plan.dir().root() + ".");
+            shell.printInfo("kvctl cluster up " + plan.dir().name() + " starts it again.");
+        }
+        manager.stopProgramHost();
+        plan.dir().forgetLaunch();
+        CurrentCluster.reportChange(shell, Optional.of(plan.dir()), CurrentCluster.resolve(shell));
+        return code;
+    }
+
+    private void awaitProcessExits() {
+        long deadlineNs = System.nanoTime() + ClusterDownCommand.STOP_TIMEOUT_MS * 1_000_000;
+        processes
+                .values()
+                .forEach(process -> process.awaitExitCode(Math.max(0, deadlineNs - System.nanoTime()) / 1_000_000));
+    }
+
+    private void reportStateChange(String node, State from, State to, long pid) {
+        switch (to) {
+            case DIED ->
+                shell.printInfo(node + " died" + formatPidAndExitCode(pid) + ". hint: kvctl start " + node
+                        + ", kvctl cluster logs " + node);
+            case RUNNING ->
+                shell.printInfo(
+                        node + (from == State.PAUSED ? " was resumed" : " is running again") + " (pid " + pid + ").");
+            case PAUSED, STOPPED, KILLED -> shell.printInfo(node + " was " + to.text() + " (pid " + pid + ").");
+            case NEW -> shell.printInfo(node + " was removed.");
+        }
+    }
+
+    private String formatPidAndExitCode(long pid) {
+        for (StartedProcess process : processes.values()) {
+            OptionalInt code = process.pid() == pid ? process.awaitExitCode(EXIT_CODE_TIMEOUT_MS) : OptionalInt.empty();
+            if (code.isPresent()) {
+                return " (pid " + pid + ", exit code " + code.getAsInt() + ")";
+            }
+        }
+        return " (pid " + pid + ")";
+    }
+}

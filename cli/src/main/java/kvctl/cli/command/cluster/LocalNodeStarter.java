@@ -1,0 +1,142 @@
+package kvctl.cli.command.cluster;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.util.List;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.InitialTopologyFactory;
+import kvctl.cluster.local.Launch;
+import kvctl.cluster.local.StoredTopology;
+import kvctl.cluster.process.NodeLauncher;
+import kvctl.cluster.process.NodeProcessManager;
+import kvctl.cluster.process.NodeStartupCoordinator;
+import kvctl.node.topology.Topology;
+import kvctl.text.Durations;
+import org.jspecify.annotations.Nullable;
+
+/** Starts, stops and restarts nodes of an existing local cluster, reusing their data directories and ports. */
+public record LocalNodeStarter(Shell shell, ClusterDir dir, Topology topology) {
+    private static final long DEFAULT_START_TIMEOUT_MS = 30_000;
+
+    /**
+     * Returns how long to wait for nodes to start: the value of {@code --wait} if given, or else the larger of 30
+     * seconds and the request timeout.
+     */
+    public static long startTimeoutMs(Shell shell, @Nullable String wait) {
+        return wait == null
+                ? Math.max(DEFAULT_START_TIMEOUT_MS, shell.settings().requestTimeoutMs())
+                : Durations.parseMs(wait);
+    }
+
+    /**
+     * Starts nodes and waits up to {@code waitMs} for them to become ready. If the {@code cluster up} process that
+     * launched the cluster is still alive, the new processes exit when it does. A node counts as started once it
+     * responds; anything that keeps it from reaching the leaders of its groups is reported as a note, not as an error.
+     */
+    public void start(List<Topology.Node> nodes, long waitMs) throws IOException {
+        NodeStartupCoordinator boot = launchWithoutWaiting(nodes, new StartupProgressPrinter(shell));
+        if (waitMs > 0 && boot.awaitReady(waitMs, shell::isCancelled)) {
+            boot.leaderElectionBlockers().forEach(each -> shell.printInfo("The nodes have started, but " + each + "."));
+        }
+    }
+
+    /**
+     * Starts nodes like {@link #start}, but fails if a leader is unreachable, because the caller is waiting for the
+     * nodes to copy data from their leaders.
+     */
+    public void startAndRequireLeaders(List<Topology.Node> nodes, long waitMs) throws IOException {
+        NodeStartupCoordinator boot = launchWithoutWaiting(nodes, new StartupProgressPrinter(shell));
+        if (waitMs > 0 && boot.awaitReady(waitMs, shell::isCancelled) && boot.readinessError() != null) {
+            throw boot.readinessError();
+        }
+    }
+
+    /** Launches the node processes and returns without waiting for them to become ready. */
+    public NodeStartupCoordinator launchWithoutWaiting(List<Topology.Node> nodes, StartupProgressPrinter progress)
+            throws IOException {
+        NodeProcessManager manager = new NodeProcessManager(dir);
+        if (manager.filterAlive(nodeNames(topology.present())).isEmpty()) {
+            // Creates an access token if the cluster comes from a release that had no tokens. All nodes must be down,
+            // so that they all start using the token together.
+            dir.makeToken();
+        }
+        Launch launch = dir.launch().map(Launch::now).orElse(Launch.PLAIN);
+        for (Topology.Node node : nodes) {
+            ClusterStartPlan.checkPortsAndDataDirsAvailable(dir, topology, node, launch);
+        }
+        Topology current = resetStoppedInMemoryCluster(
+                shell,
+                dir,
+                topology,
+                "All nodes were down and had their data in memory, so the cluster starts again empty.");
+        if (!current.equals(topology)) {
+            StoredTopology.write(dir, current);
+            dir.write(StoredTopology.toEndpoints(current, dir.endpoints().startedMs()));
+        }
+        dir.write(launch);
+        NodeStartupCoordinator boot = new NodeStartupCoordinator(
+                dir, current, new NodeLauncher(dir, launch, shell.console().env()), progress);
+        boot.start(nodes.stream().map(node -> current.node(node.name())).toList());
+        return boot;
+    }
+
+    /**
+     * Resets an in-memory cluster to an empty state if all its nodes are down. A controller that starts from scratch
+     * would not know the nodes added since the cluster was created and would wait for those removed, so the current
+     * nodes become the initial members.
+     *
+     * @param message the message to show if any data was discarded
+     * @return the topology that the caller must store and use from now on; unchanged if the cluster was not reset
+     */
+    static Topology resetStoppedInMemoryCluster(Shell shell, ClusterDir dir, Topology topology, String message)
+            throws IOException {
+        NodeProcessManager manager = new NodeProcessManager(dir);
+        if (!topology.isInMemory()
+                || !manager.filterAlive(nodeNames(topology.present())).isEmpty()) {
+            return topology;
+        }
+        Topology initial = InitialTopologyFactory.fromTopology(topology);
+        if (!initial.equals(topology) && Files.notExists(dir.appliedFile())) {
+            // Record the old topology as the last applied one, so that "cluster up" still accepts the original topology
+            // file for this cluster.
+            ClusterDir.writeAtomically(dir.appliedFile(), topology.toYaml().getBytes(StandardCharsets.UTF_8));
+        }
+        if (manager.clearInMemoryClusterData(topology)) {
+            shell.printInfo(message);
+        }
+        return initial;
+    }
+
+    /** An action that runs during a restart, after the nodes have stopped and before they start again. */
+    public interface WhileStoppedAction {
+        void run() throws IOException;
+    }
+
+    /**
+     * Gracefully stops those of the given nodes that are running, runs {@code whileStopped}, and then starts all the
+     * given nodes together.
+     */
+    public void restart(List<Topology.Node> nodes, WhileStoppedAction whileStopped, long waitMs) throws IOException {
+        stop(new NodeProcessManager(dir).filterAlive(nodeNames(nodes)));
+        if (nodes.size() == topology.present().size()) {
+            // The user may have replaced their external program, so stop the process that hosts it and discard the
+            // state that the previous program reported.
+            new NodeProcessManager(dir).stopProgramHost();
+        }
+        whileStopped.run();
+        start(nodes, waitMs);
+    }
+
+    public void stop(List<String> names) throws IOException {
+        List<String> killed = new NodeProcessManager(dir).stop(names, ClusterDownCommand.STOP_TIMEOUT_MS);
+        if (!killed.isEmpty()) {
+            shell.console().printErr(String.join(", ", killed) + " did not stop in time and had to be killed.");
+        }
+    }
+
+    private static List<String> nodeNames(List<Topology.Node> nodes) {
+        return nodes.stream().map(Topology.Node::name).toList();
+    }
+}

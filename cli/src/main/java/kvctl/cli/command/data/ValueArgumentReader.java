@@ -1,0 +1,114 @@
+package kvctl.cli.command.data;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.InvisibleCharacters;
+import kvctl.protocol.ByteSizeFormat;
+import kvctl.protocol.Limits;
+import kvctl.text.Bytes;
+import kvctl.text.FileErrorMessages;
+import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+
+/** Reads the value of a write command from a command-line argument, a file ({@code --from-file}) or standard input. */
+final class ValueArgumentReader {
+    @Option(names = "--from-file", paramLabel = "FILE", description = "Use the content of this file as the value.")
+    private @Nullable Path file;
+
+    /**
+     * Returns the value to write, after checking its size.
+     *
+     * @param arg the VALUE argument, or null if there is none; {@code -} means standard input, unless the command line
+     *     contains {@code --}
+     */
+    byte[] read(Shell shell, CommandSpec spec, @Nullable String arg) {
+        if (arg != null && file != null) {
+            throw UserException.usage("Give either a value or --from-file, not both.", null);
+        }
+        if (file != null) {
+            return requireWithinSizeLimit(readFile(file));
+        }
+        if (arg == null) {
+            throw UserException.usage(
+                    "'" + spec.name() + "' needs a VALUE; - reads it from standard input, --from-file from a file.",
+                    "kvctl help " + spec.name());
+        }
+        return requireWithinSizeLimit(
+                arg.equals("-") && !hasEndOfOptionsMarker(spec) ? readStdin(shell) : Bytes.fromText(arg));
+    }
+
+    /**
+     * Warns a user at a terminal about invisible characters in the key or a trailing carriage return in the value,
+     * which a shell script may have added by accident. Keys and values may contain any bytes, so they are still stored
+     * unchanged.
+     */
+    static void warnAboutInvisibleCharacters(Shell shell, String key, @Nullable String value) {
+        if (!shell.console().isStderrTty() || shell.isRepl() || shell.scriptPosition() != null) {
+            return;
+        }
+        String keyWarning = InvisibleCharacters.describeIfPresent(key);
+        if (keyWarning != null) {
+            shell.printInfo("Check the key: " + keyWarning + ".");
+        }
+        if (value != null && value.endsWith("\r")) {
+            shell.printInfo("Check the value: " + InvisibleCharacters.describeIfPresent(value) + ".");
+        }
+    }
+
+    /** Returns the value, or throws a usage error if it exceeds the size limit that the nodes enforce. */
+    static byte[] requireWithinSizeLimit(byte[] value) {
+        checkSizeLimit(value.length);
+        return value;
+    }
+
+    private static void checkSizeLimit(long bytes) {
+        String problem = Limits.validateValueSize(bytes);
+        if (problem != null) {
+            throw UserException.usage(problem, null);
+        }
+    }
+
+    private static boolean hasEndOfOptionsMarker(CommandSpec spec) {
+        return spec.commandLine().getParseResult().originalArgs().contains("--");
+    }
+
+    private static byte[] readFile(Path file) {
+        try {
+            checkSizeLimit(Files.size(file));
+            return Files.readAllBytes(file);
+        } catch (NoSuchFileException e) {
+            throw UserException.usage("There is no file " + file + ".", null);
+        } catch (IOException e) {
+            throw UserException.usage("Cannot read " + file + ": " + FileErrorMessages.reason(e) + ".", null);
+        }
+    }
+
+    private static byte[] readStdin(Shell shell) {
+        if (shell.isStdinReservedForCommands()) {
+            throw UserException.usage(
+                    "Standard input is already used for the commands, so it can't supply a value, too.",
+                    "use --from-file FILE");
+        }
+        try {
+            InputStream in = shell.console().in();
+            byte[] value = in.readNBytes(Limits.MAX_VALUE_BYTES + 1);
+            if (value.length > Limits.MAX_VALUE_BYTES) {
+                // The "value too large" error cannot give the total size, because a pipe has no length and may never
+                // end.
+                throw UserException.usage(
+                        "Standard input is larger than the limit for a value, "
+                                + ByteSizeFormat.format(Limits.MAX_VALUE_BYTES) + ".",
+                        null);
+            }
+            return value;
+        } catch (IOException e) {
+            throw UserException.usage("Cannot read standard input: " + e.getMessage() + ".", null);
+        }
+    }
+}

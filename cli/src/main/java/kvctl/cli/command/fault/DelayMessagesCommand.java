@@ -1,0 +1,73 @@
+package kvctl.cli.command.fault;
+
+import java.util.List;
+import java.util.concurrent.Callable;
+import kvctl.cli.core.options.LiveClusterInfo;
+import kvctl.cli.core.shell.Shell;
+import kvctl.protocol.Fault;
+import kvctl.text.Durations;
+import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The {@code delay} command, which adds latency to links without reordering their messages. */
+@Command(
+        name = "delay",
+        header = "Delay the messages on links, keeping their order.",
+        footer = {
+            "  Delay what n1 sends to n2:",
+            "    kvctl delay 'n1>n2' 80ms --jitter 20ms",
+            "  Delay all messages for a minute:",
+            "    kvctl delay all 20ms --for 1m"
+        })
+public final class DelayMessagesCommand implements Callable<Integer> {
+    private final Shell shell;
+
+    @Parameters(
+            arity = "1..*",
+            paramLabel = "LINK TIME",
+            description = "The links, as for 'cut', followed by the " + "delay, such as 80ms.")
+    private List<String> args;
+
+    @Option(names = "--jitter", paramLabel = "TIME", description = "Vary the delay by up to this time (default 0).")
+    private @Nullable String jitter;
+
+    @Mixin
+    private final FaultOptions options = new FaultOptions();
+
+    public DelayMessagesCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        LiveClusterInfo resolver = new LiveClusterInfo(shell);
+        String amount = LinkFaultCommand.requireFaultMagnitudeArgument("delay", args, "80ms");
+        int delayMs = parseDurationMs(amount);
+        int jitterMs = jitter == null ? 0 : parseDurationMs(jitter);
+        if (jitterMs > delayMs) {
+            throw UserException.usage("--jitter can't be longer than the delay, " + amount + ".", null);
+        }
+        String argsText = amount + (jitter == null ? "" : " --jitter " + jitter);
+        List<String> links = args.subList(0, args.size() - 1);
+        return new FaultInjector(shell, resolver, options)
+                .inject(selector -> LinkFaultCommand.createLinkFault(
+                        "delay",
+                        selector,
+                        links,
+                        argsText,
+                        (from, to) -> new Fault.Delay(resolver.nodeId(from), resolver.nodeId(to), delayMs, jitterMs)));
+    }
+
+    /** Parses the duration argument of a fault into milliseconds, rejecting anything longer than one hour. */
+    static int parseDurationMs(String text) {
+        long ms = Durations.parseMs(text);
+        if (ms > Fault.MS_MAX) {
+            throw UserException.usage("'" + text + "' is too long: at most 1h.", null);
+        }
+        return (int) ms;
+    }
+}

@@ -1,0 +1,48 @@
+package kvctl.cli.command.fault;
+
+import java.util.concurrent.Callable;
+import kvctl.cli.core.options.LiveClusterInfo;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cluster.SlowMotion;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
+
+/**
+ * The {@code slow} command, which runs the cluster in slow motion by slowing down all clocks and delaying all messages.
+ */
+@Command(
+        name = "slow",
+        header = "Run the cluster in slow motion, so that you can follow an election.",
+        description = "%nThe clocks of all nodes run slower, and each message between nodes takes 150 ms. Nodes"
+                + " that are started later are slowed down, too. It is listed as the fault 'slow'; 'heal'"
+                + " and 'mend' remove it.",
+        footer = {"  Run ten times slower:", "    kvctl slow", "  Go back to normal speed:", "    kvctl slow off"})
+public final class SlowMotionCommand implements Callable<Integer> {
+    private final Shell shell;
+
+    @Parameters(
+            arity = "0..1",
+            paramLabel = "FACTOR",
+            defaultValue = "10",
+            description = "How many times slower, up to 1000 (default 10); or off.")
+    private String factorArg;
+
+    public SlowMotionCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        int factor = SlowMotion.factor(factorArg);
+        SlowMotion.set(new LiveClusterInfo(shell).faultController(), factor);
+        try (RowWriter rows = shell.openConfirmationRowWriter("slow", Column.ofInteger("times_slower"))) {
+            rows.writeRow(factor);
+        }
+        if (factor > 1) {
+            shell.printInfo("undo: kvctl slow off");
+        }
+        return 0;
+    }
+}

@@ -1,0 +1,68 @@
+package kvctl.cli.command.fault;
+
+import java.util.List;
+import java.util.concurrent.Callable;
+import kvctl.cli.core.options.LiveClusterInfo;
+import kvctl.cli.core.options.RateParser;
+import kvctl.cli.core.shell.Shell;
+import kvctl.protocol.Fault;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Parameters;
+
+/**
+ * The {@code throttle} command, which limits the bandwidth of links between nodes that run a user's external program
+ * and listen on their own ports.
+ */
+@Command(
+        name = "throttle",
+        header = "Limit the bandwidth of links between external programs that have their own port.",
+        footer = {
+            "  Let 64 KiB per second pass in each direction between n1 and n2:",
+            "    kvctl throttle n1-n2 64KiB/s",
+            "  Slow down everything that the leader sends, for a minute:",
+            "    kvctl throttle 'leader:g1>all' 1KiB/s --for 1m"
+        })
+public final class ThrottleLinksCommand implements Callable<Integer> {
+    private final Shell shell;
+
+    @Parameters(
+            arity = "1..*",
+            paramLabel = "LINK RATE",
+            description = "The links, as for 'cut', followed by the bytes per second, such as 64KiB/s.")
+    private List<String> args;
+
+    @Mixin
+    private final FaultOptions options = new FaultOptions();
+
+    public ThrottleLinksCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        LiveClusterInfo resolver = new LiveClusterInfo(shell);
+        String amount = LinkFaultCommand.requireFaultMagnitudeArgument("throttle", args, "64KiB/s");
+        long rate = RateParser.parse(amount);
+        if (rate > Fault.BYTES_PER_S_MAX) {
+            throw UserException.usage("'" + amount + "' is too fast; 1GiB/s is the limit.", null);
+        }
+        if (!shell.targetsExternalProgram()) {
+            // Do not send this fault to kvctl nodes: those of earlier releases close the connection on receiving an
+            // unknown fault type.
+            throw UserException.usage(
+                    "'throttle' needs external programs that have their own port, but this cluster runs"
+                            + " kvctl nodes.",
+                    "kvctl delay n1-n2 80ms slows down a link of any cluster");
+        }
+        List<String> links = args.subList(0, args.size() - 1);
+        return new FaultInjector(shell, resolver, options)
+                .inject(selector -> LinkFaultCommand.createLinkFault(
+                        "throttle",
+                        selector,
+                        links,
+                        amount,
+                        (from, to) -> new Fault.Throttle(resolver.nodeId(from), resolver.nodeId(to), (int) rate)));
+    }
+}

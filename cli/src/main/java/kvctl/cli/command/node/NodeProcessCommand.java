@@ -1,0 +1,386 @@
+package kvctl.cli.command.node;
+
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.Callable;
+import java.util.random.RandomGenerator;
+import java.util.stream.Collectors;
+import kvctl.cli.command.cluster.ClusterLock;
+import kvctl.cli.command.cluster.ClusterStartPlan;
+import kvctl.cli.command.cluster.LocalNodeStarter;
+import kvctl.cli.core.options.LiveClusterInfo;
+import kvctl.cli.core.options.NodeSelector;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.CommandTable;
+import kvctl.cluster.SlowMotion;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.Endpoints;
+import kvctl.cluster.local.KvctlHome;
+import kvctl.cluster.local.NodeRun.State;
+import kvctl.cluster.local.StoredTopology;
+import kvctl.cluster.process.NodeProcessManager;
+import kvctl.cluster.process.OutageImpact;
+import kvctl.cluster.view.Survey;
+import kvctl.node.topology.Topology;
+import kvctl.node.topology.TopologyException;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+
+/**
+ * Implements the {@code kill}, {@code stop}, {@code start}, {@code restart}, {@code pause} and {@code resume} commands,
+ * each of which applies one {@link ProcessAction} to selected nodes of a local cluster.
+ */
+@Command
+public final class NodeProcessCommand implements Callable<Integer> {
+    private static final int STATUS_TIMEOUT_MS = 500;
+    private static final long POLL_INTERVAL_MS = 50;
+
+    private final Shell shell;
+    private final ProcessAction action;
+
+    /**
+     * The options that choose between a rolling and a simultaneous restart. Only the {@code restart} command uses them.
+     */
+    private RestartOptions restartOptions = new RestartOptions();
+
+    @Parameters(
+            paramLabel = "NODE",
+            arity = "1..*",
+            description =
+                    "Nodes by name, all, or random; leader:GROUP or follower:GROUP, where GROUP is a group's name or "
+                            + "a shard's number; leader-of:KEY or follower-of:KEY.")
+    private List<String> selectors;
+
+    @Option(
+            names = "--wait",
+            paramLabel = "TIME",
+            description = "How long to wait until a started node has joined its groups (default 30s); 0 does not wait.")
+    private String wait;
+
+    NodeProcessCommand(Shell shell, CommandTable.CommandInfo row) {
+        this.shell = shell;
+        this.action = ProcessAction.valueOf(row.name().toUpperCase(Locale.ROOT));
+    }
+
+    @Spec
+    void configureOptionsAndHelp(CommandSpec spec) {
+        if (action == ProcessAction.RESTART) {
+            spec.addMixin("manner", CommandSpec.forAnnotatedObject(restartOptions));
+        }
+        spec.usageMessage()
+                .header(action.helpSummary())
+                .footer(action.helpExamples().toArray(String[]::new));
+    }
+
+    @Override
+    public Integer call() throws IOException {
+        long waitMs = LocalNodeStarter.startTimeoutMs(shell, wait);
+        ClusterDir dir = ClusterDir.selected(
+                KvctlHome.locate(shell.console().env()), shell.settings().cluster());
+        return applyActionToSelectedNodes(dir, waitMs);
+    }
+
+    /** Applies this command's action to all nodes of a cluster. */
+    int applyActionToAllNodes(ClusterDir dir, RestartOptions options, long waitMs) throws IOException {
+        selectors = List.of("all");
+        restartOptions = options;
+        return applyActionToSelectedNodes(dir, waitMs);
+    }
+
+    private int applyActionToSelectedNodes(ClusterDir dir, long waitMs) throws IOException {
+        Topology topology = readTopology(dir);
+        NodeSelection selection = selectNodes(shell, dir, selectors);
+        Survey before = selection.survey();
+        return ClusterLock.withLock(shell, dir, () -> {
+            List<Topology.Node> nodes = filterNodesToChange(dir, selection.nodes());
+            if (nodes.isEmpty()) {
+                openResultWriter().close();
+                shell.printInfo(
+                        "Nothing to " + action.commandName() + ": " + describeNodeStates(dir, selection.nodes()) + ".");
+                return 0;
+            }
+            List<String> names = nodes.stream().map(Topology.Node::name).toList();
+            Set<String> runningNodes =
+                    runningEndpoints(dir).stream().map(Endpoints.Node::name).collect(Collectors.toSet());
+            NodeProcessManager manager = new NodeProcessManager(dir);
+            Map<String, Long> oldPids = new LinkedHashMap<>();
+            names.forEach(node -> oldPids.put(node, manager.pid(node)));
+            performAction(dir, topology, nodes, waitMs);
+            if (!action.isDisruptive() || action == ProcessAction.RESTART) {
+                applySlowMotionToRejoinedNodes(before, nodes);
+            }
+            OutageImpact impact = OutageImpact.NONE;
+            Map<String, List<String>> ledGroups = new TreeMap<>();
+            if (action.isDisruptive()) {
+                boolean hasLeadersAfterwards = action == ProcessAction.RESTART
+                        && (!restartOptions.shouldRestartAllAtOnce() || topology.program() != null);
+                impact = hasLeadersAfterwards
+                        ? impact
+                        : OutageImpact.compute(
+                                topology, before, Set.copyOf(names), runningNodes, action != ProcessAction.RESTART);
+                names.forEach(node -> ledGroups.put(node, before.leads(node)));
+            }
+            printResult(manager, oldPids, ledGroups, impact);
+            if (topology.isInMemory()
+                    && action != ProcessAction.PAUSE
+                    && !impact.groupsLosingQuorum().isEmpty()) {
+                shell.printInfo("Their data was in memory and is lost. To start again empty: kvctl cluster down, then "
+                        + "kvctl cluster up.");
+            }
+            return 0;
+        });
+    }
+
+    /** The selected nodes, together with the status poll of the cluster that the selection was based on. */
+    record NodeSelection(Survey survey, List<Topology.Node> nodes) {}
+
+    /**
+     * Resolves node selectors such as {@code n1} or {@code leader:g1} to nodes. Waits up to the request timeout for a
+     * leader or a responsive follower, because the previous one may just have been killed.
+     *
+     * @throws UserException if the selectors match no node
+     */
+    static NodeSelection selectNodes(Shell shell, ClusterDir dir, List<String> selectors) {
+        Topology topology = readTopology(dir);
+        return shell.retry(
+                shell.settings().requestTimeoutMs(),
+                POLL_INTERVAL_MS,
+                NodeProcessCommand::isRetryableSelectionError,
+                last -> {
+                    Survey survey = Survey.of(dir, runningEndpoints(dir), STATUS_TIMEOUT_MS);
+                    NodeSelector selector = new NodeSelector(
+                            NodeSelector.clusterInfoFromStatuses(survey, topology), RandomGenerator.getDefault());
+                    try {
+                        return new NodeSelection(
+                                survey,
+                                selector.select(selectors).stream()
+                                        .map(topology::node)
+                                        .toList());
+                    } catch (UserException e) {
+                        boolean isDown = e.code() == ExitCode.NO_QUORUM && !dir.running();
+                        throw isDown
+                                ? ClusterDir.noneRuns(
+                                        KvctlHome.locate(shell.console().env()), dir.name(), e)
+                                : e;
+                    }
+                });
+    }
+
+    private static boolean isRetryableSelectionError(RuntimeException failure) {
+        return failure instanceof UserException e && (e.code() == ExitCode.NO_QUORUM || e.code() == ExitCode.CONFLICT);
+    }
+
+    public static Topology readTopology(ClusterDir dir) {
+        try {
+            return StoredTopology.read(dir);
+        } catch (TopologyException e) {
+            throw ClusterStartPlan.toConfigError(e);
+        }
+    }
+
+    /**
+     * Polls the status of all running nodes as the basis for a decision. Each node gets the full request timeout, so
+     * that a busy node is not mistaken for a dead one.
+     */
+    public static Survey pollRunningNodes(Shell shell, ClusterDir dir) {
+        return Survey.of(dir, runningEndpoints(dir), shell.settings().requestTimeoutMs());
+    }
+
+    private static List<Endpoints.Node> runningEndpoints(ClusterDir dir) {
+        return dir.endpoints().nodes().stream()
+                .filter(node -> dir.state(node.name()) == State.RUNNING)
+                .toList();
+    }
+
+    /**
+     * Returns the selected nodes that the action would change, skipping those that are already in the target state.
+     *
+     * @throws UserException for the first node that cannot be brought into the target state, unless the user selected
+     *     {@code all}
+     */
+    private List<Topology.Node> filterNodesToChange(ClusterDir dir, List<Topology.Node> selected) {
+        List<Topology.Node> applicable = selected.stream()
+                .filter(node -> action.wouldChangeState(dir.state(node.name())))
+                .toList();
+        Topology.Node inapplicable = selected.stream()
+                .filter(each -> !applicable.contains(each) && !action.isTargetState(dir.state(each.name())))
+                .findFirst()
+                .orElse(null);
+        if (inapplicable == null || selectors.contains("all")) {
+            return applicable;
+        }
+        String node = inapplicable.name();
+        State state = dir.state(node);
+        long pid = new NodeProcessManager(dir).pid(node);
+        throw new UserException(
+                ExitCode.CONFLICT,
+                node + " " + stateVerbPhrase(state, true) + (pid == 0 ? "" : " (pid " + pid + ")") + ": nothing to "
+                        + action.commandName() + ".",
+                suggestCommandForState(state, node));
+    }
+
+    /**
+     * Describes the states of nodes, for example {@code all nodes are running}, {@code n1, n3 running, n2 paused} or
+     * {@code n1 is running}.
+     */
+    private static String describeNodeStates(ClusterDir dir, List<Topology.Node> nodes) {
+        Map<State, List<String>> byState = new TreeMap<>(Comparator.comparing(State::text));
+        for (Topology.Node node : nodes) {
+            byState.computeIfAbsent(dir.state(node.name()), state -> new ArrayList<>())
+                    .add(node.name());
+        }
+        if (nodes.size() == 1) {
+            return nodes.get(0).name() + " "
+                    + stateVerbPhrase(byState.keySet().iterator().next(), true);
+        }
+        return byState.size() == 1
+                        && nodes.size() == readTopology(dir).present().size()
+                ? "all nodes " + stateVerbPhrase(byState.keySet().iterator().next(), false)
+                : byState.entrySet().stream()
+                        .map(each -> String.join(", ", each.getValue()) + " " + stateLabel(each.getKey()))
+                        .collect(Collectors.joining(", "));
+    }
+
+    /**
+     * Returns the verb phrase for a node state, for example {@code is paused}, {@code have died} or
+     * {@code was never started}.
+     */
+    private static String stateVerbPhrase(State state, boolean singular) {
+        String auxiliary = switch (state) {
+            case DIED -> singular ? "has" : "have";
+            case NEW -> singular ? "was" : "were";
+            default -> singular ? "is" : "are";
+        };
+        return auxiliary + " " + stateLabel(state);
+    }
+
+    private static String stateLabel(State state) {
+        return state == State.NEW ? "never started" : state.text();
+    }
+
+    private @Nullable String suggestCommandForState(State state, String node) {
+        return switch (state) {
+            case RUNNING -> action == ProcessAction.START ? "kvctl restart " + node : null;
+            case PAUSED -> "kvctl resume " + node;
+            default -> action == ProcessAction.START ? null : "kvctl start " + node;
+        };
+    }
+
+    private void performAction(ClusterDir dir, Topology topology, List<Topology.Node> selected, long waitMs)
+            throws IOException {
+        NodeProcessManager manager = new NodeProcessManager(dir);
+        LocalNodeStarter starter = new LocalNodeStarter(shell, dir, topology);
+        List<String> names = selected.stream().map(Topology.Node::name).toList();
+        switch (action) {
+            case KILL -> manager.kill(names);
+            case STOP -> starter.stop(names);
+            case PAUSE -> {
+                for (String name : names) {
+                    manager.pause(name);
+                }
+            }
+            case RESUME -> {
+                for (String name : names) {
+                    manager.resume(name);
+                }
+            }
+            case RESTART -> {
+                if (restartOptions.shouldRestartAllAtOnce() || topology.program() != null) {
+                    // Nodes that run a user-supplied program cannot be asked to transfer leadership, so they get no
+                    // rolling restart.
+                    checkRestartKeepsData(topology, selected);
+                    starter.restart(selected, () -> {}, waitMs);
+                    return;
+                }
+                try (RollingRestart rolling = new RollingRestart(starter)) {
+                    rolling.run(selected, waitMs);
+                }
+            }
+            case START -> starter.start(selected, waitMs);
+        }
+    }
+
+    /**
+     * Gives started or resumed nodes the same slow-motion setting (the fault that {@code kvctl slow} injects) as the
+     * nodes that kept running.
+     *
+     * @param before the status poll taken before the nodes were started or resumed
+     */
+    private void applySlowMotionToRejoinedNodes(Survey before, List<Topology.Node> returnedNodes) {
+        boolean isSlow = before.answers().values().stream()
+                .anyMatch(node -> node.faults().contains(SlowMotion.ID));
+        boolean mayHaveStaleFault = action == ProcessAction.RESUME
+                && returnedNodes.get(0).settings().faults();
+        if (isSlow || mayHaveStaleFault && !before.answers().isEmpty()) {
+            SlowMotion.align(
+                    new LiveClusterInfo(shell).faultController(),
+                    before.answers().keySet());
+        }
+    }
+
+    private static void checkRestartKeepsData(Topology topology, List<Topology.Node> selected) {
+        if (topology.isInMemory() && selected.size() > 1) {
+            throw new UserException(
+                    ExitCode.UNSAFE,
+                    "All data is in memory and would be lost if all nodes restart at once.",
+                    "without --at-once the data is kept; to start again empty: kvctl cluster down, then kvctl cluster "
+                            + "up");
+        }
+    }
+
+    private RowWriter openResultWriter() {
+        return shell.openRowWriter(
+                "node-" + action.commandName(),
+                Column.ofText("node"),
+                Column.ofText("state"),
+                Column.ofInteger("old_pid"),
+                Column.ofInteger("new_pid"),
+                Column.ofText("leaders_lost"),
+                Column.ofText("without_quorum"));
+    }
+
+    private void printResult(
+            NodeProcessManager manager,
+            Map<String, Long> oldPids,
+            Map<String, List<String>> ledGroups,
+            OutageImpact impact) {
+        try (RowWriter rows = openResultWriter()) {
+            oldPids.forEach((name, old) -> {
+                long now = manager.pid(name);
+                rows.writeRow(
+                        name,
+                        action.pastTense(),
+                        old == 0 ? null : old,
+                        now == 0 ? null : (Object) now,
+                        ledGroups.getOrDefault(name, List.of()),
+                        impact.groupsLosingQuorum());
+            });
+        }
+        if (!impact.groupsLosingLeader().isEmpty()) {
+            shell.printInfo("The leader of " + String.join(", ", impact.groupsLosingLeader())
+                    + " is gone: a new one must be elected.");
+        }
+        if (!impact.groupsLosingQuorum().isEmpty()) {
+            shell.printInfo("No majority is left in " + String.join(", ", impact.groupsLosingQuorum())
+                    + ": writes there will block.");
+        }
+        if (action.inverse() != null) {
+            shell.printInfo("undo: kvctl " + action.inverse().commandName() + " " + String.join(" ", oldPids.keySet()));
+        }
+    }
+}

@@ -1,0 +1,139 @@
+package kvctl.cli.command.node;
+
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.Callable;
+import kvctl.cli.command.cluster.ClusterLock;
+import kvctl.cli.command.cluster.LocalNodeStarter;
+import kvctl.cli.core.options.LiveClusterInfo;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.Shell;
+import kvctl.client.KvException;
+import kvctl.cluster.RunningFaults;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.NodeRun.State;
+import kvctl.cluster.process.NodeProcessManager;
+import kvctl.node.topology.Topology;
+import kvctl.text.Durations;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/**
+ * Implements {@code kvctl mend}, which returns a cluster to a healthy state by removing all injected faults, resuming
+ * paused nodes and starting stopped ones.
+ */
+@Command(
+        name = "mend",
+        header = "Remove all faults, resume paused nodes and start stopped ones.",
+        description = "%nReturns when the cluster is healthy. Keys, groups and shards are not changed. Nodes on"
+                + " other machines can't be resumed or started from here; only their faults are removed.",
+        footer = {"  Repair the cluster after an experiment with faults:", "    kvctl mend"})
+public final class RestoreClusterHealthCommand implements Callable<Integer> {
+    private static final long POLL_INTERVAL_MS = 50;
+
+    private final Shell shell;
+
+    @Option(
+            names = "--wait",
+            paramLabel = "TIME",
+            description = "How long to wait until the cluster is healthy (default 30s); 0 does not wait.")
+    private String wait;
+
+    /** One row of the output: the affected node or fault id, the action taken and, for a fault, its description. */
+    private record CompletedRepair(
+            String target, String action, @Nullable String fault) {}
+
+    public RestoreClusterHealthCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() throws IOException {
+        long waitMs = LocalNodeStarter.startTimeoutMs(shell, wait);
+        ClusterDir dir = shell.connection().targetCluster().dir();
+        List<CompletedRepair> repairs = new ArrayList<>();
+        if (dir == null) {
+            removeAllFaults(repairs);
+        } else {
+            ClusterLock.withLock(shell, dir, () -> {
+                reviveNodesAndRemoveFaults(dir, repairs, waitMs);
+                return null;
+            });
+        }
+        try (RowWriter rows =
+                shell.openRowWriter("mend", Column.ofText("what"), Column.ofText("done"), Column.ofText("fault"))) {
+            repairs.forEach(each -> rows.writeRow(each.target(), each.action(), each.fault()));
+        }
+        String problem = waitMs == 0
+                ? null
+                : shell.pollUntil(waitMs, POLL_INTERVAL_MS, this::findHealthProblem, Objects::isNull);
+        if (problem != null) {
+            throw new UserException(
+                    ExitCode.EXPECTATION,
+                    "The cluster is not healthy after " + Durations.format(waitMs) + ": " + problem,
+                    "kvctl status");
+        }
+        if (waitMs > 0) {
+            shell.printInfo(repairs.isEmpty() ? "Nothing was broken." : "The cluster is healthy.");
+        }
+        return 0;
+    }
+
+    /**
+     * Resumes paused nodes, removes all faults and then starts the nodes that are down. The order matters: a paused
+     * node cannot remove its faults, and a starting node needs working links to the others.
+     */
+    private void reviveNodesAndRemoveFaults(ClusterDir dir, List<CompletedRepair> repairs, long waitMs)
+            throws IOException {
+        Topology topology = NodeProcessCommand.readTopology(dir);
+        NodeProcessManager manager = new NodeProcessManager(dir);
+        List<Topology.Node> down = new ArrayList<>();
+        for (Topology.Node node : topology.present()) {
+            if (manager.state(node.name()) == State.PAUSED) {
+                manager.resume(node.name());
+                repairs.add(new CompletedRepair(node.name(), "resumed", null));
+            } else if (!manager.state(node.name()).alive()) {
+                down.add(node);
+                repairs.add(new CompletedRepair(node.name(), "started", null));
+            }
+        }
+        if (down.size() < topology.present().size()) {
+            removeAllFaults(repairs);
+        }
+        if (!down.isEmpty()) {
+            new LocalNodeStarter(shell, dir, topology).start(down, waitMs);
+        }
+    }
+
+    private void removeAllFaults(List<CompletedRepair> repairs) {
+        RunningFaults faults = new LiveClusterInfo(shell).faultController();
+        Map<String, String> descriptions = new LinkedHashMap<>();
+        faults.inForce().forEach(fault -> descriptions.putIfAbsent(fault.id(), fault.description()));
+        List<String> unresponsive = faults.heal(List.of(""));
+        if (!unresponsive.isEmpty()) {
+            throw new UserException(
+                    ExitCode.UNREACHABLE,
+                    String.join(", ", unresponsive) + (unresponsive.size() == 1 ? " does" : " do")
+                            + " not respond and may still have faults.",
+                    "kvctl restart " + String.join(" ", unresponsive) + " --at-once");
+        }
+        descriptions.forEach((id, text) -> repairs.add(new CompletedRepair(id, "healed", text)));
+    }
+
+    /** Returns a description of the first reason why the cluster is unhealthy, or null if it is healthy. */
+    private @Nullable String findHealthProblem() {
+        try {
+            return shell.connection().fetchClusterView(null).unhealthyReason();
+        } catch (KvException | UserException e) {
+            return e.getMessage();
+        }
+    }
+}

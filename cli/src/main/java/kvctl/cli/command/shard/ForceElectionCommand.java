@@ -1,0 +1,68 @@
+package kvctl.cli.command.shard;
+
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.random.RandomGenerator;
+import kvctl.cli.core.monitor.NodePollResult;
+import kvctl.cli.core.options.LiveClusterInfo;
+import kvctl.cli.core.options.NodeSelector;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.Shell;
+import kvctl.client.Replicas;
+import kvctl.protocol.ShardMap;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
+
+/** The {@code campaign} command, which forces the given replicas of a group to start a Raft election immediately. */
+@Command(
+        name = "campaign",
+        header = "Make followers start an election now.",
+        description = "%nEach node starts a new term and requests votes, even if its leader is healthy. It wins"
+                + " only if its log is recent enough. This is a fault: like a wrong clock, it can make"
+                + " '--read lease' return a stale value. To change the leader safely, use 'transfer'.",
+        footer = {
+            "  Let n2 challenge the leader of g1:",
+            "    kvctl campaign g1 n2",
+            "  Let two nodes compete:",
+            "    kvctl campaign g1 n2 n3"
+        })
+public final class ForceElectionCommand implements Callable<Integer> {
+    private final Shell shell;
+
+    @Parameters(index = "0", paramLabel = "GROUP", description = "The name of the group.")
+    private String groupName;
+
+    @Parameters(
+            index = "1..*",
+            arity = "1..*",
+            paramLabel = "NODE",
+            description = "The candidates, which all start at the same time: names, or follower:GROUP.")
+    private List<String> nodeArgs;
+
+    public ForceElectionCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        LiveClusterInfo resolver = new LiveClusterInfo(shell);
+        ShardMap.Group group = ReplicaCommand.resolveGroup(shell.connection().shardMap(), groupName);
+        List<String> nodes = new NodeSelector(resolver, RandomGenerator.getDefault()).select(nodeArgs);
+        for (String node : nodes) {
+            if (!group.nodeIds().contains(resolver.nodeId(node))) {
+                throw UserException.usage(node + " has no replica of " + groupName + ".", "kvctl status");
+            }
+        }
+        NodePollResult.queryNodes(
+                shell.connection(),
+                nodes.stream().map(resolver::nodeId).toList(),
+                (client, id) -> Replicas.campaign(client, id, group.groupId(), Long.MAX_VALUE));
+        try (RowWriter rows =
+                shell.openConfirmationRowWriter("campaign", Column.ofText("group"), Column.ofText("candidates"))) {
+            rows.writeRow(groupName, nodes);
+        }
+        return 0;
+    }
+}

@@ -1,0 +1,188 @@
+package kvctl.cli.command.shard;
+
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.Callable;
+import java.util.stream.Collectors;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.CliText;
+import kvctl.cluster.view.ClusterView;
+import kvctl.protocol.Change;
+import kvctl.protocol.Configuration;
+import kvctl.protocol.ShardMap;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The {@code join} command, which adds replica groups to the cluster so that they take over a share of the shards. */
+@Command(
+        name = "join",
+        header = "Add a group of nodes; it takes over its share of the shards.",
+        description = "%nThe first argument is the new group's name, the following ones are its nodes; any"
+                + " argument that is not a node of the cluster starts another group. Only as many shards"
+                + " move as balance requires, and the old groups serve them while they are copied. Prints"
+                + " the number of the new configuration. On a terminal it then shows the progress; Ctrl-C"
+                + " stops only the display.",
+        footer = {
+            "  Add group g3 on three nodes:",
+            "    kvctl join g3 n1 n2 n3",
+            "  Only show what would move:",
+            "    kvctl join g3 n1 n2 n3 --plan",
+            "  Add two groups that take twice the default share of shards:",
+            "    kvctl join g3 n1 n2 n3 g4 n3 n4 n5 --weight 2",
+            "  Join only if nobody else has changed configuration 1, and wait for the moves:",
+            "    kvctl join g3 n1 n2 n3 --expect 1 && kvctl wait migrated"
+        })
+public final class JoinGroupCommand implements Callable<Integer> {
+    private final Shell shell;
+
+    @Parameters(
+            arity = "1..*",
+            paramLabel = "GROUP NODE",
+            description = "The new group's name and its nodes; more groups may follow.")
+    private List<String> args;
+
+    @Option(
+            names = "--weight",
+            paramLabel = "N",
+            description = "The group's share of the shards, relative to the weights of the other groups (default 1).")
+    private int weight = 1;
+
+    @Mixin
+    private final SkipQuorumCheckOption skipQuorumCheck = new SkipQuorumCheckOption();
+
+    @Mixin
+    private final ReconfigurationRunner runner = new ReconfigurationRunner();
+
+    public JoinGroupCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        if (weight < 1) {
+            throw UserException.usage("--weight must be 1 or more, not " + weight + ".", null);
+        }
+        List<Change.NewGroup> groups = parseJoinRequest(args).groups();
+        Configuration current = shell.connection().fetchShardConfiguration(0).configuration();
+        if (!runner.hasExpectedConfigNumberOption()
+                && groups.stream().allMatch(group -> hasAlreadyJoined(current, group))) {
+            return runner.reportAlreadyApplied(shell, "join", current);
+        }
+        String groupNames = groups.stream().map(Change.NewGroup::name).collect(Collectors.joining(" "));
+        int exitCode = runner.submit(shell, "join", groupNames, new Change.Join(groups), skipQuorumCheck.yes);
+        if (shell.console().isStderrTty()) {
+            groups.stream().filter(group -> group.nodeIds().size() == 1).forEach(this::warnAboutSingleNodeGroup);
+        }
+        return exitCode;
+    }
+
+    private static boolean hasAlreadyJoined(Configuration current, Change.NewGroup requested) {
+        Configuration.Group group = current.group(requested.name());
+        return group != null
+                && group.weight() == requested.weight()
+                && Set.copyOf(group.nodeIds()).equals(Set.copyOf(requested.nodeIds()));
+    }
+
+    /**
+     * Parses the arguments into a join request. Unless {@code --yes} or {@code --plan} is given, also checks that each
+     * new group would have a quorum.
+     */
+    Change.Join parseJoinRequest(List<String> tokens) {
+        ShardMap map = shell.connection().fetchShardMap();
+        List<Change.NewGroup> groups = parseGroups(map, tokens);
+        if (!skipQuorumCheck.yes && !runner.isPlanOnly()) {
+            requireQuorums(groups, shell.connection().fetchClusterView(map));
+        }
+        return new Change.Join(groups);
+    }
+
+    private void warnAboutSingleNodeGroup(Change.NewGroup group) {
+        shell.printInfo(
+                "Group '" + group.name() + "' has only one node: if that node is lost, so are the group's keys.");
+    }
+
+    /**
+     * Rejects a new group unless a majority of its nodes respond. Shards assigned to a group that cannot accept them
+     * cannot be reassigned until that group is available.
+     */
+    private static void requireQuorums(List<Change.NewGroup> groups, ClusterView view) {
+        for (Change.NewGroup group : groups) {
+            List<String> unresponsive = group.nodeIds().stream()
+                    .map(view::node)
+                    .filter(node -> !node.isUp())
+                    .map(node -> node.info().name())
+                    .toList();
+            if (2 * unresponsive.size() >= group.nodeIds().size()) {
+                String nodeNames = String.join(", ", unresponsive);
+                throw new UserException(
+                        ExitCode.UNSAFE,
+                        "Group '" + group.name() + "' would have no majority: " + nodeNames
+                                + (unresponsive.size() == 1 ? " does" : " do") + " not respond.",
+                        "kvctl start " + String.join(" ", unresponsive) + "; --yes joins anyway");
+            }
+        }
+    }
+
+    private List<Change.NewGroup> parseGroups(ShardMap map, List<String> tokens) {
+        Map<String, Integer> nodes = new LinkedHashMap<>();
+        map.nodes().forEach(node -> nodes.put(node.name(), node.nodeId()));
+        String nodesHint = CliText.formatNodeList(nodes.keySet());
+        Map<String, List<Integer>> groups = new LinkedHashMap<>();
+        List<Integer> members = null;
+        for (String token : tokens) {
+            if (!nodes.containsKey(token)) {
+                members = new ArrayList<>();
+                if (groups.put(token, members) != null) {
+                    throw UserException.usage("Group '" + token + "' is named twice.", null);
+                }
+            } else if (members == null) {
+                throw UserException.usage(
+                        "'" + token + "' is a node; put the group's name before it.",
+                        "kvctl join GROUP " + token + " ...");
+            } else {
+                members.add(nodes.get(token));
+            }
+        }
+        List<String> names = List.copyOf(groups.keySet());
+        for (int i = 0; i < names.size(); i++) {
+            String name = names.get(i);
+            if (i == 0 && groups.get(name).isEmpty()) {
+                throw UserException.usage(
+                        names.size() == 1
+                                ? "Group '" + name + "' has no nodes."
+                                : CliText.unknownNodeMessage(names.get(1), nodes.keySet()),
+                        nodesHint);
+            }
+            validateGroup(name, groups.get(name), nodes, nodesHint);
+        }
+        return groups.entrySet().stream()
+                .map(group -> new Change.NewGroup(group.getKey(), List.copyOf(group.getValue()), weight))
+                .toList();
+    }
+
+    /**
+     * Rejects a group that has no nodes or lists a node twice. A mistyped node name is parsed as another group without
+     * nodes, so a name that resembles a node is reported as an unknown node.
+     */
+    private static void validateGroup(String name, List<Integer> ids, Map<String, Integer> nodes, String nodesHint) {
+        if (ids.isEmpty()) {
+            boolean resemblesNode = CliText.findClosest(name, nodes.keySet()) != null;
+            throw UserException.usage(
+                    resemblesNode
+                            ? CliText.unknownNodeMessage(name, nodes.keySet())
+                            : "Group '" + name + "' has no nodes.",
+                    nodesHint);
+        }
+        if (new HashSet<>(ids).size() < ids.size()) {
+            throw UserException.usage("Group '" + name + "' lists a node twice.", nodesHint);
+        }
+    }
+}

@@ -1,0 +1,107 @@
+package kvctl.cli.command.shard;
+
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.concurrent.Callable;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.CliText;
+import kvctl.protocol.Change;
+import kvctl.protocol.ShardMap;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Parameters;
+
+/** The {@code leave} command, which removes replica groups after migrating their shards to the remaining groups. */
+@Command(
+        name = "leave",
+        header = "Remove a group; its shards move to the other groups first.",
+        description =
+                "%nThe group serves its shards until the last one has moved. Its nodes stay in the cluster; if they "
+                        + "have no other group, they can be stopped. The last group with shards can't leave.",
+        footer = {
+            "  Remove group g3:",
+            "    kvctl leave g3",
+            "  Only show what would move:",
+            "    kvctl leave g3 --plan",
+            "  Remove two groups and wait until their shards have moved:",
+            "    kvctl leave g2 g3 --wait"
+        })
+public final class LeaveGroupCommand implements Callable<Integer> {
+    /**
+     * How many recent configurations {@code leave} searches for a group that is not in the current one, to tell a group
+     * that has already left from a mistyped name.
+     */
+    private static final int MAX_CONFIGURATIONS_SEARCHED = 20;
+
+    private final Shell shell;
+
+    @Parameters(arity = "1..*", paramLabel = "GROUP", description = "The groups to remove.")
+    private List<String> groups;
+
+    @Mixin
+    private final SkipQuorumCheckOption skipQuorumCheck = new SkipQuorumCheckOption();
+
+    @Mixin
+    private final ReconfigurationRunner runner = new ReconfigurationRunner();
+
+    public LeaveGroupCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        ShardMap map = shell.connection().fetchShardMap();
+        List<String> names = List.copyOf(new LinkedHashSet<>(groups));
+        if (!runner.hasExpectedConfigNumberOption()
+                && names.stream().allMatch(name -> map.group(name) == null && hasLeftRecently(name))) {
+            return runner.reportAlreadyApplied(
+                    shell,
+                    "leave",
+                    shell.connection().fetchShardConfiguration(0).configuration());
+        }
+        names.forEach(name -> requireDataGroup(map, name));
+        return runner.submit(shell, "leave", String.join(" ", names), new Change.Leave(names), skipQuorumCheck.yes);
+    }
+
+    /**
+     * Returns whether the group was part of a recent configuration. This distinguishes a repeated {@code leave} from a
+     * mistyped group name.
+     */
+    private boolean hasLeftRecently(String name) {
+        long newest =
+                shell.connection().fetchShardConfiguration(0).configuration().number();
+        for (long number = newest - 1; number > Math.max(0, newest - MAX_CONFIGURATIONS_SEARCHED); number--) {
+            if (shell.connection()
+                            .fetchShardConfiguration(number)
+                            .configuration()
+                            .group(name)
+                    != null) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /**
+     * Checks that the name refers to a data group, that is, one that can own shards.
+     *
+     * @throws UserException if there is no such group or it is the controller group
+     */
+    static void requireDataGroup(ShardMap map, String name) {
+        List<String> known = map.dataGroups().stream().map(ShardMap.Group::name).toList();
+        if (known.contains(name)) {
+            return;
+        }
+        ShardMap.Group group = map.group(name);
+        if (group != null) {
+            throw UserException.usage(
+                    "'" + name + "' is the group of the controller: it has no shards and always " + "stays.", null);
+        }
+        throw UserException.usage(
+                "There is no group '" + name + "'." + CliText.didYouMean(name, known),
+                known.isEmpty()
+                        ? "there are no groups yet: kvctl join GROUP NODE..."
+                        : "groups: " + String.join(", ", known));
+    }
+}

@@ -1,0 +1,128 @@
+package kvctl.cli.command.shard;
+
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import kvctl.cli.command.status.ShardStatusView;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.Shell;
+import kvctl.protocol.ByteSizeFormat;
+import kvctl.protocol.ShardMap;
+import kvctl.protocol.ShardStatus;
+import picocli.CommandLine.Command;
+
+/** The {@code migrations} command, which lists the shard migrations in progress with their phase and transfer rate. */
+@Command(
+        name = "migrations",
+        header = "Show the shards that are moving to another group.",
+        description =
+                "%nPHASE: waiting (nothing copied yet), copying (the old group still serves the shard), frozen (the "
+                        + "last changes are being copied; no group serves the shard for a moment), installed (the "
+                        + "new group serves it). The command measures for a moment to show the rate.",
+        footer = {
+            "  Show all migrations:",
+            "    kvctl migrations",
+            "  As JSON:",
+            "    kvctl migrations -o json",
+            "  Repeat it every second, in the interactive shell:",
+            "    \\watch 1 migrations"
+        })
+public final class ListMigrationsCommand implements Callable<Integer> {
+    private static final long RATE_SAMPLE_INTERVAL_MS = 250;
+
+    private final Shell shell;
+
+    public ListMigrationsCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        ShardStatusView view = shell.connection().sendAndAwait(ShardStatusView::fetch);
+        Map<Integer, Long> before = view.copiedBytesByShard();
+        long startNs = shell.clock().nowNs();
+        boolean measureRate = !before.isEmpty() && !view.shardMap().steering().paused();
+        if (measureRate) {
+            shell.sleep(RATE_SAMPLE_INTERVAL_MS);
+            view = shell.connection().sendAndAwait(ShardStatusView::fetch);
+        }
+        double seconds = (shell.clock().nowNs() - startNs) / 1e9;
+        ShardMap map = view.shardMap();
+        try (RowWriter rows = openResultWriter()) {
+            for (int shard = 0; shard < map.movingTo().length; shard++) {
+                if (map.movingTo()[shard] == ShardMap.NO_GROUP) {
+                    continue;
+                }
+                ShardStatus target = view.statusInTargetGroup(shard);
+                Long copiedBefore = measureRate ? before.get(shard) : null;
+                rows.writeRow(
+                        List.of(),
+                        shard,
+                        view.groupName(map.shardGroups()[shard]),
+                        view.groupName(map.movingTo()[shard]),
+                        migrationPhase(view, shard),
+                        (long) (view.migrationProgress(shard) * 100),
+                        target == null ? null : (Object) target.copiedBytes(),
+                        target == null ? null : (Object) target.totalBytes(),
+                        copiedBefore == null || target == null
+                                ? null
+                                : (Object) (long) (Math.max(0, target.copiedBytes() - copiedBefore) / seconds),
+                        view.migrationWaitReason(shard));
+            }
+            rows.writeTrailingField("configuration", map.number());
+            rows.writeTrailingField("paused", map.steering().paused());
+            rows.writeTrailingField("limit_bytes_per_s", map.steering().bytesPerS());
+        }
+        printIdlePausedOrThrottledNotes(map);
+        return 0;
+    }
+
+    private RowWriter openResultWriter() {
+        return shell.openRowWriter(
+                "migrations",
+                Column.ofInteger("shard"),
+                Column.ofText("from"),
+                Column.ofText("to"),
+                Column.ofText("phase"),
+                Column.ofInteger("percent").withHeading("%"),
+                Column.ofByteSize("copied_bytes", "COPIED"),
+                Column.ofByteSize("total_bytes", "OF"),
+                new Column("bytes_per_s", "PER S", Column.Kind.SIZE),
+                Column.ofText("waits_for"));
+    }
+
+    private static String migrationPhase(ShardStatusView view, int shard) {
+        ShardStatus owner = view.statusInOwningGroup(shard);
+        ShardStatus target = view.statusInTargetGroup(shard);
+        if (target != null && target.state().equals("serving")) {
+            return "installed";
+        }
+        if (owner != null && owner.state().equals("frozen")) {
+            return "frozen";
+        }
+        boolean copying =
+                owner != null && owner.state().equals("copying") || target != null && target.copiedBytes() > 0;
+        return copying ? "copying" : "waiting";
+    }
+
+    /**
+     * Prints notes that the rows do not convey: that no shard is migrating, or that migrations are paused or throttled.
+     * Prints nothing unless standard error is a terminal.
+     */
+    private void printIdlePausedOrThrottledNotes(ShardMap map) {
+        if (!shell.console().isStderrTty()) {
+            return;
+        }
+        if (map.moves() == 0) {
+            shell.printInfo("No shard is moving; configuration " + map.number() + " is complete.");
+        }
+        if (map.steering().paused()) {
+            shell.printInfo("Moves are paused; kvctl migrate resume continues them.");
+        } else if (map.steering().bytesPerS() > 0) {
+            shell.printInfo("Each group copies at most "
+                    + ByteSizeFormat.format(map.steering().bytesPerS())
+                    + "/s; kvctl migrate throttle off lifts the limit.");
+        }
+    }
+}

@@ -1,0 +1,87 @@
+package kvctl.cli.command.shard;
+
+import java.util.List;
+import java.util.concurrent.Callable;
+import kvctl.cli.command.status.LocateCommand;
+import kvctl.cli.command.status.ShardRanges;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.ClusterConnection;
+import kvctl.cli.core.shell.Shell;
+import kvctl.protocol.Configuration;
+import kvctl.protocol.Response;
+import kvctl.protocol.ShardMap;
+import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
+
+/**
+ * The {@code query} command, which prints the groups, nodes and shard assignment of the current or an earlier
+ * configuration.
+ */
+@Command(
+        name = "query",
+        header = "Show a configuration: the groups, their nodes and their shards.",
+        description = "%nA configuration assigns each shard to a group. Every change creates a new one with the"
+                + " next number, and the old ones can still be read. 'kvctl migrations' shows the shards"
+                + " that are still moving to reach the newest one.",
+        footer = {
+            "  Show the newest configuration:",
+            "    kvctl query",
+            "  Show the first one:",
+            "    kvctl query 1",
+            "  As JSON:",
+            "    kvctl query -o json"
+        })
+public final class QueryConfigurationCommand implements Callable<Integer> {
+    private final Shell shell;
+
+    @Parameters(arity = "0..1", paramLabel = "N", description = "The number of a configuration (default: the newest).")
+    private @Nullable Long number;
+
+    public QueryConfigurationCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        if (number != null && number < 1) {
+            throw UserException.usage("Configurations are numbered from 1, not " + number + ".", "kvctl query");
+        }
+        ClusterConnection connection = shell.connection();
+        Response.ConfigurationReply reply = connection.fetchShardConfiguration(number == null ? 0 : number);
+        Configuration configuration = reply.configuration();
+        ShardMap map = connection.fetchShardMapOrCached();
+        if (shell.console().isStderrTty()) {
+            String pendingSuffix = reply.movesLeft() == 0
+                    ? ""
+                    : ", " + ReconfigurationRunner.formatShardCount(reply.movesLeft()) + " still moving";
+            shell.printInfo("configuration " + configuration.number() + pendingSuffix);
+        }
+        try (RowWriter rows = shell.openRowWriter(
+                "query",
+                Column.ofText("group"),
+                Column.ofInteger("weight"),
+                Column.ofText("nodes"),
+                Column.ofInteger("shard_count").withHeading("COUNT"),
+                Column.ofText("shards"))) {
+            for (Configuration.Group group : configuration.groups()) {
+                rows.writeRow(
+                        group.name(),
+                        group.weight(),
+                        LocateCommand.nodeNames(map, group.nodeIds()),
+                        ShardRanges.countOwnedBy(configuration.shardGroups(), group.groupId()),
+                        ShardRanges.formatRanges(configuration.shardGroups(), group.groupId()));
+            }
+            long unowned = ShardRanges.countOwnedBy(configuration.shardGroups(), ShardMap.NO_GROUP);
+            if (unowned > 0) {
+                List<String> shards = ShardRanges.formatRanges(configuration.shardGroups(), ShardMap.NO_GROUP);
+                rows.writeRow(List.of(), null, null, List.of(), unowned, shards);
+            }
+            rows.writeTrailingField("configuration", configuration.number());
+            rows.writeTrailingField("moves_left", reply.movesLeft());
+        }
+        return 0;
+    }
+}

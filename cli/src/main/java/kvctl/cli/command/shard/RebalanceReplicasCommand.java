@@ -1,0 +1,45 @@
+package kvctl.cli.command.shard;
+
+import java.util.List;
+import java.util.concurrent.Callable;
+import kvctl.cli.core.shell.Shell;
+import kvctl.protocol.Change;
+import kvctl.protocol.ShardMap;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/** The {@code rebalance} command, which distributes the replicas of all groups evenly over the nodes. */
+@Command(
+        name = "rebalance",
+        header = "Spread the replicas of all groups evenly over the nodes.",
+        description = "%nAs few replicas as possible move. A group with fewer than three replicas gets up to three, if "
+                + "there are enough nodes. Shards stay in their groups; 'join' and 'leave' balance those.",
+        footer = {
+            "  Show what would move:",
+            "    kvctl rebalance --plan",
+            "  Move all replicas away from n1:",
+            "    kvctl rebalance --without n1"
+        })
+public final class RebalanceReplicasCommand implements Callable<Integer> {
+    private final Shell shell;
+
+    @Option(names = "--without", split = ",", paramLabel = "NODE", description = "Nodes that should have no replicas.")
+    private List<String> excludedNodes = List.of();
+
+    @Mixin
+    private final ReconfigurationRunner runner = new ReconfigurationRunner();
+
+    public RebalanceReplicasCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        ShardMap map = shell.connection().fetchShardMap();
+        List<Integer> nodeIds = excludedNodes.stream()
+                .map(name -> ReplicaCommand.resolveNodeId(map, name))
+                .toList();
+        return runner.submit(shell, "rebalance", String.join(" ", excludedNodes), new Change.Spread(nodeIds), true);
+    }
+}

@@ -1,0 +1,71 @@
+package kvctl.cli.core.output;
+
+import kvctl.cli.core.syntax.CliText;
+import kvctl.cli.core.syntax.InvisibleCharacters;
+import kvctl.protocol.Limits;
+import kvctl.text.Bytes;
+import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
+
+/** Converts between keys and their text form in commands and messages. */
+public final class KeyTextCodec {
+    private KeyTextCodec() {}
+
+    /**
+     * Converts a command-line argument to the bytes of a key.
+     *
+     * @throws UserException if the argument is not a valid key
+     */
+    public static byte[] parse(String arg) {
+        byte[] key = Bytes.fromText(arg);
+        String problem = Limits.validateKey(key);
+        if (problem != null) {
+            throw UserException.usage(problem, null);
+        }
+        return key;
+    }
+
+    /** Formats a key for a message: quoted, escaped for the terminal, and truncated if it is long. */
+    public static String formatForMessage(byte[] key) {
+        String escaped = Bytes.toPrintable(LargeValues.firstSlice(key), false);
+        return "'" + (escaped.length() > 60 ? escaped.substring(0, 57) + "..." : escaped) + "'";
+    }
+
+    /** Quotes a key for a suggested command that the user can paste into a system shell or the REPL. */
+    public static String quoteForCommand(byte[] key) {
+        String text = Bytes.toText(key);
+        String quoted = CliText.quote(text);
+        return quoted.equals(text) && !text.matches("[\\w@%+=:,./-]+") ? "'" + text + "'" : quoted;
+    }
+
+    /**
+     * Returns a hint about why a key may not have been found: it contains an invisible character, or it looks like a
+     * glob pattern. Returns null if the key looks normal.
+     */
+    public static @Nullable String notFoundHint(byte[] key) {
+        String text = Bytes.toText(key);
+        String invisibleHint = InvisibleCharacters.describeIfPresent(text);
+        if (invisibleHint != null) {
+            return invisibleHint;
+        }
+        String literalPrefix = prefixBeforeWildcard(text);
+        if (literalPrefix == null) {
+            return null;
+        }
+        byte[] prefix = Bytes.fromText(literalPrefix);
+        return "keys are matched by prefix, not by pattern: kvctl keys "
+                + (literalPrefix.isEmpty()
+                        ? "lists all keys"
+                        : quoteForCommand(prefix) + " lists all keys that start with " + formatForMessage(prefix));
+    }
+
+    /** Returns the text before the first {@code *} or {@code ?}, or null if the key contains neither. */
+    public static @Nullable String prefixBeforeWildcard(String key) {
+        for (int i = 0; i < key.length(); i++) {
+            if (key.charAt(i) == '*' || key.charAt(i) == '?') {
+                return key.substring(0, i);
+            }
+        }
+        return null;
+    }
+}

@@ -1,0 +1,150 @@
+package kvctl.cli.ui.lesson;
+
+import java.util.List;
+import kvctl.cli.core.monitor.ClusterSnapshot;
+import kvctl.cli.core.syntax.CliText;
+import kvctl.cli.ui.lesson.LessonCluster.CommandRunMode;
+import kvctl.cluster.SlowMotion;
+import kvctl.protocol.FaultStatus;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Handles the setup and cleanup of a lesson: controls the cluster's slow-motion factor and restores the cluster to a
+ * healthy state.
+ */
+final class LessonEnvironment {
+    /**
+     * The factor by which the cluster's clocks are slowed while students watch an election: slow enough to follow, but
+     * fast enough to wait for.
+     */
+    static final int DEMO_SLOW_FACTOR = 10;
+
+    private final LessonCluster cluster;
+
+    /** The slow-motion factor that the user chose, either before the lesson or in the web UI during it. */
+    private int userSlowFactor = 1;
+
+    /** The slow-motion factor (by which the cluster's clocks are slowed) that this object last set or observed. */
+    private int currentSlowFactor = 1;
+
+    /**
+     * The ids of the faults that the lesson itself injected. {@code expectedDownNodes} likewise names the nodes that it
+     * made unresponsive.
+     */
+    private List<String> expectedFaultIds = List.of();
+
+    private List<String> expectedDownNodes = List.of();
+
+    LessonEnvironment(LessonCluster cluster) {
+        this.cluster = cluster;
+    }
+
+    /** Returns the ids of the active faults. Slow motion is excluded, because it does not break anything. */
+    List<String> activeFaultIds() {
+        return cluster.faults().stream()
+                .map(FaultStatus::id)
+                .filter(id -> !id.equals(SlowMotion.ID))
+                .distinct()
+                .toList();
+    }
+
+    /** Briefly describes the first health problem or the active faults, or returns null if the cluster has neither. */
+    @Nullable
+    String findClusterProblem() {
+        String healthProblem = cluster.findHealthProblem();
+        int faultCount = healthProblem == null ? activeFaultIds().size() : 0;
+        return faultCount > 0 ? CliText.formatCount(faultCount, "active fault") : healthProblem;
+    }
+
+    /** Records all current faults and unresponsive nodes as caused by the lesson itself. */
+    void recordCurrentFaultsAsExpected() {
+        expectedFaultIds = activeFaultIds();
+        expectedDownNodes = findDownNodes();
+    }
+
+    /**
+     * Heals the faults and restores the nodes that someone else has broken since {@link #recordCurrentFaultsAsExpected}.
+     * Otherwise the next step could wait for a state that never occurs.
+     */
+    void healUnexpectedFaults(LessonView view) {
+        for (String id : activeFaultIds()) {
+            if (!expectedFaultIds.contains(id)) {
+                view.showCommand("heal " + id);
+                LessonCluster.CommandResult result = cluster.runCommand("heal " + id, CommandRunMode.VISIBLE);
+                view.showCommandResult(result.output(), result.errorSummary());
+            }
+        }
+        for (String node : findDownNodes()) {
+            if (!expectedDownNodes.contains(node)) {
+                view.showWaitingFor(node + " is running again");
+                // The node is either paused or killed, so try both resume and start.
+                cluster.runCommand("resume " + node, CommandRunMode.QUIET);
+                cluster.runCommand("start " + node, CommandRunMode.QUIET);
+                view.showWaitingFor(null);
+            }
+        }
+    }
+
+    private List<String> findDownNodes() {
+        ClusterSnapshot snapshot = cluster.captureState();
+        return snapshot.nodes().keySet().stream()
+                .filter(id -> !snapshot.node(id).isResponsive())
+                .map(snapshot.map()::nodeName)
+                .toList();
+    }
+
+    /** Removes all faults and brings all nodes back, but preserves the user's slow-motion factor. */
+    void repairCluster() {
+        refreshSlowMotionFactor();
+        runCommandOrThrow("mend");
+        currentSlowFactor = 1;
+        setSlowMotionFactor(userSlowFactor);
+    }
+
+    /**
+     * Returns the user's slow-motion factor (by which the cluster's clocks are slowed down), capped so that the
+     * lesson's waits do not time out.
+     */
+    int defaultSlowMotionFactor() {
+        refreshSlowMotionFactor();
+        return Math.min(userSlowFactor, DEMO_SLOW_FACTOR);
+    }
+
+    void setSlowMotionFactor(int factor) {
+        refreshSlowMotionFactor();
+        if (factor != currentSlowFactor) {
+            runCommandOrThrow("slow " + factor);
+            currentSlowFactor = factor;
+        }
+    }
+
+    private void refreshSlowMotionFactor() {
+        int factor = SlowMotion.factor(cluster.faults());
+        userSlowFactor = factor == currentSlowFactor ? userSlowFactor : factor;
+        currentSlowFactor = factor;
+    }
+
+    /** Runs a command without showing it to the students, and throws its error if it fails. */
+    void runCommandOrThrow(String command) {
+        LessonCluster.CommandResult result = cluster.runCommand(command, CommandRunMode.QUIET);
+        if (result.error() != null) {
+            throw result.error();
+        }
+    }
+
+    /**
+     * Repairs the cluster, runs the lesson's cleanup commands and restores the user's slow-motion factor, on a
+     * best-effort basis.
+     */
+    void cleanUp(List<String> cleanupCommands) {
+        cluster.runCleanup(() -> {
+            refreshSlowMotionFactor();
+            cluster.runCommand("mend", CommandRunMode.QUIET);
+            currentSlowFactor = 1;
+            for (String command : cleanupCommands) {
+                cluster.runCommand(command, CommandRunMode.QUIET);
+            }
+            setSlowMotionFactor(userSlowFactor);
+        });
+    }
+}

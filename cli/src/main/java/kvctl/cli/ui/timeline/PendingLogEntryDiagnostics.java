@@ -1,0 +1,58 @@
+package kvctl.cli.ui.timeline;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeSet;
+import kvctl.cli.core.monitor.NodePollResult;
+import kvctl.cli.core.monitor.ReplicaLogComparison;
+import kvctl.protocol.NodeSight;
+import kvctl.protocol.ShardMap;
+import kvctl.protocol.Way;
+
+/** Determines the replication status of the log entry of a write that received no response. */
+final class PendingLogEntryDiagnostics {
+    private PendingLogEntryDiagnostics() {}
+
+    /**
+     * Describes in one sentence which nodes have the entry, and whether it is committed or will be overwritten.
+     *
+     * @param pollResults the current state of all nodes
+     */
+    static String describeEntryStatus(ShardMap.Group group, Way trace, Map<ShardMap.Node, NodePollResult> pollResults) {
+        ReplicaLogComparison logs = RaftLogCommand.collectGroupLogs(group, pollResults);
+        List<String> holders = new ArrayList<>();
+        TreeSet<Integer> unreachable = new TreeSet<>();
+        boolean committed = false;
+        boolean lost = false;
+        for (Map.Entry<ShardMap.Node, NodePollResult> each : pollResults.entrySet()) {
+            NodeSight.Replica replica = each.getValue().replica(group.groupId());
+            if (replica == null) {
+                unreachable.add(each.getKey().nodeId());
+                continue;
+            }
+            replica.peers().stream().filter(peer -> !peer.alive()).forEach(peer -> unreachable.add(peer.nodeId()));
+            if (replica.termAt(trace.index()) == trace.term()) {
+                holders.add(each.getKey().name());
+                committed |= logs.lastCommittedIndex(replica) >= trace.index();
+                lost |= logs.firstOverwrittenIndex(replica) != 0
+                        && logs.firstOverwrittenIndex(replica) <= trace.index();
+            }
+        }
+        unreachable.retainAll(group.nodeIds());
+        String holderNames = String.join(", ", holders);
+        if (committed) {
+            return "Entry " + trace.index() + " is committed: the write took effect, only its response was lost.";
+        } else if (holders.isEmpty()) {
+            return "No node that responds has entry " + trace.index() + " of term " + trace.term() + ".";
+        } else if (lost) {
+            return "Entry " + trace.index() + " on " + holderNames
+                    + " will be overwritten: a newer leader has another entry there.";
+        }
+        String reason = unreachable.isEmpty()
+                ? "a majority does not have it yet"
+                : unreachable.size() + " of " + group.nodeIds().size()
+                        + (unreachable.size() == 1 ? " nodes does not respond" : " nodes do not respond");
+        return "Entry " + trace.index() + " is on " + holderNames + ", but not committed: " + reason + ".";
+    }
+}

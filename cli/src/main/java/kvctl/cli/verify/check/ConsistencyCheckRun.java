@@ -1,0 +1,127 @@
+package kvctl.cli.verify.check;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Consumer;
+import java.util.function.UnaryOperator;
+import kvctl.check.History;
+import kvctl.check.Linearizability;
+import kvctl.check.Recorder;
+import kvctl.check.TxnHistory;
+import kvctl.check.TxnWorkload;
+import kvctl.check.Verdict;
+import kvctl.cli.verify.workload.ClusterMonitor;
+import kvctl.cli.verify.workload.ClusterTimeline;
+import kvctl.cli.verify.workload.LinearizabilityWorkload;
+import kvctl.cli.verify.workload.SystemUnderTest;
+import kvctl.client.KvClient;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One run of a consistency check: a workload that records its history, a cluster monitor and an optional nemesis (fault
+ * injector). All three run from construction until {@link #finish}.
+ */
+final class ConsistencyCheckRun implements AutoCloseable {
+    private static final int MAX_CONNECTIONS = 4;
+
+    /** How long to wait for in-flight requests after the workload stops. Requests time out on their own before this. */
+    private static final long DRAIN_TIMEOUT_MS = 10_000;
+
+    /**
+     * Per-key limit on search steps for linearizability checks made while the workload is running, so that they leave
+     * it enough CPU time.
+     */
+    private static final long MAX_INTERIM_SEARCH_STEPS = 100_000;
+
+    private final SystemUnderTest cluster;
+    private final List<KvClient> connections = new ArrayList<>();
+    private final Recorder recorder = new Recorder(System::nanoTime);
+    private final ClusterMonitor monitor;
+    private final long startNs;
+    private final LinearizabilityWorkload workload;
+    private final @Nullable Nemesis nemesis;
+
+    /** The transactional workload, or null if this run uses no transactions. */
+    private final @Nullable TxnWorkload txns;
+
+    /**
+     * Everything that was recorded during a check run.
+     *
+     * @param txns the transaction history, or null if the workload used no transactions; if it is present,
+     *     {@code history} is only a simplified view of it
+     * @param lastFailure the error message of the most recent failed request, or null if no request failed
+     */
+    record Recording(
+            History history,
+            @Nullable TxnHistory txns,
+            ClusterTimeline timeline,
+            @Nullable String lastFailure) {}
+
+    /**
+     * Starts the workload, the cluster monitor and, if there is a fault schedule, the nemesis.
+     *
+     * @param configureClient applies the consistency levels that the user chose to a new connection
+     * @param schedule the faults to inject, or null to inject none
+     */
+    ConsistencyCheckRun(
+            SystemUnderTest cluster,
+            LinearizabilityWorkload.Options options,
+            boolean transactional,
+            UnaryOperator<KvClient> configureClient,
+            @Nullable NemesisSchedule schedule,
+            Consumer<String> logger) {
+        this.cluster = cluster;
+        for (int i = 0; i < Math.min(MAX_CONNECTIONS, options.clients()); i++) {
+            connections.add(configureClient.apply(cluster.openClient()));
+        }
+        monitor = new ClusterMonitor(cluster);
+        startNs = System.nanoTime();
+        int tags = Math.max(1, options.keys() / TxnWorkload.NAMES.size());
+        txns = transactional
+                ? new TxnWorkload(options.prefix(), tags, TxnHistoryChecker.MAX_TTL_MS, System::nanoTime)
+                : null;
+        workload = transactional
+                ? LinearizabilityWorkload.start(txns, connections, options)
+                : LinearizabilityWorkload.start(recorder, connections, options);
+        nemesis = schedule == null ? null : new Nemesis(schedule, cluster, logger);
+    }
+
+    /** Returns a one-line summary of the operations and faults so far. */
+    String formatProgress() {
+        return workload.successCount() + " operations, " + workload.failureCount() + " failed, "
+                + workload.unknownOutcomeCount() + " unknown"
+                + (nemesis == null ? "" : ", " + nemesis.injectedFaultCount() + " faults");
+    }
+
+    /** Returns true if the history recorded so far is not linearizable, however the in-flight requests turn out. */
+    boolean hasLinearizabilityViolation() {
+        return Linearizability.check(recorder.history(), MAX_INTERIM_SEARCH_STEPS)
+                        .kind()
+                == Verdict.Kind.VIOLATED;
+    }
+
+    /** Removes all faults, stops the workload and returns the recorded history and timeline. */
+    Recording finish() throws InterruptedException {
+        if (nemesis != null) {
+            nemesis.close();
+        }
+        ClusterTimeline timeline = monitor.stopAndBuildTimeline(startNs);
+        workload.stop();
+        workload.awaitTermination(DRAIN_TIMEOUT_MS);
+        TxnHistory txnHistory =
+                txns == null ? null : new TxnHistory(txns.operations(), TxnHistoryChecker.clockTolerance(timeline));
+        return new Recording(
+                txnHistory == null ? recorder.history() : txnHistory.outline(),
+                txnHistory,
+                timeline,
+                workload.lastFailure());
+    }
+
+    @Override
+    public void close() {
+        monitor.close();
+        workload.stop();
+        connections.forEach(KvClient::close);
+        cluster.close();
+    }
+}

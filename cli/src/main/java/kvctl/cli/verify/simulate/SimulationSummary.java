@@ -1,0 +1,182 @@
+package kvctl.cli.verify.simulate;
+
+import java.util.Arrays;
+import java.util.Locale;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.JsonWriter;
+import kvctl.cli.core.output.OutputFormat;
+import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.Shell;
+import kvctl.node.sim.FaultCoverage;
+import kvctl.node.sim.ScheduleShrinker;
+import kvctl.sim.FaultSchedule;
+import kvctl.sim.SeedResult;
+import org.jspecify.annotations.Nullable;
+
+/** Accumulates the outcomes of all simulated seeds and writes them in the selected output format. */
+final class SimulationSummary {
+    final FaultCoverage coverage = new FaultCoverage();
+
+    /**
+     * The minimized fault schedule of the first failing seed, or null if no seed failed or {@code --shrink} was not
+     * given.
+     */
+    @Nullable
+    ScheduleShrinker shrunkFailure;
+
+    private long seedCount;
+    private long failedCount;
+    private long events;
+    private long simulatedMs;
+    private long firstFailedSeed = -1;
+
+    void addSeedResult(SeedResult outcome) {
+        seedCount++;
+        events += outcome.events();
+        simulatedMs += outcome.simulatedMs();
+        if (outcome.violation() != null) {
+            failedCount++;
+            firstFailedSeed = firstFailedSeed < 0 ? outcome.seed() : firstFailedSeed;
+        }
+    }
+
+    long failedCount() {
+        return failedCount;
+    }
+
+    /** Returns a one-line progress report. */
+    String formatProgress(long totalSeeds) {
+        return String.format(
+                Locale.ROOT,
+                "%,d of %,d seeds, %d failed; %.1f h simulated; %s",
+                seedCount,
+                totalSeeds,
+                failedCount,
+                simulatedMs / 3.6e6,
+                new FaultCoverageTable(coverage).summary());
+    }
+
+    /**
+     * Writes the result of the simulation in the selected output format.
+     *
+     * @param showCoverage whether to show the coverage of each pair of an operation and a fault
+     */
+    void write(Shell shell, long realMs, boolean showCoverage) {
+        boolean table = shell.isTableOutput();
+        FaultCoverageTable coverageTable = new FaultCoverageTable(coverage);
+        if (shell.settings().outputFormat() == OutputFormat.JSON) {
+            shell.console().println(toJson(realMs, coverageTable));
+        } else if (table) {
+            writeSummaryRow(shell, realMs, false);
+            if (showCoverage) {
+                coverageTable.printMatrix(shell.console());
+            } else {
+                shell.console().println(coverageTable.summary());
+            }
+        } else if (showCoverage) {
+            shell.printInfo("%d seeds, %d failed; %s".formatted(seedCount, failedCount, coverageTable.summary()));
+            coverageTable.writeRows(shell);
+        } else {
+            writeSummaryRow(shell, realMs, true);
+        }
+        shell.console().flush();
+    }
+
+    private long speedupOverRealTime(long realMs) {
+        return simulatedMs / Math.max(1, realMs);
+    }
+
+    private @Nullable Object firstFailedSeedOrNull() {
+        return firstFailedSeed < 0 ? null : (Object) firstFailedSeed;
+    }
+
+    private void writeSummaryRow(Shell shell, long realMs, boolean includePairCounts) {
+        Column[] baseColumns = {
+            Column.ofInteger("seeds"),
+            Column.ofInteger("failed"),
+            Column.ofInteger("events"),
+            Column.ofDurationMs("simulated_ms", "SIMULATED"),
+            Column.ofDurationMs("real_ms", "REAL"),
+            Column.ofInteger("ratio"),
+            Column.ofInteger("first_failed")
+        };
+        Column[] columns = Arrays.copyOf(baseColumns, baseColumns.length + (includePairCounts ? 2 : 0));
+        if (includePairCounts) {
+            columns[baseColumns.length] = Column.ofInteger("pairs_covered");
+            columns[baseColumns.length + 1] = Column.ofInteger("pairs");
+        }
+        try (RowWriter result = shell.openSingleRowWriter("simulate", columns)) {
+            result.writeRow(
+                    seedCount,
+                    failedCount,
+                    events,
+                    simulatedMs,
+                    realMs,
+                    speedupOverRealTime(realMs),
+                    firstFailedSeedOrNull(),
+                    coverage.coveredPairCount(),
+                    FaultCoverage.totalPairCount());
+        }
+    }
+
+    private String toJson(long realMs, FaultCoverageTable coverageTable) {
+        JsonWriter json =
+                new JsonWriter().beginContainer('{').writeFieldName("schema").writeString("kvctl/simulate/1");
+        json.writeFieldName("seeds")
+                .writeNumber(seedCount)
+                .writeFieldName("failed")
+                .writeNumber(failedCount)
+                .writeFieldName("events")
+                .writeNumber(events);
+        json.writeFieldName("simulated_ms")
+                .writeNumber(simulatedMs)
+                .writeFieldName("real_ms")
+                .writeNumber(realMs);
+        json.writeFieldName("ratio").writeNumber(speedupOverRealTime(realMs)).writeFieldName("first_failed");
+        if (firstFailedSeed < 0) {
+            json.writeString(null);
+        } else {
+            json.writeNumber(firstFailedSeed);
+        }
+        json.writeFieldName("pairs_covered")
+                .writeNumber(coverage.coveredPairCount())
+                .writeFieldName("pairs")
+                .writeNumber(FaultCoverage.totalPairCount());
+        json.writeFieldName("coverage");
+        coverageTable.writeJson(json);
+        if (shrunkFailure != null) {
+            writeShrunkFailure(json.writeFieldName("shortest"));
+        }
+        return json.endContainer('}').toString();
+    }
+
+    private void writeShrunkFailure(JsonWriter json) {
+        json.beginContainer('{')
+                .writeFieldName("seed")
+                .writeNumber(shrunkFailure.outcome().seed());
+        json.writeFieldName("of")
+                .writeNumber(shrunkFailure.originalFaultCount())
+                .writeFieldName("runs")
+                .writeNumber(shrunkFailure.runs());
+        json.writeFieldName("minimal").writeBoolean(shrunkFailure.isMinimal());
+        json.writeFieldName("broken")
+                .writeString(shrunkFailure.outcome().violation().getMessage());
+        json.writeFieldName("again")
+                .writeString(shrunkFailure.outcome().rerunCommand()
+                        + shrunkFailure.outcome().seed());
+        json.writeFieldName("faults").beginContainer('[');
+        for (FaultSchedule.InjectedFault row : shrunkFailure.faults()) {
+            json.beginContainer('{').writeFieldName("number").writeNumber(row.number());
+            json.writeFieldName("fault")
+                    .writeString(row.kind().cliName())
+                    .writeFieldName("text")
+                    .writeString(row.description());
+            if (row.atUs() != FaultSchedule.ALWAYS) {
+                json.writeFieldName("at_ms").writeNumber(row.atUs() / 1000.0);
+                json.writeFieldName("for_ms").writeNumber(row.durationUs() / 1000.0);
+            }
+            json.endContainer('}');
+        }
+        json.endContainer(']').endContainer('}');
+    }
+}

@@ -1,0 +1,199 @@
+package kvctl.cluster.process;
+
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.NodeRun;
+import kvctl.cluster.local.NodeRun.State;
+import kvctl.cluster.local.ProcessRef;
+import kvctl.cluster.local.ProgramHostDir;
+import kvctl.cluster.view.Poll;
+import kvctl.node.topology.Topology;
+
+/**
+ * Inspects and signals the node processes of a local cluster, regardless of which command started them. Each action is
+ * recorded in the node's run file before the signal is sent, so that an observer can distinguish a requested exit from
+ * a crash.
+ */
+public final class NodeProcessManager {
+    private static final long POLL_INTERVAL_MS = 10;
+
+    /**
+     * How long to wait for a signal to take effect. Even a killed process does not exit until its pending disk I/O
+     * completes.
+     */
+    private static final long SIGNAL_TIMEOUT_MS = 30_000;
+
+    private final ClusterDir dir;
+
+    public NodeProcessManager(ClusterDir dir) {
+        this.dir = dir;
+    }
+
+    public State state(String node) {
+        return dir.state(node);
+    }
+
+    /** Returns the pid of the node's process, or 0 if the node has no live process. */
+    public long pid(String node) {
+        return dir.run(node)
+                .filter(run -> run.now().alive())
+                .map(run -> run.process().pid())
+                .orElse(0L);
+    }
+
+    public List<String> filterAlive(List<String> nodes) {
+        return nodes.stream().filter(node -> state(node).alive()).toList();
+    }
+
+    /** Kills the nodes (SIGKILL) and waits until their processes have exited. */
+    public void kill(List<String> nodes) throws IOException {
+        List<NodeRun> runs = recordRequestedState(nodes, State.KILLED);
+        for (NodeRun run : runs) {
+            signalProgramProcessGroup(run, "KILL");
+            run.process().kill();
+        }
+        List<NodeRun> survivors = awaitExit(runs, SIGNAL_TIMEOUT_MS);
+        if (!survivors.isEmpty()) {
+            throw new IOException("process " + survivors.get(0).process().pid() + " did not exit after it was killed");
+        }
+    }
+
+    /**
+     * Stops the nodes gracefully (SIGTERM) and kills those that have not exited within {@code waitMs}.
+     *
+     * @return the names of the nodes that had to be killed
+     */
+    public List<String> stop(List<String> nodes, long waitMs) throws IOException {
+        List<NodeRun> runs = recordRequestedState(nodes, State.STOPPED);
+        for (NodeRun run : runs) {
+            if (!signalProgramProcessGroup(run, "TERM")) {
+                run.process().terminate();
+            }
+            if (run.process().life() == ProcessRef.Life.PAUSED && !signalProgramProcessGroup(run, "CONT")) {
+                run.process().resume();
+            }
+        }
+        awaitExit(runs, waitMs);
+        List<String> survivors = filterAlive(nodes);
+        kill(survivors);
+        return survivors;
+    }
+
+    /**
+     * Signals the whole process group if the node runs an external program, which may be a script that starts other
+     * processes.
+     *
+     * @return false if the node does not run an external program, in which case no signal is sent
+     */
+    private boolean signalProgramProcessGroup(NodeRun run, String name) throws IOException {
+        if (ProgramHostDir.existsIn(dir)) {
+            run.process().signalGroup(name);
+        }
+        return ProgramHostDir.existsIn(dir);
+    }
+
+    /**
+     * Stops the program host, the process that runs a user's external programs, and with it any programs that are still
+     * running. The next node start launches a new host.
+     */
+    public void stopProgramHost() throws IOException {
+        Optional<ProcessRef> host = ProgramHostDir.forCluster(dir).findRunningHostProcess();
+        if (host.isPresent()) {
+            stopOrphanProcess(host.get(), SIGNAL_TIMEOUT_MS);
+        }
+    }
+
+    /**
+     * Returns the processes that use the node's data directory but are not the node's recorded process (the one in its
+     * run file).
+     *
+     * @param running all node processes on this machine
+     */
+    public List<ProcessRef> findOrphanProcesses(String node, List<DiscoveredNodeProcess> running) {
+        return running.stream()
+                .filter(found -> found.dataDir().equals(dir.dataDir(node)) && found.pid() != pid(node))
+                .flatMap(found -> ProcessRef.of(found.pid()).stream())
+                .toList();
+    }
+
+    /** Stops a process that has no run file with SIGTERM, and kills it if it has not exited within {@code waitMs}. */
+    public static void stopOrphanProcess(ProcessRef process, long waitMs) throws IOException {
+        NodeRun run = new NodeRun(process, State.STOPPED, 0);
+        process.terminate();
+        if (process.life() == ProcessRef.Life.PAUSED) {
+            process.resume();
+        }
+        if (!awaitExit(List.of(run), waitMs).isEmpty()) {
+            process.kill();
+            awaitExit(List.of(run), SIGNAL_TIMEOUT_MS);
+        }
+    }
+
+    /**
+     * Clears the node directories of an in-memory cluster if none of its nodes is running. The directories then hold
+     * only the Raft hard state for data that no longer exists on any node, and nodes that started with that state would
+     * never vote again (HAZARDS D4).
+     *
+     * @return false if nothing was deleted
+     */
+    public boolean clearInMemoryClusterData(Topology topology) throws IOException {
+        List<String> nodes =
+                topology.present().stream().map(Topology.Node::name).toList();
+        if (!topology.isInMemory() || !filterAlive(nodes).isEmpty()) {
+            return false;
+        }
+        boolean deleted = false;
+        for (String node : nodes) {
+            deleted |= dir.forgetData(node);
+        }
+        return deleted;
+    }
+
+    public void pause(String node) throws IOException {
+        pauseOrResume(node, State.PAUSED, ProcessRef.Life.PAUSED);
+    }
+
+    public void resume(String node) throws IOException {
+        pauseOrResume(node, State.RUNNING, ProcessRef.Life.RUNNING);
+    }
+
+    private void pauseOrResume(String node, State targetState, ProcessRef.Life life) throws IOException {
+        for (NodeRun run : recordRequestedState(List.of(node), targetState)) {
+            if (ProgramHostDir.existsIn(dir)) {
+                run.process().signalGroup(targetState == State.PAUSED ? "STOP" : "CONT");
+            } else if (targetState == State.PAUSED) {
+                run.process().pause();
+            } else {
+                run.process().resume();
+            }
+            // Signals take effect asynchronously, so poll for the new state.
+            List<ProcessRef.Life> finalStates = List.of(life, ProcessRef.Life.GONE);
+            Poll.until(SIGNAL_TIMEOUT_MS, POLL_INTERVAL_MS, run.process()::life, finalStates::contains);
+        }
+    }
+
+    private List<NodeRun> recordRequestedState(List<String> nodes, State state) throws IOException {
+        List<NodeRun> runs = new ArrayList<>();
+        for (String node : nodes) {
+            Optional<NodeRun> run = dir.run(node);
+            if (run.isPresent() && run.get().now().alive()) {
+                runs.add(run.get());
+                dir.write(node, run.get().with(state, System.currentTimeMillis()));
+            }
+        }
+        return runs;
+    }
+
+    private static List<NodeRun> awaitExit(List<NodeRun> runs, long waitMs) {
+        return Poll.until(
+                waitMs,
+                POLL_INTERVAL_MS,
+                () -> runs.stream()
+                        .filter(run -> run.process().life() != ProcessRef.Life.GONE)
+                        .toList(),
+                List::isEmpty);
+    }
+}

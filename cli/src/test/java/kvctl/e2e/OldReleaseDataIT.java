@@ -1,0 +1,169 @@
+package kvctl.e2e;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.URI;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.zip.ZipEntry;
+import java.util.zip.ZipInputStream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Checks that clusters written by older releases start with all their data.
+ *
+ * <p>{@code killed-under-load.zip} is a three-node cluster in storage format 2. The five keys {@code city1} to
+ * {@code city5} were written, {@code city5} was deleted and {@code city1} was appended to. It also has 200 keys with
+ * the prefix {@code old:}. All nodes were killed after a workload had written 35 keys with the prefix {@code load:}.
+ * The resource directory {@code release-da4996ad} has a README that describes its files.
+ */
+final class OldReleaseDataIT {
+    private static final String APPEND_REQUEST_ID = "19a2b3c4d5e-7c1e9a0b12345678-1";
+
+    private static final Path RELEASE_DIR =
+            Path.of("src/test/resources/release-da4996ad").toAbsolutePath();
+    private static final ObjectMapper JSON = new ObjectMapper();
+
+    @TempDir
+    Path temp;
+
+    private KvctlRunner kvctl;
+
+    @AfterEach
+    void tearDown() throws Exception {
+        kvctl.cleanUp();
+    }
+
+    @Test
+    void format2ClusterKilledUnderLoadRecoversItsData() throws Exception {
+        kvctl = new KvctlRunner(temp.resolve("home"));
+        unzipResource("/format2/killed-under-load.zip", temp.resolve("home"));
+        kvctl.startCluster();
+        kvctl.run("wait", "healthy").assertSuccess();
+        assertThat(kvctl.run("get", "city1").assertSuccess().out()).isEqualTo("Delhi1!");
+        kvctl.run("append", "city1", "!", "--request-id", APPEND_REQUEST_ID).assertSuccess();
+        assertThat(kvctl.run("get", "city1").assertSuccess().out())
+                .as("a retried write takes effect once, even across an upgrade")
+                .isEqualTo("Delhi1!");
+        kvctl.run("get", "city5").assertExitCode(3);
+        assertThat(kvctl.run("scan", "old:", "--count").assertSuccess().out().strip())
+                .endsWith("200");
+        assertThat(kvctl.run("scan", "load:", "--count").assertSuccess().out().strip())
+                .endsWith("35");
+    }
+
+    @Test
+    void flushedAndLoggedWritesKeepTheirValuesVersionsTtlsAndRequestIds() throws Exception {
+        startClusterFromOldReleaseData();
+        await().atMost(Duration.ofSeconds(60))
+                .until(() -> kvctl.run("get", "logged:expiring").code() == 3);
+        assertKeysMatchListing("keys.ndjson");
+
+        replayIdempotentWrites("flushed", "19a2b3c4d5e-7c1e9a0b12345678");
+        replayIdempotentWrites("logged", "19a2b3c4d5f-7c1e9a0b12345678");
+        assertKeysMatchListing("keys.ndjson");
+
+        long version = keyVersionReportedBy("get", "logged:counter");
+        assertThat(keyVersionReportedBy("incr", "logged:counter")).isGreaterThan(version);
+        assertThat(kvctl.run("get", "logged:counter").assertSuccess().out()).isEqualTo("43");
+    }
+
+    @Test
+    void backupAndCheckpointRestoreTheirValuesAndTtls() throws Exception {
+        startClusterFromOldReleaseData();
+
+        kvctl.run("checkpoint", "restore", "flushed", "--yes", "--wait", "120s").assertSuccess();
+        assertKeysMatchListing("checkpoint-keys.ndjson", "version");
+
+        kvctl.run("delete", "--prefix", "flushed", "--yes").assertSuccess();
+        kvctl.run("delete", "--prefix", "{flushed}", "--yes").assertSuccess();
+        kvctl.run("restore", RELEASE_DIR.resolve("keys.backup").toString()).assertSuccess();
+        assertKeysMatchListing("keys.ndjson", "version");
+    }
+
+    private void startClusterFromOldReleaseData() throws Exception {
+        kvctl = new KvctlRunner(temp.resolve("home"));
+        unzipResource("/release-da4996ad/home.zip", temp.resolve("home"));
+        kvctl.startCluster();
+        kvctl.run("wait", "healthy").assertSuccess();
+    }
+
+    /** Repeats the writes that have a request id. Each must report its original result. */
+    private void replayIdempotentWrites(String prefix, String session) throws Exception {
+        String script = """
+                incr PREFIX:counter 2 --request-id SESSION-1
+                append PREFIX:appended once --request-id SESSION-2
+                txn if {PREFIX}:lock absent then put {PREFIX}:lock owner --ttl 3000d incr {PREFIX}:balance 90 --request-id SESSION-3
+                """.replace("PREFIX", prefix).replace("SESSION", session);
+        Path file = Files.writeString(temp.resolve("repeat.kv"), script);
+        assertThat(kvctl.run("-f", file.toString()).assertSuccess().out()).startsWith("42\n");
+
+        URI incr = URI.create("http://127.0.0.1:" + kvctl.basePort() + "/incr?key=" + prefix
+                + ":http-counter&by=7&request-id=order-1");
+        await().atMost(Duration.ofSeconds(60))
+                .ignoreExceptionsInstanceOf(IOException.class)
+                .untilAsserted(() -> {
+                    try (InputStream sum = incr.toURL().openStream()) {
+                        assertThat(sum).hasContent("7");
+                    }
+                });
+    }
+
+    /**
+     * Compares all keys with a listing that the older release produced. TTLs only count down while a node runs, so the
+     * current date does not matter.
+     */
+    private void assertKeysMatchListing(String listing, String... ignoredFields) throws Exception {
+        List<String> expected = Files.readAllLines(RELEASE_DIR.resolve(listing));
+        List<String> actual =
+                kvctl.run("scan", "-o", "ndjson").assertSuccess().out().lines().toList();
+        assertThat(normalizeRows(actual, ignoredFields))
+                .containsExactlyElementsOf(normalizeRows(expected, ignoredFields));
+    }
+
+    /**
+     * Parses JSON rows and keeps only their key, value, version and TTL (rounded to hours), so that listings can be
+     * compared.
+     */
+    private static List<JsonNode> normalizeRows(List<String> rows, String... ignoredFields) throws IOException {
+        List<JsonNode> normalized = new ArrayList<>();
+        for (String line : rows) {
+            ObjectNode row = (ObjectNode) JSON.readTree(line);
+            long ttlHours = Math.round(row.path("ttl_ms").asDouble() / 3_600_000);
+            row.retain("key", "value", "value_base64", "version").remove(List.of(ignoredFields));
+            normalized.add(row.put("ttl_hours", ttlHours));
+        }
+        return normalized;
+    }
+
+    private long keyVersionReportedBy(String command, String key) throws Exception {
+        return JSON.readTree(
+                        kvctl.run(command, key, "-o", "json").assertSuccess().out())
+                .get("version")
+                .asLong();
+    }
+
+    private static void unzipResource(String name, Path to) throws IOException {
+        try (InputStream in = OldReleaseDataIT.class.getResourceAsStream(name);
+                ZipInputStream zip = new ZipInputStream(in)) {
+            for (ZipEntry each = zip.getNextEntry(); each != null; each = zip.getNextEntry()) {
+                Path file = to.resolve(each.getName());
+                Files.createDirectories(each.isDirectory() ? file : file.getParent());
+                if (!each.isDirectory()) {
+                    Files.copy(zip, file);
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,113 @@
+package kvctl.node;
+
+import ch.qos.logback.classic.AsyncAppender;
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.LoggerContext;
+import ch.qos.logback.classic.encoder.PatternLayoutEncoder;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.Appender;
+import ch.qos.logback.core.ConsoleAppender;
+import ch.qos.logback.core.CoreConstants;
+import ch.qos.logback.core.boolex.EventEvaluatorBase;
+import ch.qos.logback.core.rolling.FixedWindowRollingPolicy;
+import ch.qos.logback.core.rolling.RollingFileAppender;
+import ch.qos.logback.core.rolling.SizeBasedTriggeringPolicy;
+import ch.qos.logback.core.util.FileSize;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Configures a node's logging. Output goes either to standard output, as service managers expect, or to
+ * {@code node.log} in a directory, rotated over at most three files of 10 MB. A dedicated thread writes the lines. If
+ * it falls behind, lines are dropped so that callers never block (HAZARDS C12).
+ */
+final class NodeLogging {
+    private static final int MAX_QUEUED_LINES = 1024;
+
+    private NodeLogging() {}
+
+    /**
+     * Configures logging, replacing any existing configuration.
+     *
+     * @param directory the log directory, or null to log to standard output
+     */
+    static void configure(@Nullable Path directory) {
+        LoggerContext context = MinimalLogbackProvider.initLoggerContext();
+        context.reset();
+
+        context.putObject(CoreConstants.EVALUATOR_MAP, Map.of("xodus", new XodusLogEventMatcher()));
+        PatternLayoutEncoder encoder = new PatternLayoutEncoder();
+        encoder.setContext(context);
+        encoder.setCharset(StandardCharsets.UTF_8);
+        encoder.setPattern("%d{yyyy-MM-dd'T'HH:mm:ss.SSSXXX,UTC} %-5level %msg%n%ex{full, xodus}");
+        encoder.start();
+
+        AsyncAppender async = new AsyncAppender();
+        async.setContext(context);
+        async.setQueueSize(MAX_QUEUED_LINES);
+        async.setNeverBlock(true);
+        async.setDiscardingThreshold(0);
+        async.addAppender(
+                directory == null
+                        ? createConsoleAppender(context, encoder)
+                        : createFileAppender(context, encoder, directory));
+        async.start();
+
+        Logger root = context.getLogger(org.slf4j.Logger.ROOT_LOGGER_NAME);
+        root.setLevel(Level.WARN);
+        root.addAppender(async);
+        context.getLogger("kvctl").setLevel(Level.INFO);
+    }
+
+    /**
+     * Matches log events from Xodus so that their stack traces are omitted. These events report corrupt files, and the
+     * message is sufficient.
+     */
+    private static final class XodusLogEventMatcher extends EventEvaluatorBase<ILoggingEvent> {
+        @Override
+        public boolean evaluate(ILoggingEvent event) {
+            return event.getLoggerName().startsWith("jetbrains.exodus");
+        }
+    }
+
+    private static Appender<ILoggingEvent> createConsoleAppender(LoggerContext context, PatternLayoutEncoder encoder) {
+        ConsoleAppender<ILoggingEvent> appender = new ConsoleAppender<>();
+        appender.setContext(context);
+        appender.setEncoder(encoder);
+        appender.start();
+        return appender;
+    }
+
+    private static Appender<ILoggingEvent> createFileAppender(
+            LoggerContext context, PatternLayoutEncoder encoder, Path directory) {
+        RollingFileAppender<ILoggingEvent> appender = new RollingFileAppender<>();
+        appender.setContext(context);
+        appender.setFile(directory.resolve("node.log").toString());
+        appender.setEncoder(encoder);
+
+        FixedWindowRollingPolicy rollingPolicy = new FixedWindowRollingPolicy();
+        rollingPolicy.setContext(context);
+        rollingPolicy.setParent(appender);
+        rollingPolicy.setFileNamePattern(directory.resolve("node.%i.log").toString());
+        rollingPolicy.setMinIndex(1);
+        rollingPolicy.setMaxIndex(2);
+        rollingPolicy.start();
+        SizeBasedTriggeringPolicy<ILoggingEvent> triggeringPolicy = new SizeBasedTriggeringPolicy<>();
+        triggeringPolicy.setContext(context);
+        triggeringPolicy.setMaxFileSize(FileSize.valueOf("10MB"));
+        triggeringPolicy.start();
+        appender.setRollingPolicy(rollingPolicy);
+        appender.setTriggeringPolicy(triggeringPolicy);
+        appender.start();
+        return appender;
+    }
+
+    /** Flushes the queued log lines, waiting at most one second, and closes the log. */
+    static void close() {
+        ((LoggerContext) LoggerFactory.getILoggerFactory()).stop();
+    }
+}

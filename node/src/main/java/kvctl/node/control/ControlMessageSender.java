@@ -1,0 +1,38 @@
+package kvctl.node.control;
+
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Sends control messages to other nodes. It never blocks: a message that cannot be sent is dropped, and a caller that
+ * needs a response retries.
+ */
+public interface ControlMessageSender {
+    void send(int toNodeId, ControlMessage message);
+
+    /**
+     * Returns the name of a node that does not support this protocol version and so cannot decode its log entries, or
+     * null if no such node is known.
+     *
+     * @param connectedOnly if false, a disconnected node that ran an older version when it was last seen also counts,
+     *     because it would stop at such an entry when it returns
+     */
+    default @Nullable String findOutdatedNode(int version, boolean connectedOnly) {
+        return null;
+    }
+
+    /**
+     * Returns whether every other node is known to support this protocol version. The result is false while some node
+     * has not connected yet.
+     */
+    default boolean allNodesSupportProtocolVersion(int version) {
+        return true;
+    }
+
+    /**
+     * Returns whether the given node is connected with a data directory whose identity differs from
+     * {@code incarnation}.
+     */
+    default boolean isConnectedWithOtherIncarnation(int nodeId, long incarnation) {
+        return false;
+    }
+}

@@ -1,0 +1,64 @@
+package kvctl.node.kv;
+
+import kvctl.protocol.Limits;
+import kvctl.protocol.Response;
+import kvctl.storage.TablesView;
+
+/**
+ * A point-in-time view of the keys of one shard, unaffected by later writes or migrations. It holds on to storage
+ * resources, so it should be closed promptly.
+ */
+public final class ShardSnapshot implements AutoCloseable {
+    private static final byte[] EMPTY = new byte[0];
+
+    /**
+     * Expired keys are never deleted from a point-in-time view, so the scan for one page must be able to skip any
+     * number of them.
+     */
+    private static final ScanPageReader.PageLimits PAGE_BOUNDS =
+            new ScanPageReader.PageLimits(Limits.MAX_PAGE_ROWS, Long.MAX_VALUE, false);
+
+    private final TablesView tables;
+    private final KvRowCodec rows;
+    private final int shardId;
+    private final long version;
+    private final long versionFloor;
+    private final int groupId;
+    private final long index;
+    private final long expiryCutoffMs;
+    private final long timeMs;
+
+    /**
+     * Creates a view of the shard's current state.
+     *
+     * @param index the log index of the last entry that the view includes
+     */
+    ShardSnapshot(TablesView tables, KvRowCodec rows, ShardMetadata shard, int groupId, long index, long nowMs) {
+        this.expiryCutoffMs = shard.timeMs;
+        this.timeMs = shard.estimateShardClockMs(nowMs);
+        this.tables = tables;
+        this.rows = rows;
+        this.shardId = shard.id;
+        this.version = shard.version;
+        this.versionFloor = shard.versionFloor;
+        this.groupId = groupId;
+        this.index = index;
+    }
+
+    /**
+     * Reads one page of keys from the view.
+     *
+     * @param from the first key to return (inclusive), or empty to start at the beginning
+     */
+    public Response.Page readPage(byte[] from) {
+        ScanPageReader page = new ScanPageReader(
+                rows, ShardMetadata.rowKey(shardId, EMPTY), PAGE_BOUNDS, expiryCutoffMs, timeMs, versionFloor);
+        tables.scan("kv", ShardMetadata.rowKey(shardId, from), page);
+        return new Response.Page(page.pageRows, page.hasMore(), version, groupId, index);
+    }
+
+    @Override
+    public void close() {
+        tables.close();
+    }
+}

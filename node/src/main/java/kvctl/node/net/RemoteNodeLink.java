@@ -1,0 +1,198 @@
+package kvctl.node.net;
+
+import io.netty.bootstrap.Bootstrap;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInitializer;
+import io.netty.channel.ChannelOption;
+import io.netty.channel.EventLoop;
+import io.netty.channel.SimpleChannelInboundHandler;
+import io.netty.channel.WriteBufferWaterMark;
+import io.netty.channel.socket.nio.NioSocketChannel;
+import io.netty.handler.ssl.SslHandler;
+import java.net.ConnectException;
+import java.net.InetSocketAddress;
+import java.util.concurrent.Executor;
+import java.util.function.Supplier;
+import kvctl.client.Transport;
+import kvctl.node.core.PendingRequest;
+import kvctl.protocol.BytesWriter;
+import kvctl.protocol.Frame;
+import kvctl.protocol.FrameCodec;
+import kvctl.protocol.FrameDecoder;
+import kvctl.protocol.FrameEncoder;
+import kvctl.protocol.Hello;
+import kvctl.protocol.HelloReply;
+import kvctl.protocol.Response;
+import kvctl.protocol.Tls;
+import org.jspecify.annotations.Nullable;
+
+/** A connection from a node's embedded client to another node. It is confined to the event loop. */
+final class RemoteNodeLink extends SimpleChannelInboundHandler<Frame> implements Transport.Link {
+    private static final WriteBufferWaterMark WRITE_WATER_MARKS = new WriteBufferWaterMark(4 << 20, 8 << 20);
+    private static final int CONNECT_TIMEOUT_MS = 2000;
+
+    private final EmbeddedClientTransport transport;
+    private final Supplier<Hello> hello;
+    private final Transport.Listener listener;
+    private @Nullable Channel channel;
+    private BytesWriter out = new BytesWriter();
+    private boolean handshakeComplete;
+    private boolean closed;
+    private String closeReason = "closed the connection";
+    private Transport.Closed closeKind = Transport.Closed.LOST;
+
+    RemoteNodeLink(EmbeddedClientTransport transport, Supplier<Hello> hello, Transport.Listener listener) {
+        this.transport = transport;
+        this.hello = hello;
+        this.listener = listener;
+    }
+
+    /**
+     * Starts connecting to a node and returns this link.
+     *
+     * @param address the node's {@code host:port}
+     * @param tls the TLS configuration, or null for an unencrypted connection
+     * @param blockingExecutor resolves host names, which may block
+     */
+    RemoteNodeLink startConnecting(String address, @Nullable Tls tls, EventLoop eventLoop, Executor blockingExecutor) {
+        blockingExecutor.execute(() -> {
+            int colon = address.lastIndexOf(':');
+            int port = Integer.parseInt(address.substring(colon + 1));
+            InetSocketAddress resolved = new InetSocketAddress(address.substring(0, colon), port);
+            transport.execute(() -> connect(eventLoop, resolved, tls));
+        });
+        return this;
+    }
+
+    private void connect(EventLoop eventLoop, InetSocketAddress address, @Nullable Tls tls) {
+        if (address.isUnresolved()) {
+            closeKind = Transport.Closed.REFUSED;
+            closeReason = "has an unknown host name";
+            notifyClosed();
+            return;
+        }
+        new Bootstrap()
+                .group(eventLoop)
+                .channel(NioSocketChannel.class)
+                .option(ChannelOption.ALLOCATOR, Server.ALLOCATOR)
+                .option(ChannelOption.CONNECT_TIMEOUT_MILLIS, CONNECT_TIMEOUT_MS)
+                .option(ChannelOption.TCP_NODELAY, true)
+                .option(ChannelOption.WRITE_BUFFER_WATER_MARK, WRITE_WATER_MARKS)
+                .handler(new ChannelInitializer<Channel>() {
+                    @Override
+                    protected void initChannel(Channel newChannel) {
+                        if (tls != null) {
+                            String host = address.getHostString();
+                            newChannel.pipeline().addLast(new SslHandler(tls.dialling(host, address.getPort())));
+                        }
+                        newChannel
+                                .pipeline()
+                                .addLast(new FrameDecoder(CONNECT_TIMEOUT_MS), new FrameEncoder(), RemoteNodeLink.this);
+                    }
+                })
+                .connect(address)
+                .addListener(done -> {
+                    if (!done.isSuccess()) {
+                        boolean refused = done.cause() instanceof ConnectException;
+                        closeKind = refused ? Transport.Closed.REFUSED : Transport.Closed.LOST;
+                        closeReason = refused
+                                ? "refused the connection"
+                                : "is unreachable (" + done.cause().getMessage() + ")";
+                        transport.execute(this::notifyClosed);
+                    }
+                });
+    }
+
+    @Override
+    public void channelActive(ChannelHandlerContext ctx) {
+        channel = ctx.channel();
+        if (closed) {
+            ctx.close();
+        } else {
+            ctx.writeAndFlush(hello.get());
+        }
+    }
+
+    @Override
+    public boolean send(Frame.Ask frame) {
+        if (closed || !channel.isWritable() || out.size() > WRITE_WATER_MARKS.high()) {
+            return false;
+        }
+        int before = out.size();
+        try {
+            FrameCodec.write(out, frame);
+        } catch (IllegalArgumentException tooLong) {
+            out.truncate(before);
+            return false;
+        }
+        if (before == 0) {
+            // The flush runs after the current task, so that all requests sent until then share one write.
+            channel.eventLoop().execute(this::flush);
+        }
+        return true;
+    }
+
+    private void flush() {
+        channel.writeAndFlush(out);
+        out = new BytesWriter();
+    }
+
+    @Override
+    public void close() {
+        closed = true;
+        if (channel != null) {
+            channel.close();
+        }
+    }
+
+    @Override
+    protected void channelRead0(ChannelHandlerContext ctx, Frame frame) {
+        if (closed) {
+            return;
+        }
+        if (frame instanceof Frame.Answer responseFrame && handshakeComplete) {
+            transport.runCallback(() -> listener.answered(
+                    responseFrame.correlationId(), rejectIfOverMemoryBudget(responseFrame.response())));
+        } else if (frame instanceof HelloReply.Accepted accepted && !handshakeComplete) {
+            handshakeComplete = true;
+            ctx.pipeline().get(FrameDecoder.class).completeHandshake();
+            transport.runCallback(() -> listener.opened(accepted));
+        } else {
+            closeReason = frame instanceof HelloReply.Refused refused
+                    ? "rejected the handshake: " + refused.message()
+                    : frame instanceof Frame.Failure failure
+                            ? "closed the connection: " + failure.message()
+                            : "sent an unexpected frame";
+            ctx.close();
+        }
+    }
+
+    /**
+     * Returns the response, or a BUSY rejection instead if it carries data while this node's response memory budget is
+     * exceeded (HAZARDS A1).
+     */
+    private Response rejectIfOverMemoryBudget(Response response) {
+        return LoopbackLink.payloadBytes(response) > 0 && transport.isResponseBudgetExceeded()
+                ? PendingRequest.SLOW_CLIENT_REJECTION
+                : response;
+    }
+
+    @Override
+    public void channelInactive(ChannelHandlerContext ctx) {
+        notifyClosed();
+    }
+
+    @Override
+    public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
+        closeReason = "lost the connection (" + cause.getMessage() + ")";
+        ctx.close();
+    }
+
+    private void notifyClosed() {
+        if (!closed) {
+            closed = true;
+            transport.runCallback(() -> listener.closed(closeKind, closeReason));
+        }
+    }
+}

@@ -1,0 +1,60 @@
+package kvctl.node.auth;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIOException;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import kvctl.text.AccessTokenParser;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Tests how token files are parsed and which of their tokens are sent and accepted. */
+final class AccessTokenFileTest {
+    @Test
+    void firstTokenIsSentAndAllTokensAreAccepted() {
+        String admin = "\n new admin \r\n\nold admin\r\n";
+        AccessPolicy access = AccessPolicy.fromTokens(admin, "new data\nold data");
+        assertThat(access.peerToken())
+                .isEqualTo(AccessTokenParser.parseFirstToken(admin))
+                .isEqualTo("new admin");
+        assertThat(access.dataToken()).isEqualTo("new data");
+        assertThat(access.roleOf("new admin")).isEqualTo(AccessPolicy.Role.ADMIN);
+        assertThat(access.roleOf("old admin")).isEqualTo(AccessPolicy.Role.ADMIN);
+        assertThat(access.roleOf("old data")).isEqualTo(AccessPolicy.Role.DATA);
+        assertThat(access.isKnownToken("old data")).isTrue();
+    }
+
+    @Test
+    void commentLineIsNotAToken() {
+        String admin = "# since May\nnew\n#old\n";
+        AccessPolicy access = AccessPolicy.fromTokens(admin, "# since May\ndata\n");
+        assertThat(access.peerToken())
+                .isEqualTo(AccessTokenParser.parseFirstToken(admin))
+                .isEqualTo("new");
+        assertThat(access.roleOf("# since May")).isEqualTo(AccessPolicy.Role.NOBODY);
+        assertThat(access.roleOf("#old")).isEqualTo(AccessPolicy.Role.NOBODY);
+        assertThat(AccessPolicy.fromTokens("#alone\n", "").peerToken())
+                .as("the only line")
+                .isEqualTo(AccessTokenParser.parseFirstToken("#alone\n"))
+                .isEqualTo("#alone");
+    }
+
+    @Test
+    void tokenFileMayHaveBomAndCrlfButNotOnlyComments(@TempDir Path directory) throws IOException {
+        Path admin = Files.writeString(directory.resolve(AccessPolicy.ADMIN_TOKEN_FILE), "\ufeffsecret\r\n");
+        assertThat(AccessPolicy.readTokenFiles(directory).peerToken()).isEqualTo("secret");
+        Files.writeString(admin, "# the token\n# goes here\n");
+        assertThatIOException()
+                .isThrownBy(() -> AccessPolicy.readTokenFiles(directory))
+                .withMessageEndingWith("admin.token is empty");
+    }
+
+    @Test
+    void emptyLineIsNotAToken() {
+        AccessPolicy access = AccessPolicy.fromTokens("a\n\nb\n", "c\n \nd\n");
+        assertThat(access.roleOf("")).isEqualTo(AccessPolicy.Role.NOBODY);
+        assertThat(access.roleOf("a\n\nb")).isEqualTo(AccessPolicy.Role.NOBODY);
+    }
+}
