@@ -88,7 +88,10 @@ public final class JsonOutputRecorder {
         }
     }
 
-    /** Records JSON output that the caller has obtained itself. */
+    /**
+     * Records the field names in the JSON output of a command that the caller has already run, for comparison with
+     * earlier releases.
+     */
     public void addJsonFields(String line, String json) {
         names.addJsonFields(line, json);
     }

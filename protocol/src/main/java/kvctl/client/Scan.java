@@ -283,8 +283,8 @@ public final class Scan {
     }
 
     /**
-     * Returns the cursor of the shard that has the lowest key among the rows evicted from the scan's buffer, or null if
-     * no row is evicted.
+     * Rows that were dropped from a full buffer must be fetched again. Returns the cursor of the shard whose dropped
+     * rows come first in key order, or null if there are none.
      */
     private @Nullable ShardCursor cursorWithLowestEvictedKey() {
         return cursors.stream()

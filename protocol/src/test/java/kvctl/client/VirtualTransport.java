@@ -135,15 +135,15 @@ final class VirtualTransport implements Transport {
 
     /** Returns a transport for an additional client on the same simulated network. */
     Transport newClientTransport() {
-        return new AdditionalClientTransport(this);
+        return new SharedNetworkTransport(this);
     }
 
-    private static final class AdditionalClientTransport implements Transport {
+    private static final class SharedNetworkTransport implements Transport {
         private final VirtualTransport net;
         private Runnable timerCallback;
         private long timerGeneration;
 
-        AdditionalClientTransport(VirtualTransport net) {
+        SharedNetworkTransport(VirtualTransport net) {
             this.net = net;
         }
 

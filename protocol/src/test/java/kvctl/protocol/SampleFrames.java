@@ -162,7 +162,7 @@ final class SampleFrames {
                 new Response.MapReply(shardMap()),
                 new Response.StatusReply(nodeStatus()),
                 new Response.VersionReply(randomText()),
-                new Response.SightReply(diagnostics()),
+                new Response.SightReply(randomNodeDiagnostics()),
                 new Response.EntryTextsReply(
                         List.of(new EntryText(randomInt(), randomLong(), randomLong(), randomText()))),
                 new Response.WayReply(new Way(
@@ -344,7 +344,7 @@ final class SampleFrames {
                 List.of(randomText(), randomText()));
     }
 
-    private NodeSight diagnostics() {
+    private NodeSight randomNodeDiagnostics() {
         NodeSight.Replica replica = new NodeSight.Replica(
                 randomInt(),
                 randomText(),

@@ -406,7 +406,7 @@ public final class MultiRaft {
     }
 
     /** Returns the last {@code maxCount} entries of the group's log, oldest first. */
-    public List<Entry> lastEntries(int groupId, int maxCount) {
+    public List<Entry> logTail(int groupId, int maxCount) {
         RaftLog log = replicas.get(groupId).raft.log;
         return log.slice(Math.max(log.firstIndex(), log.lastIndex() - maxCount + 1), log.lastIndex(), Long.MAX_VALUE);
     }

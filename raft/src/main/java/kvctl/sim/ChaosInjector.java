@@ -393,12 +393,12 @@ public final class ChaosInjector {
      *
      * @param terminate terminates the process, or returns false if that is not possible
      */
-    public static Fault.Step createStopAndRestartStep(int nodeId, Predicate<Target> terminate) {
-        return new Fault.Step(
+    public static Fault.TimedAction createStopAndRestartStep(int nodeId, Predicate<Target> terminate) {
+        return new Fault.TimedAction(
                 on -> terminate.test(on) ? () -> startProcessIfDown(on.nodeProcess(nodeId)) : null, DOWNTIME_US);
     }
 
-    private static Fault.Step createKillStep(int nodeId) {
+    private static Fault.TimedAction createKillStep(int nodeId) {
         return createStopAndRestartStep(nodeId, on -> {
             boolean up = on.nodeProcess(nodeId).isUp();
             if (up) {
@@ -414,7 +414,7 @@ public final class ChaosInjector {
     }
 
     private Fault createPowerCutFault() {
-        List<Fault.Step> steps =
+        List<Fault.TimedAction> steps =
                 target.nodeIds().stream().map(ChaosInjector::createKillStep).toList();
         return new Fault(Fault.Kind.POWER_CUT, "power cut: kill all", steps);
     }

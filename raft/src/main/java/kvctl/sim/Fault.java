@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  * @param description a short human-readable description
  * @param steps the steps of the fault, applied in order at the same virtual time
  */
-public record Fault(Kind kind, String description, List<Step> steps) {
+public record Fault(Kind kind, String description, List<TimedAction> steps) {
     /**
      * The no-op repair task, returned by an {@link FaultAction} whose fault needs no repair or that schedules the repair
      * itself.
@@ -108,12 +108,12 @@ public record Fault(Kind kind, String description, List<Step> steps) {
      *
      * @param durationUs generates the time until the repair; called only after the action has been applied
      */
-    public record Step(FaultAction action, ToLongFunction<RandomGenerator> durationUs) {}
+    public record TimedAction(FaultAction action, ToLongFunction<RandomGenerator> durationUs) {}
 
     /** Creates a fault that consists of a single step. */
     public static Fault createSingleStepFault(
             Kind kind, String description, ToLongFunction<RandomGenerator> durationUs, FaultAction action) {
-        return new Fault(kind, description, List.of(new Step(action, durationUs)));
+        return new Fault(kind, description, List.of(new TimedAction(action, durationUs)));
     }
 
     /**

@@ -103,13 +103,14 @@ final class MembershipFuzzer {
         if (leader == 0) {
             return null;
         }
-        Fault.Step change = createMembershipChangeAction().steps().get(0);
+        Fault.TimedAction change = createMembershipChangeAction().steps().get(0);
         if (random.nextBoolean()) {
             Fault.FaultAction cut = on -> {
                 cluster.isolate(leader);
                 return () -> on.network().healAll();
             };
-            Fault.Step isolateStep = new Fault.Step(cut, Fault.randomDurationGenerator(MEAN_ISOLATION_MS));
+            Fault.TimedAction isolateStep =
+                    new Fault.TimedAction(cut, Fault.randomDurationGenerator(MEAN_ISOLATION_MS));
             return new Fault(
                     Fault.Kind.ISOLATE,
                     "isolate S" + leader + " during a membership change",
@@ -119,7 +120,7 @@ final class MembershipFuzzer {
             cluster.simulation().schedule(random.nextInt(MAX_KILL_DELAY_US), () -> crashAndRestart(leader));
             return Fault.NO_REPAIR;
         };
-        Fault.Step killStep = new Fault.Step(kill, rng -> 0);
+        Fault.TimedAction killStep = new Fault.TimedAction(kill, rng -> 0);
         return new Fault(Fault.Kind.KILL, "kill S" + leader + " during a membership change", List.of(change, killStep));
     }
 

@@ -2,7 +2,7 @@ package kvctl.raft;
 
 import static kvctl.raft.RaftHarness.createAppendEntries;
 import static kvctl.raft.RaftHarness.createEntries;
-import static kvctl.raft.RaftHarness.expectSingleMessage;
+import static kvctl.raft.RaftHarness.expectOneMessageOfType;
 import static kvctl.raft.RaftHarness.messagesOfType;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -101,7 +101,7 @@ class FollowerReadTest {
         assertThat(messagesOfType(ReadIndex.class, harness.runEventLoopIteration()))
                 .isEmpty();
         assertThat(harness.multiRaft.nextDeadlineMs()).isEqualTo(harness.nowMs + RaftHarness.HEARTBEAT_MS);
-        assertThat(expectSingleMessage(ReadIndex.class, harness.advanceTime(RaftHarness.HEARTBEAT_MS)))
+        assertThat(expectOneMessageOfType(ReadIndex.class, harness.advanceTime(RaftHarness.HEARTBEAT_MS)))
                 .isEqualTo(request);
         deliverReadIndexReply(harness, request.token(), 2);
         assertThat(one.hasSucceeded() && two.hasSucceeded()).isTrue();
@@ -139,7 +139,7 @@ class FollowerReadTest {
         assertThat(messagesOfType(AppendEntries.class, round)).hasSize(2);
         assertThat(messagesOfType(ReadIndexReply.class, harness.receiveFollowerAck(2, 1, before)))
                 .isEmpty();
-        assertThat(expectSingleMessage(ReadIndexReply.class, harness.receiveFollowerAck(2, 1)))
+        assertThat(expectOneMessageOfType(ReadIndexReply.class, harness.receiveFollowerAck(2, 1)))
                 .isEqualTo(new ReadIndexReply(1, 77, 1));
         long ackedRound = harness.lastHeartbeatRound();
         harness.receive(3, new ReadIndex(1, 77));
@@ -160,7 +160,7 @@ class FollowerReadTest {
                 .isEmpty();
         harness.receiveFollowerAck(2, 2);
         harness.runEventLoopIteration();
-        assertThat(expectSingleMessage(ReadIndexReply.class, harness.receiveFollowerAck(2, 2))
+        assertThat(expectOneMessageOfType(ReadIndexReply.class, harness.receiveFollowerAck(2, 2))
                         .readIndex())
                 .isEqualTo(2);
     }

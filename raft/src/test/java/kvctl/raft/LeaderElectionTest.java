@@ -2,7 +2,7 @@ package kvctl.raft;
 
 import static kvctl.raft.RaftHarness.createAppendEntries;
 import static kvctl.raft.RaftHarness.createEntries;
-import static kvctl.raft.RaftHarness.expectSingleMessage;
+import static kvctl.raft.RaftHarness.expectOneMessageOfType;
 import static kvctl.raft.RaftHarness.messagesOfType;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -37,11 +37,11 @@ class LeaderElectionTest {
     @Test
     void staleRequestsAreRejectedWithTheNewerTerm() {
         RaftHarness harness = new RaftHarness(3).withHardState(5, 0).start();
-        AppendEntriesReply append = expectSingleMessage(
+        AppendEntriesReply append = expectOneMessageOfType(
                 AppendEntriesReply.class, harness.receive(2, createAppendEntries(4, 0, 0, createEntries(1, 4), 0)));
         assertThat(append.success()).isFalse();
         assertThat(append.term()).isEqualTo(5);
-        assertThat(expectSingleMessage(RequestVoteReply.class, harness.receive(2, VOTE)))
+        assertThat(expectOneMessageOfType(RequestVoteReply.class, harness.receive(2, VOTE)))
                 .isEqualTo(new RequestVoteReply(5, false));
     }
 
@@ -103,17 +103,21 @@ class LeaderElectionTest {
     @Test
     void grantsOneVotePerTermEvenAfterRestart() {
         RaftHarness harness = new RaftHarness(5).start();
-        assertThat(expectSingleMessage(RequestVoteReply.class, harness.receive(2, new RequestVote(1, 2, 0, 0, false)))
+        assertThat(expectOneMessageOfType(
+                                RequestVoteReply.class, harness.receive(2, new RequestVote(1, 2, 0, 0, false)))
                         .voteGranted())
                 .isTrue();
-        assertThat(expectSingleMessage(RequestVoteReply.class, harness.receive(3, new RequestVote(1, 3, 0, 0, false)))
+        assertThat(expectOneMessageOfType(
+                                RequestVoteReply.class, harness.receive(3, new RequestVote(1, 3, 0, 0, false)))
                         .voteGranted())
                 .isFalse();
         harness.start();
-        assertThat(expectSingleMessage(RequestVoteReply.class, harness.receive(3, new RequestVote(1, 3, 0, 0, false)))
+        assertThat(expectOneMessageOfType(
+                                RequestVoteReply.class, harness.receive(3, new RequestVote(1, 3, 0, 0, false)))
                         .voteGranted())
                 .isFalse();
-        assertThat(expectSingleMessage(RequestVoteReply.class, harness.receive(2, new RequestVote(1, 2, 0, 0, false)))
+        assertThat(expectOneMessageOfType(
+                                RequestVoteReply.class, harness.receive(2, new RequestVote(1, 2, 0, 0, false)))
                         .voteGranted())
                 .as("the same candidate may ask again")
                 .isTrue();
@@ -137,7 +141,7 @@ class LeaderElectionTest {
     }
 
     private static boolean grantsVote(RaftHarness harness, long term, long lastLogIndex, long lastLogTerm) {
-        return expectSingleMessage(
+        return expectOneMessageOfType(
                         RequestVoteReply.class,
                         harness.receive(2, new RequestVote(term, 2, lastLogIndex, lastLogTerm, false)))
                 .voteGranted();
@@ -193,11 +197,11 @@ class LeaderElectionTest {
         assertThat(messagesOfType(RequestVoteReply.class, harness.receive(3, new RequestVote(7, 3, 9, 6, false))))
                 .isEmpty();
         assertThat(harness.status().currentTerm()).isEqualTo(1);
-        assertThat(expectSingleMessage(PreVoteReply.class, harness.receive(3, new PreVote(2, 3, 9, 6)))
+        assertThat(expectOneMessageOfType(PreVoteReply.class, harness.receive(3, new PreVote(2, 3, 9, 6)))
                         .voteGranted())
                 .isFalse();
         harness.nowMs += RaftHarness.ELECTION_MIN_MS;
-        assertThat(expectSingleMessage(PreVoteReply.class, harness.receive(3, new PreVote(2, 3, 9, 6)))
+        assertThat(expectOneMessageOfType(PreVoteReply.class, harness.receive(3, new PreVote(2, 3, 9, 6)))
                         .voteGranted())
                 .isTrue();
     }
@@ -312,7 +316,7 @@ class LeaderElectionTest {
     void R14_voteForLeadershipTransferIsGrantedDespiteLiveLeader() {
         RaftHarness harness = new RaftHarness(3).start();
         harness.receive(2, createAppendEntries(1, 0, 0, List.of(), 0));
-        assertThat(expectSingleMessage(RequestVoteReply.class, harness.receive(3, new RequestVote(2, 3, 0, 0, true)))
+        assertThat(expectOneMessageOfType(RequestVoteReply.class, harness.receive(3, new RequestVote(2, 3, 0, 0, true)))
                         .voteGranted())
                 .isTrue();
     }
@@ -335,7 +339,7 @@ class LeaderElectionTest {
         RecordingCallback proposal = harness.propose("a");
         harness.receiveFollowerAck(4, 2);
         assertThat(proposal.hasSucceeded()).isFalse();
-        assertThat(expectSingleMessage(
+        assertThat(expectOneMessageOfType(
                                 RequestVoteReply.class,
                                 new RaftHarness(3).start().receive(4, new RequestVote(9, 4, 9, 9, false)))
                         .voteGranted())
@@ -375,10 +379,10 @@ class LeaderElectionTest {
         assertThat(messagesOfType(PreVote.class, harness.advanceTime(10 * RaftHarness.ELECTION_MAX_MS)))
                 .isEmpty();
         assertThat(grantsVote(harness, 9, 99, 8)).isFalse();
-        assertThat(expectSingleMessage(PreVoteReply.class, harness.receive(2, new PreVote(10, 2, 99, 8)))
+        assertThat(expectOneMessageOfType(PreVoteReply.class, harness.receive(2, new PreVote(10, 2, 99, 8)))
                         .voteGranted())
                 .isFalse();
-        AppendEntriesReply reply = expectSingleMessage(
+        AppendEntriesReply reply = expectOneMessageOfType(
                 AppendEntriesReply.class, harness.receive(2, createAppendEntries(9, 0, 0, createEntries(1, 9), 0)));
         assertThat(reply.success()).isTrue();
         assertThat(reply.countsInQuorum()).isFalse();
@@ -395,12 +399,12 @@ class LeaderElectionTest {
         assertThat(harness.recovered).as("only 2 of 3 entries are replicated").isFalse();
         harness.receive(2, new AppendEntries(5, 2, 2, 1, createEntries(3, 5), 0, 3, 1));
         assertThat(harness.recovered).isTrue();
-        AppendEntriesReply reply = expectSingleMessage(
+        AppendEntriesReply reply = expectOneMessageOfType(
                 AppendEntriesReply.class, harness.receive(2, createAppendEntries(5, 3, 5, List.of(), 0)));
         assertThat(reply.countsInQuorum())
                 .as("the end of recovery is not durable yet")
                 .isFalse();
-        reply = expectSingleMessage(
+        reply = expectOneMessageOfType(
                 AppendEntriesReply.class, harness.receive(2, createAppendEntries(5, 3, 5, List.of(), 0)));
         assertThat(reply.countsInQuorum()).isTrue();
     }

@@ -2,7 +2,7 @@ package kvctl.raft;
 
 import static kvctl.raft.RaftHarness.createAppendEntries;
 import static kvctl.raft.RaftHarness.createEntries;
-import static kvctl.raft.RaftHarness.expectSingleMessage;
+import static kvctl.raft.RaftHarness.expectOneMessageOfType;
 import static kvctl.raft.RaftHarness.messagesOfType;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -146,7 +146,7 @@ class LeaseTest {
         for (long term : new long[] {0, 1}) {
             RaftHarness harness = new RaftHarness(3).withHardState(term, 0).startInVoteRefusalPeriod();
             PreVoteReply reply =
-                    expectSingleMessage(PreVoteReply.class, harness.receive(3, new PreVote(term + 1, 3, 0, 0)));
+                    expectOneMessageOfType(PreVoteReply.class, harness.receive(3, new PreVote(term + 1, 3, 0, 0)));
             assertThat(reply.voteGranted())
                     .as("in term 0 it cannot have acknowledged a leader")
                     .isEqualTo(term == 0);
@@ -161,7 +161,7 @@ class LeaseTest {
         later.nowMs++;
         later.startInputBatch();
         later.receive(3, new RequestVote(2, 3, 0, 0, false));
-        assertThat(expectSingleMessage(
+        assertThat(expectOneMessageOfType(
                                 RequestVoteReply.class, later.endInputBatch().runEventLoopIteration())
                         .voteGranted())
                 .isTrue();

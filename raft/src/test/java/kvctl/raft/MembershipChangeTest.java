@@ -2,7 +2,7 @@ package kvctl.raft;
 
 import static kvctl.raft.RaftHarness.createAppendEntries;
 import static kvctl.raft.RaftHarness.createEntries;
-import static kvctl.raft.RaftHarness.expectSingleMessage;
+import static kvctl.raft.RaftHarness.expectOneMessageOfType;
 import static kvctl.raft.RaftHarness.messagesOfType;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -267,7 +267,8 @@ class MembershipChangeTest {
         harness.receive(2, createAppendEntries(1, 2, 1, List.of(), 2));
         assertThat(harness.advanceTime(10 * RaftHarness.ELECTION_MAX_MS)).isEmpty();
         assertThat(harness.receive(2, new TimeoutNow(1, 2, 2))).isEmpty();
-        assertThat(expectSingleMessage(RequestVoteReply.class, harness.receive(2, new RequestVote(2, 2, 2, 1, false)))
+        assertThat(expectOneMessageOfType(
+                                RequestVoteReply.class, harness.receive(2, new RequestVote(2, 2, 2, 1, false)))
                         .voteGranted())
                 .isTrue();
     }
@@ -371,18 +372,19 @@ class MembershipChangeTest {
     void D11_M6_replacementReplicaVotesOnlyOnceAddedToConfiguration() {
         RaftHarness harness =
                 new RaftHarness(3).withJoiningReplicaId(REPLICA_ID).start();
-        AppendEntriesReply reply = expectSingleMessage(
+        AppendEntriesReply reply = expectOneMessageOfType(
                 AppendEntriesReply.class, harness.receive(2, createAppendEntries(4, 0, 0, createEntries(1, 4), 1)));
         assertThat(reply.success()).isTrue();
         assertThat(reply.countsInQuorum()).isFalse();
         Members first = Members.ofInitialVoters(List.of(1, 2, 3));
         harness.receive(2, createAppendEntries(4, 1, 4, List.of(Entry.ofMembership(2, 4, first)), 2));
         harness.nowMs += RaftHarness.ELECTION_MAX_MS;
-        assertThat(expectSingleMessage(PreVoteReply.class, harness.receive(3, new PreVote(5, 3, 9, 4)))
+        assertThat(expectOneMessageOfType(PreVoteReply.class, harness.receive(3, new PreVote(5, 3, 9, 4)))
                         .voteGranted())
                 .as("the configuration refers to the lost replica")
                 .isFalse();
-        assertThat(expectSingleMessage(RequestVoteReply.class, harness.receive(3, new RequestVote(5, 3, 9, 4, false)))
+        assertThat(expectOneMessageOfType(
+                                RequestVoteReply.class, harness.receive(3, new RequestVote(5, 3, 9, 4, false)))
                         .voteGranted())
                 .isFalse();
         assertThat(messagesOfType(PreVote.class, harness.advanceTime(10 * RaftHarness.ELECTION_MAX_MS)))
@@ -394,12 +396,13 @@ class MembershipChangeTest {
                 Entry.ofMembership(3, 5, without),
                 Entry.ofMembership(4, 5, without.leaveJointConsensus()),
                 Entry.ofMembership(5, 5, without.leaveJointConsensus().withLearner(1, REPLICA_ID)));
-        reply = expectSingleMessage(
+        reply = expectOneMessageOfType(
                 AppendEntriesReply.class, harness.receive(2, createAppendEntries(5, 2, 4, again, 5)));
         assertThat(reply.countsInQuorum()).isTrue();
         assertThat(harness.replicaFreshness().isFullyRestored()).isTrue();
         harness.nowMs += RaftHarness.ELECTION_MAX_MS;
-        assertThat(expectSingleMessage(RequestVoteReply.class, harness.receive(3, new RequestVote(6, 3, 9, 5, false)))
+        assertThat(expectOneMessageOfType(
+                                RequestVoteReply.class, harness.receive(3, new RequestVote(6, 3, 9, 5, false)))
                         .voteGranted())
                 .isTrue();
     }
@@ -484,7 +487,7 @@ class MembershipChangeTest {
                 .start();
         assertThat(harness.members()).isEqualTo("1,2+9");
         harness.snapshotMembers = Members.ofInitialVoters(List.of(1, 2, 3, 4));
-        assertThat(expectSingleMessage(AppendEntriesReply.class, harness.receive(2, singleChunkSnapshot()))
+        assertThat(expectOneMessageOfType(AppendEntriesReply.class, harness.receive(2, singleChunkSnapshot()))
                         .success())
                 .isTrue();
         assertThat(harness.members()).isEqualTo("1,2,3,4");

@@ -470,7 +470,7 @@ final class RaftHarness implements Outbox, RaftStore {
                 .toList();
     }
 
-    static <M extends Message> M expectSingleMessage(Class<M> kind, List<SentMessage> sent) {
+    static <M extends Message> M expectOneMessageOfType(Class<M> kind, List<SentMessage> sent) {
         List<M> found = messagesOfType(kind, sent);
         Invariant.check(found.size() == 1, "one " + kind.getSimpleName() + " in " + sent);
         return found.get(0);

@@ -1,7 +1,7 @@
 package kvctl.raft;
 
 import static kvctl.raft.RaftHarness.createAppendEntries;
-import static kvctl.raft.RaftHarness.expectSingleMessage;
+import static kvctl.raft.RaftHarness.expectOneMessageOfType;
 import static kvctl.raft.RaftHarness.messagesOfType;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -78,7 +78,7 @@ class ReadPaperTest {
     void C2_rejectionOfOldTermMessageDoesNotConfirmRead() {
         RaftHarness follower = new RaftHarness(3).withHardState(5, 0).start();
         AppendEntries late = new AppendEntries(4, 2, 0, 0, List.of(), 0, 0, 93);
-        AppendEntriesReply rejection = expectSingleMessage(AppendEntriesReply.class, follower.receive(2, late));
+        AppendEntriesReply rejection = expectOneMessageOfType(AppendEntriesReply.class, follower.receive(2, late));
         assertThat(rejection.term()).isEqualTo(5);
         assertThat(rejection.round()).isZero();
 

@@ -3,7 +3,7 @@ package kvctl.raft;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static kvctl.raft.RaftHarness.createAppendEntries;
 import static kvctl.raft.RaftHarness.createEntries;
-import static kvctl.raft.RaftHarness.expectSingleMessage;
+import static kvctl.raft.RaftHarness.expectOneMessageOfType;
 import static kvctl.raft.RaftHarness.messagesOfType;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -94,11 +94,11 @@ class ReplicationPaperTest {
     void appendWithGapOrTermMismatchIsRejectedWithConflictIndex() {
         RaftHarness harness =
                 new RaftHarness(3).withLog(1, 1, 2, 2).withHardState(2, 0).start();
-        AppendEntriesReply gap = expectSingleMessage(
+        AppendEntriesReply gap = expectOneMessageOfType(
                 AppendEntriesReply.class, harness.receive(2, createAppendEntries(4, 9, 4, createEntries(10, 4), 0)));
         assertThat(gap.success()).isFalse();
         assertThat(gap.conflictIndex()).as("the follower's last index").isEqualTo(4);
-        AppendEntriesReply other = expectSingleMessage(
+        AppendEntriesReply other = expectOneMessageOfType(
                 AppendEntriesReply.class, harness.receive(2, createAppendEntries(4, 4, 1, createEntries(5, 4), 0)));
         assertThat(other.success()).isFalse();
         assertThat(other.conflictIndex())
@@ -112,7 +112,7 @@ class ReplicationPaperTest {
     void conflictingEntriesAreOverwritten() {
         RaftHarness harness =
                 new RaftHarness(3).withLog(1, 2, 2, 2).withHardState(2, 0).start();
-        AppendEntriesReply reply = expectSingleMessage(
+        AppendEntriesReply reply = expectOneMessageOfType(
                 AppendEntriesReply.class, harness.receive(2, createAppendEntries(3, 1, 1, createEntries(2, 3), 0)));
         assertThat(reply.success()).isTrue();
         assertThat(reply.matchIndex()).isEqualTo(2);
@@ -127,7 +127,7 @@ class ReplicationPaperTest {
         harness.receive(2, first);
         harness.receive(2, createAppendEntries(1, 1, 1, createEntries(2, 1, 1), 0));
         harness.events.clear();
-        AppendEntriesReply again = expectSingleMessage(AppendEntriesReply.class, harness.receive(2, first));
+        AppendEntriesReply again = expectOneMessageOfType(AppendEntriesReply.class, harness.receive(2, first));
         assertThat(again.matchIndex()).as("the match index does not decrease").isEqualTo(3);
         assertThat(harness.savedEntryTerms()).hasSize(3);
         assertThat(harness.events).as("nothing to save").noneMatch(RaftStore.RaftStateUpdate.class::isInstance);
@@ -307,7 +307,7 @@ class ReplicationPaperTest {
         harness.advanceTime(RaftHarness.ELECTION_MAX_MS);
         harness.receive(3, new PreVoteReply(2, true));
         assertThat(harness.status().role()).isEqualTo(RaftStatus.Role.CANDIDATE);
-        AppendEntriesReply reply = expectSingleMessage(
+        AppendEntriesReply reply = expectOneMessageOfType(
                 AppendEntriesReply.class, harness.receive(2, createAppendEntries(2, 1, 1, createEntries(2, 2), 0)));
         assertThat(reply.matchIndex()).isEqualTo(2);
     }

@@ -3,7 +3,7 @@ package kvctl.raft;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static kvctl.raft.RaftHarness.createAppendEntries;
 import static kvctl.raft.RaftHarness.createEntries;
-import static kvctl.raft.RaftHarness.expectSingleMessage;
+import static kvctl.raft.RaftHarness.expectOneMessageOfType;
 import static kvctl.raft.RaftHarness.messagesOfType;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -110,7 +110,7 @@ class SnapshotPaperTest {
         RaftHarness harness =
                 new RaftHarness(3).withLog(1, 1, 2, 2).withHardState(2, 0).start();
         AppendEntriesReply reply =
-                expectSingleMessage(AppendEntriesReply.class, harness.receive(2, singleChunkSnapshot(2, 1)));
+                expectOneMessageOfType(AppendEntriesReply.class, harness.receive(2, singleChunkSnapshot(2, 1)));
         assertThat(reply.success()).isTrue();
         assertThat(harness.savedEntryTerms()).containsExactly(2L, 2L);
         assertThat(harness.savedLogStart()).isEqualTo(new RaftStore.LogStart(2, 1));
@@ -134,7 +134,7 @@ class SnapshotPaperTest {
         harness.receive(2, createAppendEntries(3, 0, 0, createEntries(1, 3, 3, 3), 3));
         assertThat(harness.machine.applied).hasSize(3);
         AppendEntriesReply reply =
-                expectSingleMessage(AppendEntriesReply.class, harness.receive(2, singleChunkSnapshot(2, 3)));
+                expectOneMessageOfType(AppendEntriesReply.class, harness.receive(2, singleChunkSnapshot(2, 3)));
         assertThat(reply.success()).isTrue();
         assertThat(reply.matchIndex()).isEqualTo(3);
         assertThat(harness.machine.applied).as("the state is not rolled back").hasSize(3);
@@ -146,7 +146,7 @@ class SnapshotPaperTest {
         harness.receive(2, singleChunkSnapshot(5, 2));
         harness.receive(2, createAppendEntries(3, 5, 2, createEntries(6, 3), 6));
         AppendEntriesReply reply =
-                expectSingleMessage(AppendEntriesReply.class, harness.receive(2, singleChunkSnapshot(5, 2)));
+                expectOneMessageOfType(AppendEntriesReply.class, harness.receive(2, singleChunkSnapshot(5, 2)));
         assertThat(reply.matchIndex()).isEqualTo(6);
         assertThat(harness.machine.applied).containsExactly("x", "y", "6:3");
     }
@@ -154,11 +154,11 @@ class SnapshotPaperTest {
     @Test
     void S5_transferStartsOverAfterFollowerRestart() {
         RaftHarness harness = new RaftHarness(3).withHardState(2, 0).start();
-        InstallSnapshotReply half = expectSingleMessage(
+        InstallSnapshotReply half = expectOneMessageOfType(
                 InstallSnapshotReply.class, harness.receive(2, snapshotChunk(5, 2, 1, "x,", 0, false)));
         assertThat(half.nextOffset()).isEqualTo(2);
         harness.start();
-        InstallSnapshotReply again = expectSingleMessage(
+        InstallSnapshotReply again = expectOneMessageOfType(
                 InstallSnapshotReply.class, harness.receive(2, snapshotChunk(5, 2, 1, "y", 2, true)));
         assertThat(again.nextOffset()).isZero();
         assertThat(harness.status().lastLogIndex()).isZero();
@@ -445,7 +445,7 @@ class SnapshotPaperTest {
         harness.receive(2, singleChunkSnapshot(5, 2));
         for (long prev = 3; prev <= 6; prev++) {
             long prevTerm = prev <= 5 ? 2 : 3;
-            AppendEntriesReply reply = expectSingleMessage(
+            AppendEntriesReply reply = expectOneMessageOfType(
                     AppendEntriesReply.class,
                     harness.receive(2, createAppendEntries(3, prev, prevTerm, entriesInRange(prev + 1, 7), 5)));
             assertThat(reply.success()).as("entries behind %d", prev).isTrue();
@@ -466,7 +466,7 @@ class SnapshotPaperTest {
     void S10_chunksOfDifferentTransfersAreNotMixed() {
         RaftHarness harness = new RaftHarness(3).withHardState(2, 0).start();
         harness.receive(2, snapshotChunk(5, 2, 1, "x,", 0, false));
-        InstallSnapshotReply stray = expectSingleMessage(
+        InstallSnapshotReply stray = expectOneMessageOfType(
                 InstallSnapshotReply.class, harness.receive(2, snapshotChunk(9, 2, 2, "z", 2, true)));
         assertThat(stray.nextOffset()).isZero();
         assertThat(harness.status().lastLogIndex()).isZero();
@@ -479,7 +479,7 @@ class SnapshotPaperTest {
         RaftHarness harness = new RaftHarness(3).withHardState(2, 0).start();
         harness.receive(2, snapshotChunk(5, 2, 1, "x,", 0, false));
         harness.multiRaft.abortIncomingSnapshots();
-        InstallSnapshotReply rest = expectSingleMessage(
+        InstallSnapshotReply rest = expectOneMessageOfType(
                 InstallSnapshotReply.class, harness.receive(2, snapshotChunk(5, 2, 1, "y", 2, true)));
         assertThat(rest.nextOffset()).isZero();
         harness.receive(2, singleChunkSnapshot(5, 2));
@@ -490,7 +490,7 @@ class SnapshotPaperTest {
     void S10_snapshotWithWrongChecksumIsNotInstalled() {
         RaftHarness harness = new RaftHarness(3).withHardState(2, 0).start();
         InstallSnapshot wrong = new InstallSnapshot(3, 2, 5, 2, 1, 0, "x,z".getBytes(UTF_8), true, 4711, 1);
-        assertThat(expectSingleMessage(InstallSnapshotReply.class, harness.receive(2, wrong))
+        assertThat(expectOneMessageOfType(InstallSnapshotReply.class, harness.receive(2, wrong))
                         .nextOffset())
                 .isZero();
         assertThat(harness.status().lastLogIndex()).isZero();

@@ -21,7 +21,7 @@ public interface DiskFaultHook {
      */
     void beforeIo(String operation) throws IOException;
 
-    /** An I/O operation that the hook can intercept. */
+    /** The code that performs an I/O operation, which {@link #interceptIo} may run or skip. */
     @FunctionalInterface
     interface IoOperation {
         void run() throws IOException;

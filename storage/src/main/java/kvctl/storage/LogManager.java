@@ -109,7 +109,7 @@ final class LogManager {
     void persistCommitIndexesAndWalEnd() {
         groups.forEach(this::recordCommitIndex);
         flush();
-        wal.confirmLastBatchDurable();
+        wal.appendDurabilityMarker();
         recordSyncedWalPosition();
     }
 

@@ -52,7 +52,7 @@ public final class NodeMetadata {
             return null;
         }
         byte[] value = Arrays.copyOfRange(row, CRC_BYTES, row.length);
-        return Arrays.equals(row, encode(name, value)) ? value : null;
+        return Arrays.equals(row, prependChecksum(name, value)) ? value : null;
     }
 
     /**
@@ -63,14 +63,14 @@ public final class NodeMetadata {
     public void put(String name, byte[] value) {
         storage.checkNotFailed();
         try {
-            metadataStore.writeValue(name, encode(name, value));
-            metadataStore.writeValue(name + COPY_SUFFIX, encode(name, value));
+            metadataStore.writeValue(name, prependChecksum(name, value));
+            metadataStore.writeValue(name + COPY_SUFFIX, prependChecksum(name, value));
         } catch (RuntimeException e) {
             throw storage.recordFatalFailure(e);
         }
     }
 
-    private byte[] encode(String name, byte[] value) {
+    private byte[] prependChecksum(String name, byte[] value) {
         byte[] row = new byte[CRC_BYTES + value.length];
         System.arraycopy(value, 0, row, CRC_BYTES, value.length);
         int crc = codec.computeCrc(name.hashCode(), row, CRC_BYTES);

@@ -380,7 +380,7 @@ public final class WriteAheadLog {
      * Writes an empty batch to prove that the previous batch was durable. Without it, corruption of that batch would be
      * indistinguishable from a torn write.
      */
-    void confirmLastBatchDurable() {
+    void appendDurabilityMarker() {
         if (!sealed && offset + HEADER_BYTES <= files.segmentBytes()) {
             writeBatch();
             sealed = true;

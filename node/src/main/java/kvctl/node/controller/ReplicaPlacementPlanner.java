@@ -58,7 +58,7 @@ final class ReplicaPlacementPlanner {
         } else if (change instanceof Change.AddNode add) {
             return addNode(add);
         }
-        return removeNode(requireNode(((Change.RemoveNode) change).nodeId()));
+        return removeEmptyNode(requireNode(((Change.RemoveNode) change).nodeId()));
     }
 
     // --- Replica changes ---
@@ -149,7 +149,7 @@ final class ReplicaPlacementPlanner {
         return membership.withNodeAdded(new ShardMap.Node(nodeId, add.name(), add.host(), add.port()));
     }
 
-    private DesiredMembership removeNode(ShardMap.Node node) throws InvalidChangeException {
+    private DesiredMembership removeEmptyNode(ShardMap.Node node) throws InvalidChangeException {
         List<String> hostedGroups = map.groups().stream()
                 .filter(group -> membership.assignmentOf(group).memberOn(node.nodeId()) != null)
                 .map(ShardMap.Group::name)

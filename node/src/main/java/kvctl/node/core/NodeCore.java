@@ -157,7 +157,7 @@ public final class NodeCore {
         this.views = new ShardSnapshotRegistry(dependencies.random());
         this.router = new RequestRouter(raft, replicaManager, leaders, reporter, views, mapCache::shardMap);
         router.setNowMs(nowMs);
-        replicaManager.tryBootstrap(mapCache.shardMap(), transport::hasHandshakedWith);
+        replicaManager.tryMarkClusterBootstrapped(mapCache.shardMap(), transport::hasHandshakedWith);
         reconcileWithShardMap(nowMs);
         syncMapFromController(nowMs);
     }
@@ -272,7 +272,7 @@ public final class NodeCore {
         router.setNowMs(nowMs);
         raft.finishIteration(nowMs);
         if (!replicaManager.isNodeAdmitted()
-                && replicaManager.tryBootstrap(mapCache.shardMap(), transport::hasHandshakedWith)) {
+                && replicaManager.tryMarkClusterBootstrapped(mapCache.shardMap(), transport::hasHandshakedWith)) {
             reconcileWithShardMap(nowMs);
         }
         syncMapFromController(nowMs);

@@ -105,7 +105,7 @@ final class NodeStatusReporter {
     List<EntryText> describeLastLogEntries(int count) {
         List<EntryText> texts = new ArrayList<>();
         for (int groupId : raft.groupIds()) {
-            for (Entry entry : raft.lastEntries(groupId, count)) {
+            for (Entry entry : raft.logTail(groupId, count)) {
                 String text = switch (entry.kind()) {
                     case NOOP -> "no-op";
                     case MEMBERS -> "members";

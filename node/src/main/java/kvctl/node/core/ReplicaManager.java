@@ -256,7 +256,7 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
      * @param hasHandshaked tests whether this node and the node with the given id have accepted each other
      * @return true if this call bootstrapped the cluster
      */
-    boolean tryBootstrap(ShardMap map, IntPredicate hasHandshaked) {
+    boolean tryMarkClusterBootstrapped(ShardMap map, IntPredicate hasHandshaked) {
         boolean hasHandshakedWithAll = peerNodes(map).stream()
                 .noneMatch(node -> node.nodeId() != self.id() && !hasHandshaked.test(node.nodeId()));
         if (isBootstrapMember || self.added() || !hasHandshakedWithAll) {

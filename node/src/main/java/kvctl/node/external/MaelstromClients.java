@@ -17,7 +17,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class MaelstromClients {
     /**
-     * Number of finished requests to remember, because replies can arrive late or be duplicated by faults and programs.
+     * The number of finished requests to remember, so that late or duplicate replies are recognized. An injected
+     * network fault or the user's external program can duplicate a reply.
      */
     private static final int MAX_FINISHED_REQUESTS = 1 << 16;
 

@@ -102,7 +102,7 @@ public final class Server {
     private volatile boolean stopping;
     private FaultRegistry faults = FaultRegistry.createDisabled();
     private IntConsumer peerActivityListener = nodeId -> {};
-    private HostMonitor hostMetrics;
+    private HostMonitor hostMonitor;
     private @Nullable Gateway gateway;
     private Consumer<ChannelPipeline> httpInitializer;
     private Consumer<ChannelPipeline> respInitializer;
@@ -156,15 +156,15 @@ public final class Server {
      * Sets the {@link HostMonitor} that handles requests about the host. It must be called before {@link #bind};
      * otherwise these requests go to the inbox.
      */
-    public Server withHostMonitor(HostMonitor newHostMetrics) {
-        hostMetrics = newHostMetrics;
+    public Server withHostMonitor(HostMonitor newHostMonitor) {
+        hostMonitor = newHostMonitor;
         return this;
     }
 
-    /** Returns the host metrics, or null if none were set. */
+    /** Returns the monitor that handles requests about the host, or null if none was set. */
     @Nullable
     HostMonitor hostMonitor() {
-        return hostMetrics;
+        return hostMonitor;
     }
 
     /**

@@ -325,7 +325,7 @@ final class ClusterFaultInjector implements ChaosInjector.Target {
         }
         int commits = 1 + rng.nextInt(10);
         String text = "kill %s and roll its disk back by %d commits".formatted(nodeName(nodeId), commits);
-        Fault.Step part = ChaosInjector.createStopAndRestartStep(nodeId, target -> {
+        Fault.TimedAction part = ChaosInjector.createStopAndRestartStep(nodeId, target -> {
             boolean allowed = ((ClusterFaultInjector) target).canRollBackDisk(nodeId);
             if (allowed) {
                 clusterOf(target).server(nodeId).crashAndRollBackDisk(commits);

@@ -67,7 +67,7 @@ class RaftTimerClockTest {
     }
 
     /**
-     * The monotonic clock stops while a machine is suspended. Small corrections of the wall clock are normal and must
+     * The monotonic clock stops while a machine is suspended. Small corrections of the system time are normal and must
      * be ignored.
      */
     @Test

@@ -19,7 +19,7 @@ class OutboundQueueTest {
     private final OutboundQueue queue = new OutboundQueue(totalBytes);
 
     /**
-     * The event loop reads input between tasks. If a write were split across tasks, an error response sent in between
+     * The event loop reads input between tasks. If a write were split across tasks, an error response sent meanwhile
      * would land in the middle of a frame.
      */
     @Test

@@ -79,7 +79,7 @@ final class ReadBatchTest {
     }
 
     @Test
-    void repeatedKeyIsRevalidatedAfterReadFromAnotherGroup() {
+    void repeatedKeyIsReadAgainAfterReadFromAnotherGroup() {
         assertThat(runBatchAndCountReplies(
                         "a b a",
                         valueResponse(1, 1, 7),

@@ -33,7 +33,7 @@ public final class DiskSpillingEnvironment extends EnvironmentImpl {
     /**
      * The number of modified rows, or of inner tree nodes that keep a page in memory, after which a transaction spills
      * (writes its modified nodes to disk): about 8 MiB of pages. It also bounds each step of Xodus's log cleaner, which
-     * moves the live nodes of one saved tree and cannot spill in between.
+     * moves the live nodes of one saved tree and cannot spill while doing so.
      */
     private static final int SPILL_THRESHOLD = 128;
 

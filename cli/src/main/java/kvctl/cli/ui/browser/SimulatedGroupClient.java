@@ -108,7 +108,7 @@ final class SimulatedGroupClient {
         }
         String value = null;
         long applied = node.status(GROUP_ID).lastApplied();
-        for (Entry entry : node.replicas().lastEntries(GROUP_ID, Integer.MAX_VALUE)) {
+        for (Entry entry : node.replicas().logTail(GROUP_ID, Integer.MAX_VALUE)) {
             Request.Write write =
                     entry.kind() == Entry.EntryKind.COMMAND && entry.index() <= applied ? decodeWrite(entry) : null;
             if (write != null && Arrays.equals(write.key(), Bytes.fromText(key))) {

@@ -85,7 +85,7 @@ final class SimulatedRaftGroup {
                 NodeSight.Replica replica =
                         ReplicaDiagnostics.forReplica(node.replicas(), current, node.nowMs(), 0, writes, peer -> true);
                 diagnostics = new NodeSight(node.nodeId(), nowMs(), List.of(replica), List.of());
-                entries = node.replicas().lastEntries(GROUP_ID, REPORTED_ENTRY_COUNT).stream()
+                entries = node.replicas().logTail(GROUP_ID, REPORTED_ENTRY_COUNT).stream()
                         .map(entry -> new EntryText(
                                 GROUP_ID, entry.index(), entry.term(), SimulatedGroupClient.describeLogEntry(entry)))
                         .toList();

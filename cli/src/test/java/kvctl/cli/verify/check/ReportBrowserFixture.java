@@ -34,7 +34,7 @@ public final class ReportBrowserFixture implements AutoCloseable {
     }
 
     /**
-     * Saves a screenshot of a report and asserts that it is not blank.
+     * Saves a screenshot of a report and asserts that it is not empty.
      *
      * @param colorScheme {@code light} or {@code dark}
      */

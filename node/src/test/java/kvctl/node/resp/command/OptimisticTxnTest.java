@@ -14,7 +14,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /**
- * Tests the transactions that {@link OptimisticTxn} builds for Redis commands. The wall clock is fixed at 1000 seconds.
+ * Tests the transactions that {@link OptimisticTxn} builds for Redis commands. The system time is fixed at 1000 seconds.
  */
 final class OptimisticTxnTest {
     private static final Key KEY = new Key(new byte[] {'k'});
