@@ -384,7 +384,8 @@ final class CommandContractTest extends FakeNodeTestBase {
                 .startsWith("Internal error: java.lang.IllegalStateException: boom. Report: ")
                 .contains("--debug");
         String file = kv.err().replaceAll("(?s).*Report: (\\S+)\\n.*", "$1");
-        assertThat(Files.readString(Path.of(file))).contains("IllegalStateException: boom", "internalErrorWritesBugReport");
+        assertThat(Files.readString(Path.of(file)))
+                .contains("IllegalStateException: boom", "internalErrorWritesBugReport");
     }
 
     @Test
