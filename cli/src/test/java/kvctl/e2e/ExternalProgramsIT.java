@@ -65,7 +65,7 @@ final class ExternalProgramsIT {
         assertThat(startExpectingFailure(FAULTY_PROGRAM + " endless", "60s"))
                 .contains("is not a valid message, because it is longer than 16 MiB:");
         assertThat(startExpectingFailure("python3 -c 'import nothing'", "60s"))
-                .contains("exit code 1 before it was ready. Last error output: ModuleNotFoundError");
+                .contains("with code 1 before it was ready. Last error output: ModuleNotFoundError");
         assertThat(programHostDir().findRunningHostProcess()).isEmpty();
 
         assertThat(kvctl.startCluster("--program", FAULTY_PROGRAM, "--nodes", "2")
