@@ -95,7 +95,7 @@ final class GatewayTimeoutTest {
         try (Jedis jedis = connectJedis(4000)) {
             assertThatThrownBy(() -> {
                         while (true) {
-                            // Append until a write fails, because n2 may have been the group's leader.
+                            // If n2 was the group's leader, the error may be CLUSTERDOWN instead of UNKNOWN.
                             jedis.append(LOG_KEY, ".");
                         }
                     })

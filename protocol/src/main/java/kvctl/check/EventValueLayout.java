@@ -28,7 +28,7 @@ record EventValueLayout(boolean keyed, boolean versioned) {
      * Infers from the invocations, which must all agree, whether a history's values are preceded by a key or a version.
      * A null field means that there is no evidence yet.
      */
-    private static final class ValueLayoutDetector {
+    private static final class HistoryValueLayoutDetector {
         private Boolean keyed;
         private Boolean versioned;
 
@@ -59,7 +59,7 @@ record EventValueLayout(boolean keyed, boolean versioned) {
     }
 
     static EventValueLayout detect(List<HistoryEvent> events) throws HistoryFormatException {
-        ValueLayoutDetector detector = new ValueLayoutDetector();
+        HistoryValueLayoutDetector detector = new HistoryValueLayoutDetector();
         for (HistoryEvent event : events) {
             if (event.requireKeyword("type").equals("invoke")) {
                 detector.updateFromInvocation(event, EventHistoryBuilder.parseOperationKind(event));

@@ -307,7 +307,7 @@ public final class TxnWorkload {
         if (isOutcomeUnknown(thrown)) {
             return Outcome.UNKNOWN;
         }
-        return KvClient.failure(thrown).getMessage().contains(Txn.NO_INTEGER) ? Outcome.REFUSED : Outcome.FAILED;
+        return Txn.NO_INTEGER.equals(KvClient.failure(thrown).getMessage()) ? Outcome.REFUSED : Outcome.FAILED;
     }
 
     private static boolean isOutcomeUnknown(Throwable thrown) {

@@ -79,8 +79,8 @@ final class Call implements Runnable {
     final boolean isWrite;
 
     /**
-     * Whether this call is a configuration change, which belongs to no deduplication session. Once sent it may take
-     * effect, and every retry carries the same id.
+     * Whether this call changes the cluster's configuration or its migration settings. Such a call belongs to no
+     * deduplication session. Once sent it may take effect, and every retry carries the same id.
      */
     final boolean isConfigChange;
 

@@ -336,8 +336,8 @@ final class ClientErrors {
         String waited = formatWaitTime(call, nowMs);
         boolean allUnreachable = down.stream().allMatch(node -> errorCodeOf(node) == KvException.Code.UNREACHABLE);
         if (down.size() == replicas.size() && (allUnreachable || call.lastRejectionCode == null)) {
-            // Not reported as unreachable if a node rejected this call earlier and has since timed out, because that
-            // node is only busy.
+            // If the call was rejected earlier, unresponsive nodes count as busy, so the group is reported as
+            // unreachable only if all of them are disconnected.
             return KvException.notAppliedError(
                     KvException.Code.UNREACHABLE,
                     subject + " can't be reached: " + describeNodeProblems(down) + ". " + waited);

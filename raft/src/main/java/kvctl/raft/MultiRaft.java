@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <pre>
  *   receive / propose / read ...   pass in all queued input
- *   prepareIteration(now)          fire timers; send messages that need no disk write
+ *   tickAndCollectSaves(now)          fire timers; send messages that need no disk write
  *   save()                         write one durable commit for all groups
  *   finishIteration(now)           send the remaining messages; apply entries; run callbacks
  * </pre>
@@ -258,7 +258,7 @@ public final class MultiRaft {
     // --- event-loop iteration ---
 
     /** Fires due timers and sends the messages that do not depend on unsaved state. */
-    public void prepareIteration(long nowMs) {
+    public void tickAndCollectSaves(long nowMs) {
         saves.clear();
         for (Replica replica : replicas.values()) {
             replica.raft.tick(nowMs);

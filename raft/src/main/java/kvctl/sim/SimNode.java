@@ -120,7 +120,7 @@ public final class SimNode extends SimProcess {
     protected void runIteration() {
         try {
             processInputs(nowMs());
-            multiRaft.prepareIteration(nowMs());
+            multiRaft.tickAndCollectSaves(nowMs());
             multiRaft.save();
         } catch (SimDisk.WriteFailedException failure) {
             handleDiskFailure();

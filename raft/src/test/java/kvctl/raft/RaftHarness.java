@@ -390,7 +390,7 @@ final class RaftHarness implements Outbox, RaftStore {
             return List.of();
         }
         int before = sent.size();
-        multiRaft.prepareIteration(nowMs);
+        multiRaft.tickAndCollectSaves(nowMs);
         multiRaft.save();
         multiRaft.finishIteration(nowMs);
         return List.copyOf(sent.subList(before, sent.size()));

@@ -201,7 +201,7 @@ class ReplicationPaperTest {
         harness.events.clear();
         RecordingCallback outcome = new RecordingCallback();
         harness.multiRaft.propose(RaftHarness.GROUP, "a".getBytes(UTF_8), outcome);
-        harness.multiRaft.prepareIteration(harness.nowMs);
+        harness.multiRaft.tickAndCollectSaves(harness.nowMs);
         assertThat(harness.status().commitIndex())
                 .as("the only voter has not saved the entry yet")
                 .isEqualTo(1);
@@ -220,7 +220,7 @@ class ReplicationPaperTest {
         harness.receiveFollowerAck(2, 1);
         RecordingCallback outcome = new RecordingCallback();
         harness.multiRaft.propose(RaftHarness.GROUP, "a".getBytes(UTF_8), outcome);
-        harness.multiRaft.prepareIteration(harness.nowMs);
+        harness.multiRaft.tickAndCollectSaves(harness.nowMs);
         harness.multiRaft.receive(
                 RaftHarness.GROUP,
                 2,

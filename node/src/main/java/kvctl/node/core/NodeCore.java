@@ -235,7 +235,7 @@ public final class NodeCore {
         router.setNowMs(nowMs);
         watermarks.updateLocalSpaceLevel(storage.freeBytes(), mapCache.shardMap(), nowMs);
         router.keyVersionFloorEnforcer().proposeVersionRaiseWhereNeeded();
-        raft.prepareIteration(nowMs);
+        raft.tickAndCollectSaves(nowMs);
     }
 
     /**

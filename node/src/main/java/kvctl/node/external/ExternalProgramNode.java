@@ -178,7 +178,7 @@ public final class ExternalProgramNode {
         } else if (!(request instanceof Request.GetMap) && isPaused()) {
             host.eventLoop().schedule(() -> handleRequest(pending), PAUSE_POLL_INTERVAL_MS, TimeUnit.MILLISECONDS);
         } else {
-            respond(pending, new ProgramStatusHandler(host, this).handle(request));
+            respond(pending, new ExternalProgramStatusHandler(host, this).handle(request));
         }
     }
 

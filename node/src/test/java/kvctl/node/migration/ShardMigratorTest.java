@@ -62,7 +62,7 @@ class ShardMigratorTest {
     }
 
     private void runIteration() {
-        raft.prepareIteration(++nowMs);
+        raft.tickAndCollectSaves(++nowMs);
         raft.save();
         raft.finishIteration(nowMs);
         migrator.tick(nowMs);

@@ -516,7 +516,11 @@ public final class StatusOverviewCommand implements Callable<Integer> {
                     .writeNumber(row.groupsHeld());
             if (node.isUp()) {
                 writeRunningNodeJson(
-                        json, view, node, certificateExpiries.get(node.info().name()));
+                        json,
+                        view,
+                        row,
+                        node,
+                        certificateExpiries.get(node.info().name()));
             } else {
                 json.writeFieldName("problem").writeString(node.problem().getMessage());
             }
@@ -529,8 +533,7 @@ public final class StatusOverviewCommand implements Callable<Integer> {
 
     /** Writes the JSON fields that only a responding node has. */
     private static void writeRunningNodeJson(
-            JsonWriter json, ClusterView view, ClusterView.Node node, Tls.@Nullable Ends expiry) {
-        NodeRow row = NodeRow.forNode(view, node);
+            JsonWriter json, ClusterView view, NodeRow row, ClusterView.Node node, Tls.@Nullable Ends expiry) {
         json.writeFieldName("pid").writeNumber(row.pid()).writeFieldName("term").writeNumber(row.term());
         json.writeFieldName("commit")
                 .writeNumber(row.commit())

@@ -13,7 +13,7 @@ import kvctl.protocol.Response;
 /**
  * Handles status and metadata requests on behalf of an external program, using the state that the program has reported.
  */
-record ProgramStatusHandler(ExternalProgramHost host, ExternalProgramNode programNode) {
+record ExternalProgramStatusHandler(ExternalProgramHost host, ExternalProgramNode programNode) {
     private static final int MAX_ENTRY_TEXT_CHARS = 40;
 
     /**

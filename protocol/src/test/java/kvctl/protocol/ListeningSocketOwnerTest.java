@@ -11,7 +11,7 @@ import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 
 /** Tests the check that prevents an access token from being sent to a local port that another user owns. */
-class ListeningSocketTest {
+class ListeningSocketOwnerTest {
     private static final byte[] LOOPBACK = {127, 0, 0, 1};
     private static final String LOOPBACK_IPV4_HEX = "0100007F";
     private static final String LOOPBACK_IPV4_MAPPED_HEX = "0000000000000000FFFF00000100007F";
