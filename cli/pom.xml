@@ -357,7 +357,7 @@
                       <sequential>
                         <java classname="com.code_intelligence.jazzer.Jazzer" classpathref="maven.test.classpath"
                               fork="true" failonerror="true" maxmemory="700m">
-                          <arg value="--target_class=kvctl.fuzz.${fuzz}Target"/>
+                          <arg value="--target_class=kvctl.fuzz.${fuzz}FuzzTarget"/>
                           <!-- The packages that are instrumented for coverage, which guides the fuzzer. -->
                           <arg value="--instrumentation_includes=kvctl.**:org.yaml.**:io.netty.handler.codec.**"/>
                           <arg value="--custom_hook_includes=kvctl.**"/>

@@ -55,7 +55,7 @@ public final class ReleasedNames {
      * Records names (such as options and JSON fields) that the current build offers, for comparison with those of
      * earlier releases.
      */
-    public void addCurrentNames(String heading, Collection<String> names) {
+    public void recordNamesInCurrentBuild(String heading, Collection<String> names) {
         getOrCreateSection(current, heading).addAll(names);
     }
 

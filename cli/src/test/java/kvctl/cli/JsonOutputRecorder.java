@@ -80,7 +80,7 @@ public final class JsonOutputRecorder {
                     .lines()
                     .findFirst()
                     .orElse("");
-            names.addCurrentNames(
+            names.recordNamesInCurrentBuild(
                     line,
                     Arrays.stream(header.split(","))
                             .map(column -> "column " + column)

@@ -56,7 +56,7 @@ final class ReleasedApiTest {
                     && isKvctlClass(rawClass)
                     && isPublic(rawClass)
                     && visited.add(rawClass)) {
-                api.addCurrentNames(rawClass.getName(), collectSignatures(rawClass));
+                api.recordNamesInCurrentBuild(rawClass.getName(), collectSignatures(rawClass));
             }
         }
     }

@@ -21,14 +21,14 @@ final class ReleasedCommandsTest {
         Shell shell = new Shell(new TestConsole().console(), GlobalSettings.fromEnvironment(Map.of()));
         recordCommandAndOptionNames(
                 "kvctl", new CommandDispatcher(shell).commandTree().getCommandSpec(), commands);
-        commands.addCurrentNames("kvctl repl", MetaCommands.NAMES);
+        commands.recordNamesInCurrentBuild("kvctl repl", MetaCommands.NAMES);
         commands.assertNoneRemoved();
     }
 
     @Test
     void releasedExitCodesKeepTheirNamesAndNumbers() throws IOException {
         ReleasedNames codes = new ReleasedNames("released-exit-codes.txt");
-        codes.addCurrentNames(
+        codes.recordNamesInCurrentBuild(
                 "exit codes",
                 Arrays.stream(ExitCode.values())
                         .map(code -> code.name() + " " + code.code())
@@ -41,11 +41,11 @@ final class ReleasedCommandsTest {
      * recorded with a trailing {@code =}.
      */
     private static void recordCommandAndOptionNames(String name, CommandSpec command, ReleasedNames commands) {
-        commands.addCurrentNames(name, List.of());
+        commands.recordNamesInCurrentBuild(name, List.of());
         for (OptionSpec option : command.options()) {
             String suffix = option.arity().max() > 0 ? "=" : "";
             if (!option.inherited()) {
-                commands.addCurrentNames(
+                commands.recordNamesInCurrentBuild(
                         name,
                         Arrays.stream(option.names()).map(each -> each + suffix).toList());
             }

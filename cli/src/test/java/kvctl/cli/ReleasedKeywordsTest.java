@@ -23,7 +23,7 @@ final class ReleasedKeywordsTest {
                 .forEach(type -> collectEnumConstants(type, enums));
         ReleasedNames keywords = new ReleasedNames("released-keywords.txt");
         keywords.releasedNamesBySection()
-                .forEach((heading, released) -> keywords.addCurrentNames(
+                .forEach((heading, released) -> keywords.recordNamesInCurrentBuild(
                         heading,
                         Collections.max(
                                 enums,

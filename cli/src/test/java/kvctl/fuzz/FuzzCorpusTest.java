@@ -21,27 +21,27 @@ final class FuzzCorpusTest {
 
     @Test
     void A6_frameDecoderHandlesFuzzCorpus() throws IOException {
-        replayCorpus("Frame", FrameTarget::fuzzerTestOneInput);
+        replayCorpus("Frame", FrameFuzzTarget::fuzzerTestOneInput);
     }
 
     @Test
     void A6_commandLineTokenizerHandlesFuzzCorpus() throws IOException {
-        replayCorpus("Tokenizer", TokenizerTarget::fuzzerTestOneInput);
+        replayCorpus("Tokenizer", TokenizerFuzzTarget::fuzzerTestOneInput);
     }
 
     @Test
     void A6_topologyParserHandlesFuzzCorpus() throws IOException {
-        replayCorpus("Topology", TopologyTarget::fuzzerTestOneInput);
+        replayCorpus("Topology", TopologyFuzzTarget::fuzzerTestOneInput);
     }
 
     @Test
     void A6_httpParserHandlesFuzzCorpus() throws IOException {
-        replayCorpus("Http", HttpTarget::fuzzerTestOneInput);
+        replayCorpus("Http", HttpFuzzTarget::fuzzerTestOneInput);
     }
 
     @Test
     void A6_respParserHandlesFuzzCorpus() throws IOException {
-        replayCorpus("Resp", RespTarget::fuzzerTestOneInput);
+        replayCorpus("Resp", RespFuzzTarget::fuzzerTestOneInput);
     }
 
     /**

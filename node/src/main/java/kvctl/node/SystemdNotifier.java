@@ -22,8 +22,8 @@ final class SystemdNotifier {
     private static final String EXTEND_TIMEOUT_MESSAGE = "EXTEND_TIMEOUT_USEC=" + TimeUnit.SECONDS.toMicros(90);
 
     /**
-     * Limits startup timeout extensions to one hour of progress checks. A startup that is busy for longer is assumed to
-     * be in an infinite loop.
+     * The maximum number of progress checks that may extend systemd's startup timeout, one hour in total. A longer
+     * startup is assumed to be in an infinite loop.
      */
     static final int MAX_PROGRESS_CHECKS = 360;
 

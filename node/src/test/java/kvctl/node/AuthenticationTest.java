@@ -80,7 +80,7 @@ class AuthenticationTest {
                         2,
                         "{ g1: [n1, n2] }",
                         "{ election: 4s, faults: true }\ntls: %s\ntokens: %s".formatted(certs, certs))
-                .withCredentials(new Credentials("for administrators", certs))
+                .withClientCredentials(new Credentials("for administrators", certs))
                 .startAll();
         cluster.awaitLeader(0);
         cluster.awaitLeader(1);

@@ -56,7 +56,7 @@ class ConnectionFloodTest {
         new CertificateGenerator(certs, LocalDateTime.now().minusMinutes(5), 5)
                 .createMissingCertificates(Map.of("n1", List.of("127.0.0.1")));
         cluster = new TestCluster(directory, 1, "{ g1: [n1] }", "{ heap: 128m }\ntls: " + certs)
-                .withCredentials(new Credentials("", certs))
+                .withClientCredentials(new Credentials("", certs))
                 .startAll();
         cluster.awaitLeader(1);
         plainCluster = new TestCluster(directory.resolve("plain"), 1, "{ g1: [n1] }", "{}").startAll();

@@ -57,7 +57,7 @@ final class GatewayTimeoutTest {
     private void start(String groups, String responseTimeout, Credentials credentials) throws IOException {
         String settings = "{ heartbeat: 50ms, election: 300ms, faults: true }\nanswer_within: " + responseTimeout;
         cluster = new TestCluster(directory, 2, groups, settings)
-                .withCredentials(credentials)
+                .withClientCredentials(credentials)
                 .startAll();
         cluster.awaitLeader(1);
         cluster.awaitLeader(2);

@@ -141,7 +141,7 @@ final class ReleasedHttpTest {
         recordResponseFields("PUT /v1/status", "", 405);
         // The error response for an unknown path lists all routes.
         String routeList = recordResponseFields("GET /missing", "", 404);
-        names.addCurrentNames(
+        names.recordNamesInCurrentBuild(
                 ROUTES_HEADING,
                 PATH_PATTERN
                         .matcher(routeList)
@@ -154,7 +154,7 @@ final class ReleasedHttpTest {
     private void recordNonDataRoutes() throws Exception {
         for (String route : ROUTES_WITHOUT_JSON.keySet()) {
             send("GET " + route, "", 200, BodyHandlers.discarding());
-            names.addCurrentNames(ROUTES_HEADING, List.of(route));
+            names.recordNamesInCurrentBuild(ROUTES_HEADING, List.of(route));
         }
         recordResponseFields("GET /v1/config", "", 200);
         await().atMost(TIMEOUT).pollInSameThread().until(() -> {
@@ -238,7 +238,7 @@ final class ReleasedHttpTest {
         HttpResponse<String> response = send(request, body, status, BodyHandlers.ofString());
         String heading = request + " -> " + status;
         names.addJsonFields(heading, response.body());
-        names.addCurrentNames(
+        names.recordNamesInCurrentBuild(
                 heading,
                 response.headers().map().keySet().stream()
                         .filter(header -> header.matches("etag|kvctl-.*"))

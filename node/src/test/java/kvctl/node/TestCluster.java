@@ -128,7 +128,7 @@ final class TestCluster implements AutoCloseable {
     }
 
     /** Sets the credentials that clients created from now on use. */
-    TestCluster withCredentials(Credentials newCredentials) {
+    TestCluster withClientCredentials(Credentials newCredentials) {
         credentials = newCredentials;
         return this;
     }

@@ -246,7 +246,8 @@ public final class Scan {
 
     private CompletableFuture<Void> refetchEvictedRows() {
         ShardCursor evicted = cursorWithLowestEvictedKey();
-        return evicted == null || cursors.stream().anyMatch(cursor -> hasRowBeforeEvictedKey(cursor, evicted))
+        return evicted == null
+                        || cursors.stream().anyMatch(cursor -> hasBufferedRowBeforeRefetchPosition(cursor, evicted))
                 ? completedVoidFuture()
                 : fetchPage(evicted).thenCompose(ignored -> refetchEvictedRows());
     }
@@ -293,7 +294,7 @@ public final class Scan {
                 .orElse(null);
     }
 
-    private static boolean hasRowBeforeEvictedKey(ShardCursor cursor, ShardCursor evicted) {
+    private static boolean hasBufferedRowBeforeRefetchPosition(ShardCursor cursor, ShardCursor evicted) {
         return !cursor.rows.isEmpty()
                 && Arrays.compareUnsigned(cursor.rows.peek().key(), evicted.from) < 0;
     }
@@ -346,7 +347,7 @@ public final class Scan {
         ShardCursor evicted = cursorWithLowestEvictedKey();
         while (remainingLimit > 0
                 && !heads.isEmpty()
-                && (evicted == null || hasRowBeforeEvictedKey(heads.peek(), evicted))) {
+                && (evicted == null || hasBufferedRowBeforeRefetchPosition(heads.peek(), evicted))) {
             ShardCursor cursor = heads.poll();
             bufferedBytes -= rowSizeBytes(cursor.rows.peek());
             taken.add(cursor.rows.poll());

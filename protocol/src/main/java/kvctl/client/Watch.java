@@ -247,7 +247,7 @@ public final class Watch implements AutoCloseable {
     private synchronized void onPollResponse(int shardIndex, Response.Events response) {
         awaitingFirstResponse.clear(shardIndex);
         unavailable.clear(shardIndex);
-        boolean wasResumed = clearRepollInProgress(shardIndex);
+        boolean wasResumed = clearPollRetryForShard(shardIndex);
         long bytes = estimateResponseBytes(response);
         if (response.events().isEmpty()) {
             versions[shardIndex] = response.shardVersion();
@@ -282,7 +282,7 @@ public final class Watch implements AutoCloseable {
      * Clears the record of the shard that is being polled again after a dropped response ({@link #resumedShard}) if it
      * is the given shard, and returns whether it was.
      */
-    private boolean clearRepollInProgress(int shardIndex) {
+    private boolean clearPollRetryForShard(int shardIndex) {
         boolean wasResumed = resumedShard == shardIndex;
         resumedShard = wasResumed ? NO_SHARD : resumedShard;
         return wasResumed;
@@ -305,7 +305,7 @@ public final class Watch implements AutoCloseable {
             lastFailure = failure;
             // Let another shard whose response was dropped be polled again now, so that it does not have to wait for
             // this unavailable shard to recover.
-            clearRepollInProgress(shardIndex);
+            clearPollRetryForShard(shardIndex);
             repollShardWithDroppedResponse();
             pollShard(shardIndex);
         } else {

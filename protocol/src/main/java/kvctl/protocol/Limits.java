@@ -67,7 +67,10 @@ public final class Limits {
     /** The maximum length of a fault description, in characters. */
     public static final int MAX_FAULT_DESCRIPTION_LENGTH = 256;
 
-    /** The maximum number of received connectivity probes that a node retains. The oldest are discarded first. */
+    /**
+     * The maximum number of received probes, which are test messages that check a link between two nodes, that a node
+     * retains. The oldest are discarded first.
+     */
     public static final int MAX_RETAINED_PROBES = 64;
 
     /** The maximum number of events that a node retains for diagnostics requests. The oldest are discarded first. */

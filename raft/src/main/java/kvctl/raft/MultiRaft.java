@@ -169,8 +169,8 @@ public final class MultiRaft {
      * Reports time that has passed, or may have passed, without being counted in {@code nowMs}, such as a process
      * pause. Lease expiry and the staleness of reads take this time into account (HAZARDS C7).
      */
-    public void addProcessPauseTime(long ms) {
-        replicas.values().forEach(replica -> replica.raft.addProcessPauseTime(ms));
+    public void addPauseTimeToLeaseClock(long ms) {
+        replicas.values().forEach(replica -> replica.raft.addPauseTimeToLeaseClock(ms));
     }
 
     /**

@@ -347,7 +347,7 @@ final class Raft {
             rejectStaleLeader(from);
             return;
         }
-        if (!eligibility.checkLeaderLogIsConsistent(append, commitIndex)) {
+        if (!eligibility.checkLeaderLogMatchesCommittedEntries(append, commitIndex)) {
             return;
         }
         onLeaderContact(append.leaderId(), nowMs);
@@ -585,7 +585,7 @@ final class Raft {
     // --- time including process pauses, used for leases and staleness; timers use nowMs, which may exclude pauses
     // (HAZARDS C7, C9) ---
 
-    void addProcessPauseTime(long ms) {
+    void addPauseTimeToLeaseClock(long ms) {
         skippedMs += ms;
     }
 

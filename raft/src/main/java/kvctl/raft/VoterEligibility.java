@@ -54,7 +54,7 @@ final class VoterEligibility {
      * diverged. In that case one of the two replicas was restarted from an outdated disk. The majority decides which
      * history survives, so this replica neither follows that leader nor votes for it (HAZARDS D20).
      */
-    boolean checkLeaderLogIsConsistent(Message.AppendEntries append, long commitIndex) {
+    boolean checkLeaderLogMatchesCommittedEntries(Message.AppendEntries append, long commitIndex) {
         if (log.divergesFrom(append, commitIndex)) {
             divergentLeaders.add(memberForNodeId(append.leaderId()));
         }

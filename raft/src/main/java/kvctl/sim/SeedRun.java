@@ -49,7 +49,7 @@ public final class SeedRun {
                         2 * RandomizedRunConfig.MIN_ELECTION_TIMEOUT_MS,
                         swarm.limits(),
                         swarm.snapshotBytes()));
-        this.injector = new GroupChaosTarget(cluster, swarm).chaosInjector();
+        this.injector = new RaftGroupFaultTarget(cluster, swarm).chaosInjector();
         this.membershipFuzzer =
                 changeMembership ? new MembershipFuzzer(cluster.withInitialMembers(nodes / 2 + 1)) : null;
     }

@@ -121,7 +121,7 @@ class LeaseTest {
     @Test
     void C7_processPauseExpiresLease() {
         RaftHarness harness = startLeader();
-        harness.multiRaft.addProcessPauseTime(LEASE_MS + 1);
+        harness.multiRaft.addPauseTimeToLeaseClock(LEASE_MS + 1);
         assertThat(harness.tryLeaseRead()).isFalse();
         harness.advanceTime(RaftHarness.HEARTBEAT_MS);
         harness.receiveFollowerAck(2, 1);
@@ -208,7 +208,7 @@ class LeaseTest {
         assertThat(read.hasSucceeded()).isTrue();
         harness.nowMs = requestedMs + 90;
         assertThat(harness.replicaFreshness().ageMs()).isEqualTo(102);
-        harness.multiRaft.addProcessPauseTime(900);
+        harness.multiRaft.addPauseTimeToLeaseClock(900);
         assertThat(harness.replicaFreshness()).isEqualTo(new ReadFreshness(970, 1102, true));
     }
 

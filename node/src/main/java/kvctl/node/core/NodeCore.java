@@ -69,8 +69,8 @@ public final class NodeCore {
         }
 
         /**
-         * Returns whether this node and the given node have completed a handshake with their original data directories.
-         * Each of them remembers the identity of the other's directory.
+         * Returns whether this node has completed a handshake with the given node, in which neither node's data
+         * directory had been replaced. Each node records the id of the other's directory to detect a replacement.
          */
         default boolean hasHandshakedWith(int nodeId) {
             return true;
@@ -178,7 +178,7 @@ public final class NodeCore {
      * during a process pause. Call it before passing in the event-loop iteration's input.
      */
     public void reportProcessPauseTime(long ms) {
-        raft.addProcessPauseTime(ms);
+        raft.addPauseTimeToLeaseClock(ms);
     }
 
     /**

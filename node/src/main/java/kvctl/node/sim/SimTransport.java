@@ -293,8 +293,8 @@ final class SimTransport implements Transport {
             if (isPartitioned && !droppedByPartition) {
                 droppedByPartition = true;
                 server.removeConnection(this);
-                // Removing and then adding the connection registers it with the server exactly once, even if the
-                // dropped frame was its handshake.
+                // If the handshake was dropped, the server has not registered this connection yet. Removing it
+                // before adding it registers it exactly once in either case.
                 server.addConnection(this);
             }
             return isPartitioned;

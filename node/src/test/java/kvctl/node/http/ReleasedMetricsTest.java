@@ -19,10 +19,10 @@ final class ReleasedMetricsTest {
             String[] tokens = line.split("[ {]", -1);
             if (line.startsWith("# TYPE ")) {
                 family = tokens[2];
-                metrics.addCurrentNames(family, List.of("type " + tokens[3]));
+                metrics.recordNamesInCurrentBuild(family, List.of("type " + tokens[3]));
             } else if (!line.startsWith("#")) {
-                metrics.addCurrentNames(family, List.of("sample " + tokens[0]));
-                metrics.addCurrentNames(
+                metrics.recordNamesInCurrentBuild(family, List.of("sample " + tokens[0]));
+                metrics.recordNamesInCurrentBuild(
                         family,
                         LABEL.matcher(line)
                                 .results()

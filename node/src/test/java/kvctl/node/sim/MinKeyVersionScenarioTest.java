@@ -58,7 +58,7 @@ class MinKeyVersionScenarioTest {
                 .isInstanceOfSatisfying(
                         KvException.class, e -> assertThat(e.code()).isEqualTo(KvException.Code.CONFLICT));
 
-        // Neither a migration nor a restart raises key versions to the configured minimum a second time.
+        // Key versions are raised once after a checkpoint restore. A migration or a restart must not raise them again.
         cluster.awaitMigrations(TIMEOUT_MS);
         cluster.reconfigure(SimKvCluster.newLeaveGroupChange("g1"), TIMEOUT_MS);
         cluster.awaitMigrations(TIMEOUT_MS);

@@ -70,7 +70,7 @@ final class NodePoller {
                 lastResult != null && lastResult.isOlderRelease() && nowMs() - olderSinceMs < OLDER_NODE_RECHECK_MS;
         if (fetchEntries && !isOlderRelease) {
             // Request the log entries first, so that they are available when the node's diagnostics arrive.
-            LogEntryTextIndex.fetchRecentEntries(client, nodeId, ENTRY_COUNT)
+            RaftEntrySummaryLookup.fetchRecentEntries(client, nodeId, ENTRY_COUNT)
                     .thenAccept(fetched -> entries = fetched.isEmpty() ? entries : fetched);
         }
         (isOlderRelease

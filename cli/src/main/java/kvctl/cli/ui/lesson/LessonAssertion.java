@@ -11,7 +11,7 @@ import java.util.regex.Pattern;
 import java.util.stream.LongStream;
 import kvctl.cli.core.monitor.ClusterSnapshot;
 import kvctl.cli.core.monitor.EventFormatter;
-import kvctl.cli.core.monitor.LogEntryTextIndex;
+import kvctl.cli.core.monitor.RaftEntrySummaryLookup;
 import kvctl.cli.core.monitor.ReplicaLogComparison;
 import kvctl.protocol.NodeSight.Replica;
 import kvctl.protocol.Role;
@@ -76,7 +76,7 @@ final class LessonAssertion {
     private final Map<String, Replica> replicas = new HashMap<>();
 
     private final ReplicaLogComparison logs;
-    private final LogEntryTextIndex texts;
+    private final RaftEntrySummaryLookup texts;
     private final boolean hasProgramWarnings;
 
     private LessonAssertion(ClusterSnapshot state, int groupId) {
@@ -91,7 +91,7 @@ final class LessonAssertion {
                 .filter(node -> node.diagnostics() != null)
                 .anyMatch(node -> node.diagnostics().events().stream().anyMatch(EventFormatter::isProgramWarning));
         logs = ReplicaLogComparison.compare(List.copyOf(replicas.values()), List.of());
-        texts = new LogEntryTextIndex(state.nodes().values().stream()
+        texts = new RaftEntrySummaryLookup(state.nodes().values().stream()
                 .map(ClusterSnapshot.ObservedNode::entries)
                 .toList());
     }

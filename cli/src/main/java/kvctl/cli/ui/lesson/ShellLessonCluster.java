@@ -8,9 +8,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.BooleanSupplier;
 import kvctl.cli.core.monitor.ClusterSnapshot;
-import kvctl.cli.core.monitor.LogEntryTextIndex;
 import kvctl.cli.core.monitor.NodePollResult;
 import kvctl.cli.core.monitor.NodeState;
+import kvctl.cli.core.monitor.RaftEntrySummaryLookup;
 import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.shell.ClusterConnection;
@@ -127,7 +127,7 @@ public final class ShellLessonCluster implements LessonCluster {
                                             pollResult.diagnostics(),
                                             List.of(),
                                             List.of(),
-                                            connection.sendAndAwait(client -> LogEntryTextIndex.fetchRecentEntries(
+                                            connection.sendAndAwait(client -> RaftEntrySummaryLookup.fetchRecentEntries(
                                                     client, id, LessonAssertion.INSPECTED_ENTRY_COUNT))));
                 });
         return new ClusterSnapshot(connection.targetCluster().name(), map, nodeStates, List.of());

@@ -7,9 +7,9 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.random.RandomGenerator;
-import kvctl.cli.core.monitor.LogEntryTextIndex;
 import kvctl.cli.core.monitor.NodePollResult;
 import kvctl.cli.core.monitor.NodeState;
+import kvctl.cli.core.monitor.RaftEntrySummaryLookup;
 import kvctl.cli.core.monitor.ReplicaLogComparison;
 import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.options.NodeSelector;
@@ -113,7 +113,7 @@ public final class RaftLogCommand implements Callable<Integer> {
         int linesDrawn = 0;
         do {
             Map<ShardMap.Node, NodePollResult> pollResults = pollNodes(map);
-            LogEntryTextIndex texts = fetchEntrySummaries(map);
+            RaftEntrySummaryLookup texts = fetchEntrySummaries(map);
             StringBuilder text = new StringBuilder(linesDrawn == 0 ? "" : "\u001b[" + linesDrawn + "A\u001b[J");
             linesDrawn = 0;
             for (ShardMap.Group group : groups) {
@@ -134,11 +134,11 @@ public final class RaftLogCommand implements Callable<Integer> {
         return NodePollResult.pollAll(shell.connection(), map, id -> Long.MAX_VALUE, ClusterView.NODE_TIMEOUT_MS);
     }
 
-    private LogEntryTextIndex fetchEntrySummaries(ShardMap map) {
+    private RaftEntrySummaryLookup fetchEntrySummaries(ShardMap map) {
         int last = Math.min(count == null ? DEFAULT_ENTRY_COUNT : count, Limits.MAX_ENTRY_SUMMARIES);
         List<Integer> ids = map.nodes().stream().map(ShardMap.Node::nodeId).toList();
-        return new LogEntryTextIndex(NodePollResult.queryNodes(
-                shell.connection(), ids, (client, id) -> LogEntryTextIndex.fetchRecentEntries(client, id, last)));
+        return new RaftEntrySummaryLookup(NodePollResult.queryNodes(
+                shell.connection(), ids, (client, id) -> RaftEntrySummaryLookup.fetchRecentEntries(client, id, last)));
     }
 
     /** Collects the logs of a group's replicas from the poll results, omitting nodes that did not respond. */
@@ -153,7 +153,7 @@ public final class RaftLogCommand implements Callable<Integer> {
     private void writeRows(
             List<ShardMap.Group> groups,
             Map<ShardMap.Node, NodePollResult> pollResults,
-            @Nullable LogEntryTextIndex texts,
+            @Nullable RaftEntrySummaryLookup texts,
             List<String> selectedNodes) {
         List<Column> columns = new ArrayList<>(List.of(
                 Column.ofText("group"),
@@ -187,7 +187,7 @@ public final class RaftLogCommand implements Callable<Integer> {
             String logNode,
             NodePollResult pollResult,
             ReplicaLogComparison logs,
-            LogEntryTextIndex texts) {
+            RaftEntrySummaryLookup texts) {
         NodeSight.Replica replica = pollResult.replica(group.groupId());
         List<Object[]> cells = new ArrayList<>();
         if (replica != null && !pollResult.isOlderRelease()) {

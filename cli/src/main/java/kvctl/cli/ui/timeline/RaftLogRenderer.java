@@ -6,8 +6,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
-import kvctl.cli.core.monitor.LogEntryTextIndex;
 import kvctl.cli.core.monitor.NodePollResult;
+import kvctl.cli.core.monitor.RaftEntrySummaryLookup;
 import kvctl.cli.core.monitor.ReplicaLogComparison;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Console;
@@ -27,7 +27,7 @@ final class RaftLogRenderer {
     private final ShardMap map;
     private final ShardMap.Group group;
     private final @Nullable Integer count;
-    private final LogEntryTextIndex texts;
+    private final RaftEntrySummaryLookup texts;
 
     /** The legend, which maps each symbol used in the rendered Raft logs to its explanation. */
     private final Map<String, String> legend = new LinkedHashMap<>();
@@ -38,7 +38,11 @@ final class RaftLogRenderer {
      * @param count the number of entries to show, or null for as many as fit the terminal width
      */
     RaftLogRenderer(
-            Console console, ShardMap map, ShardMap.Group group, @Nullable Integer count, LogEntryTextIndex texts) {
+            Console console,
+            ShardMap map,
+            ShardMap.Group group,
+            @Nullable Integer count,
+            RaftEntrySummaryLookup texts) {
         this.console = console;
         this.map = map;
         this.group = group;

@@ -209,7 +209,7 @@ public final class RaftCases {
         group.awaitLeader();
     }
 
-    // --- agreement ---
+    // --- log replication ---
 
     private static void testWritesGetConsecutiveLogIndexes(TestContext context) {
         RaftGroupFixture group = context.findOrCreateGroup(3);

@@ -24,7 +24,8 @@ final class BackupFileTest {
             new BackupBlock.FileHeader("demo", "0.2.0", 1_798_000_000_000L, 2),
             new BackupBlock.ShardStart(0, 7),
             createRowsBlock("lost", 3),
-            new BackupBlock.ShardStart(0, 9), // Simulates a node failure, after which the backup of shard 0 restarts.
+            // The backup command starts shard 0 again like this after a node has failed.
+            new BackupBlock.ShardStart(0, 9),
             createRowsBlock("a", 4),
             createRowsBlock("b", 9),
             new BackupBlock.ShardStart(1, 2),

@@ -107,7 +107,7 @@ final class OptimisticTxnTest {
      */
     @ParameterizedTest
     @CsvSource({"incr k", "set k v xx keepttl", "setbit k 1 1", "getset k v"})
-    void singleKeyWritesBecomeCasWithoutSpeculation(String command) {
+    void singleKeyWriteBecomesCasWhenKeyMustBeReadFirst(String command) {
         OptimisticTxn attempt = newAttempt(Map.of(KEY, new OptimisticTxn.FetchedKey(new byte[] {'1'}, 7, 0)), false);
         executeAll(attempt, command);
         assertThat(formatConditionsAndWrites(attempt.buildTxn())).isEqualTo("VERSION_IS:7 PUT:0");

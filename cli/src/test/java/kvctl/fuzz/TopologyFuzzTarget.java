@@ -8,8 +8,8 @@ import kvctl.node.topology.TopologyException;
  * Fuzz target for the topology parser. Every input must either be rejected with at least one reported problem, or
  * survive a round trip through YAML unchanged.
  */
-public final class TopologyTarget {
-    private TopologyTarget() {}
+public final class TopologyFuzzTarget {
+    private TopologyFuzzTarget() {}
 
     /**
      * Parses the input as a topology and checks the round trip and the memory allocation.

@@ -10,8 +10,8 @@ import kvctl.cli.core.syntax.Tokenizer;
  * Fuzz target for the command-line tokenizer. Every input must either be tokenized or be rejected with a valid error
  * position, and quoting followed by tokenizing must return the original tokens.
  */
-public final class TokenizerTarget {
-    private TokenizerTarget() {}
+public final class TokenizerFuzzTarget {
+    private TokenizerFuzzTarget() {}
 
     /**
      * Tokenizes the input as a command line, and also checks that it survives being quoted as a single token.

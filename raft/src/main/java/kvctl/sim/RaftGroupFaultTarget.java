@@ -6,11 +6,11 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /** Adapts a {@link SimCluster} with a single Raft group so that {@link ChaosInjector} can inject faults into it. */
-final class GroupChaosTarget implements ChaosInjector.Target {
+final class RaftGroupFaultTarget implements ChaosInjector.Target {
     private final SimCluster cluster;
     private final ChaosInjector injector;
 
-    GroupChaosTarget(SimCluster cluster, RandomizedRunConfig swarm) {
+    RaftGroupFaultTarget(SimCluster cluster, RandomizedRunConfig swarm) {
         this.cluster = cluster;
         this.injector = new ChaosInjector(cluster.simulation(), this, swarm.links(), swarm.faults());
     }
@@ -51,7 +51,7 @@ final class GroupChaosTarget implements ChaosInjector.Target {
                 Fault.Kind.ROLLBACK,
                 text,
                 List.of(ChaosInjector.createStopAndRestartStep(
-                        nodeId, on -> ((GroupChaosTarget) on).tryRollBackDisk(nodeId))));
+                        nodeId, on -> ((RaftGroupFaultTarget) on).tryRollBackDisk(nodeId))));
     }
 
     /**
@@ -71,7 +71,7 @@ final class GroupChaosTarget implements ChaosInjector.Target {
         int n = 1 + rng.nextInt(20);
         return Fault.createWithoutRepair(
                 Fault.Kind.DISK_ERROR, "disk of S" + nodeId + " fails at write " + n + " from now", on -> {
-                    ((GroupChaosTarget) on).cluster.node(nodeId).disk().failNthWrite(n);
+                    ((RaftGroupFaultTarget) on).cluster.node(nodeId).disk().failNthWrite(n);
                     return Fault.NO_REPAIR;
                 });
     }
@@ -99,7 +99,7 @@ final class GroupChaosTarget implements ChaosInjector.Target {
         }
         int to = 1 + rng.nextInt(cluster.nodeIds().size());
         return Fault.createWithoutRepair(Fault.Kind.ASKED, "transfer leadership from S" + leader + " to S" + to, on -> {
-            ((GroupChaosTarget) on).cluster.transferLeadership(leader, to);
+            ((RaftGroupFaultTarget) on).cluster.transferLeadership(leader, to);
             return Fault.NO_REPAIR;
         });
     }

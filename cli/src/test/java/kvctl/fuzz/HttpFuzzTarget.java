@@ -6,8 +6,8 @@ import kvctl.node.http.HttpFuzzHarness;
  * Fuzz target for the HTTP request parser. Every input must either be rejected or be parsed to the same result
  * regardless of how it is split into chunks.
  */
-public final class HttpTarget {
-    private HttpTarget() {}
+public final class HttpFuzzTarget {
+    private HttpFuzzTarget() {}
 
     /**
      * Parses the input as HTTP requests and checks that memory allocation stays bounded.

@@ -12,7 +12,7 @@ import kvctl.protocol.NodeSight;
 import org.jspecify.annotations.Nullable;
 
 /** An index of the text form of Raft log entries by group, index and term, merged from the reports of all nodes. */
-public final class LogEntryTextIndex {
+public final class RaftEntrySummaryLookup {
     private record EntryKey(int groupId, long index, long term) {}
 
     private final Map<EntryKey, String> texts = new HashMap<>();
@@ -22,7 +22,7 @@ public final class LogEntryTextIndex {
      *
      * @param entriesPerNode one list of entries for each node
      */
-    public LogEntryTextIndex(Collection<List<EntryText>> entriesPerNode) {
+    public RaftEntrySummaryLookup(Collection<List<EntryText>> entriesPerNode) {
         entriesPerNode.stream()
                 .flatMap(List::stream)
                 .forEach(each -> texts.put(new EntryKey(each.groupId(), each.index(), each.term()), each.text()));

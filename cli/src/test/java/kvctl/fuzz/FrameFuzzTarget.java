@@ -17,8 +17,8 @@ import kvctl.protocol.ProtocolException;
  * Fuzz target for the wire protocol frames of clients, nodes and peers. Every input must either be rejected or be
  * re-encoded to the same bytes.
  */
-public final class FrameTarget {
-    private FrameTarget() {}
+public final class FrameFuzzTarget {
+    private FrameFuzzTarget() {}
 
     /**
      * Decodes the input as a raw byte stream, and then again as the body of a frame with a valid checksum.

@@ -6,8 +6,8 @@ import kvctl.node.resp.RespFuzzHarness;
  * Fuzz target for the RESP (Redis protocol) command parser. Every input must either be rejected or be parsed to the
  * same result regardless of how it is split into chunks.
  */
-public final class RespTarget {
-    private RespTarget() {}
+public final class RespFuzzTarget {
+    private RespFuzzTarget() {}
 
     /**
      * Parses the input as RESP commands and checks that memory allocation stays bounded.

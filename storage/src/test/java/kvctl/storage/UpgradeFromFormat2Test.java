@@ -28,12 +28,12 @@ import org.junit.jupiter.params.provider.ValueSource;
  * which was killed after the cleaner had deleted the first files. {@code mark.stale}, next to the data directory, is
  * the durability mark of the first save, which a power failure could leave behind.
  */
-class Format2UpgradeTest extends DiskFixture {
+class UpgradeFromFormat2Test extends DiskFixture {
     private static final int ROWS = 1_000;
     private static final int LAST = 104;
 
     private void unzipDataDirectory(String name) throws IOException {
-        try (InputStream in = Format2UpgradeTest.class.getResourceAsStream("/format2/" + name);
+        try (InputStream in = UpgradeFromFormat2Test.class.getResourceAsStream("/format2/" + name);
                 ZipInputStream zip = new ZipInputStream(in)) {
             for (ZipEntry each = zip.getNextEntry(); each != null; each = zip.getNextEntry()) {
                 Path to = temp.resolve(each.getName());
