@@ -46,14 +46,14 @@ public final class StoredTopology {
     public static Topology read(ClusterDir dir) {
         Path file = dir.topologyFile();
         try {
-            return Topology.read(file);
+            return Topology.readGenerated(file);
         } catch (TopologyException e) {
             try {
                 if (Files.exists(file)) {
                     Files.copy(file, file.resolveSibling("topology.yaml.damaged"), StandardCopyOption.REPLACE_EXISTING);
                 }
                 if (MirroredFile.restoreFromBackup(file)) {
-                    return Topology.read(file);
+                    return Topology.readGenerated(file);
                 }
             } catch (IOException ioError) {
                 throw new UncheckedIOException(ioError);

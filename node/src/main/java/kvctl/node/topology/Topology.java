@@ -32,6 +32,7 @@ public record Topology(
     public static final int DEFAULT_SHARDS = 16;
     public static final int MAX_NODES = 128;
     public static final int MAX_GROUPS = 256;
+    public static final int DEFAULT_GROUPS = 2;
     public static final int MAX_REPLICAS = 9;
     public static final int DEFAULT_BASE_PORT = 7101;
     public static final String DEFAULT_HOST = "127.0.0.1";
@@ -277,11 +278,26 @@ public record Topology(
      * @throws TopologyException with all problems of the file, in file order
      */
     public static Topology read(Path file) {
+        return read(file, true);
+    }
+
+    /**
+     * Reads a file that was written with {@link #toYaml}. A missing cluster name or group gets no default here, because
+     * it means that the file is truncated or corrupt.
+     *
+     * @throws TopologyException with all problems of the file, in file order
+     */
+    public static Topology readGenerated(Path file) {
+        return read(file, false);
+    }
+
+    private static Topology read(Path file, boolean isHandwritten) {
         try {
             if (Files.size(file) > MAX_FILE_BYTES) {
                 throw TopologyException.withSingleProblem(file + " is larger than 1 MiB, so it can't be a topology.");
             }
-            Topology read = parse(file.getFileName().toString(), TextDecoder.readFile(file));
+            Topology read =
+                    new TopologyReader(file.getFileName().toString(), TextDecoder.readFile(file), isHandwritten).read();
             return read.withServiceSettings(
                     read.service.withResolvedDirectories(file.toAbsolutePath().getParent()));
         } catch (TextDecoder.UnreadableTextException e) {
@@ -297,11 +313,11 @@ public record Topology(
     /**
      * Parses and validates a topology in YAML.
      *
-     * @param fileName the file name to show in error messages
+     * @param fileName the file name to show in error messages, from which the default cluster name is derived
      * @throws TopologyException with all problems of the text, in the order in which they appear
      */
     public static Topology parse(String fileName, String yaml) {
-        return new TopologyReader(fileName, yaml).read();
+        return new TopologyReader(fileName, yaml, true).read();
     }
 
     /**
@@ -326,19 +342,20 @@ public record Topology(
                 .mapToObj(id ->
                         new Node(id, "n" + id, DEFAULT_HOST, basePort + id - 1, Settings.DEFAULT.withFaultInjection()))
                 .toList();
-        int replicas = groups == 1 && nodes >= 5 ? 5 : Math.min(nodes, 3);
-        List<Group> groupList = new ArrayList<>();
-        for (int g = 0; g < groups; g++) {
-            int first = g * replicas;
-            groupList.add(new Group(
-                    g + 1,
-                    "g" + (g + 1),
-                    IntStream.range(0, replicas)
-                            .mapToObj(r -> (first + r) % nodes + 1)
-                            .sorted()
-                            .toList()));
-        }
+        List<Integer> nodeIds = nodeList.stream().map(Node::id).toList();
+        List<Group> groupList = IntStream.range(0, groups)
+                .mapToObj(index -> new Group(index + 1, "g" + (index + 1), defaultReplicas(index, groups, nodeIds)))
+                .toList();
         return new Topology(name, DEFAULT_SHARDS, nodeList, firstNodes(nodes), groupList, Service.DEFAULT);
+    }
+
+    /** Returns the nodes of one group when {@code groupCount} groups are placed as in {@link #defaults}. */
+    static List<Integer> defaultReplicas(int groupIndex, int groupCount, List<Integer> nodeIds) {
+        int replicas = groupCount == 1 && nodeIds.size() >= 5 ? 5 : Math.min(nodeIds.size(), 3);
+        return IntStream.range(0, replicas)
+                .mapToObj(replica -> nodeIds.get((groupIndex * replicas + replica) % nodeIds.size()))
+                .sorted()
+                .toList();
     }
 
     /**

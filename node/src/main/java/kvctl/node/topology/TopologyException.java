@@ -2,6 +2,7 @@ package kvctl.node.topology;
 
 import java.util.List;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /** Thrown when a topology is invalid. It reports all problems at once. */
 public final class TopologyException extends RuntimeException {
@@ -40,7 +41,13 @@ public final class TopologyException extends RuntimeException {
     }
 
     TopologyException(List<Problem> problems) {
-        super(problems.stream().map(Problem::toString).collect(Collectors.joining("\n")));
+        this(problems, null);
+    }
+
+    /** Creates an exception whose message ends with {@code example}, unless that is null. */
+    TopologyException(List<Problem> problems, @Nullable String example) {
+        super(problems.stream().map(Problem::toString).collect(Collectors.joining("\n"))
+                + (example == null ? "" : "\n" + example));
         this.problems = List.copyOf(problems);
     }
 

@@ -30,6 +30,7 @@ import kvctl.node.topology.YamlTree.YamlValue;
 import kvctl.protocol.Ack;
 import kvctl.protocol.Freshness;
 import kvctl.text.Confusables;
+import org.jspecify.annotations.Nullable;
 
 /** Parses and validates one YAML topology. It continues after an error, so that a single run reports all problems. */
 final class TopologyReader {
@@ -56,6 +57,13 @@ final class TopologyReader {
     private static final String[] NODE_FIELDS = {
         "host", "port", "heap", "snapshot", "heartbeat", "election", "faults", "added", "removed"
     };
+    private static final String CLUSTER_ALIAS = "name";
+    private static final String MINIMAL_EXAMPLE = """
+            A minimal topology:
+              cluster: demo
+              nodes: [n1, n2, n3]
+              groups:
+                g1: [n1, n2, n3]""";
     private static final String CODE_FENCE = "```";
     private static final Pattern QUOTED_STRING = Pattern.compile("\"[^\"]*\"|'[^']*'");
     private static final Pattern LINE_NUMBER_PREFIX = Pattern.compile("^\\s*([0-9]{1,9})([.:|)]|\\s|$)");
@@ -66,6 +74,11 @@ final class TopologyReader {
     private final String[] lines;
     private final List<Problem> problems = new ArrayList<>();
 
+    /** Whether the cluster name, the groups and their nodes may be omitted; see {@link Topology#readGenerated}. */
+    private final boolean isHandwritten;
+
+    private boolean hasStructureProblem;
+
     /** The id of every node that the file declares, by name, including nodes with invalid settings. */
     private final Map<String, Integer> nodeIds = new LinkedHashMap<>();
 
@@ -75,16 +88,15 @@ final class TopologyReader {
      */
     private final Map<String, String> reusedNames = new LinkedHashMap<>();
 
-    TopologyReader(String fileName, String yaml) {
+    TopologyReader(String fileName, String yaml, boolean isHandwritten) {
         this.fileName = fileName;
+        this.isHandwritten = isHandwritten;
         this.lines = yaml.split("\r\n|\r|\n", -1);
     }
 
     Topology read() {
         Map<String, Field> top = parseFields(parseYaml(), "a topology", TOP_LEVEL_FIELDS);
-        String cluster = top.containsKey("cluster")
-                ? parseScalarField(top, "cluster", "", TopologyValueCodec::parseName)
-                : reportMissingField("cluster", "");
+        String cluster = parseClusterName(top);
         if (top.containsKey("program")) {
             return parseExternalProgramTopology(cluster, top);
         }
@@ -103,12 +115,31 @@ final class TopologyReader {
         List<Integer> controller = top.containsKey("controller")
                 ? parseReplicaList(top.get("controller"), "'controller'")
                 : Topology.firstNodes(nodes.size());
-        List<Group> groups = parseGroups(top);
+        List<Group> groups = parseGroups(top, nodes);
         Service service = parseServiceSettings(top);
         if (!problems.isEmpty()) {
             throw buildExceptionFromProblems();
         }
         return new Topology(cluster, shards, nodes, controller, groups, service);
+    }
+
+    private String parseClusterName(Map<String, Field> top) {
+        if (top.containsKey("cluster") && top.containsKey(CLUSTER_ALIAS)) {
+            reportProblem(top.get(CLUSTER_ALIAS).position(), "'name' and 'cluster' mean the same; remove one of them.");
+        }
+        String key = top.containsKey("cluster") ? "cluster" : CLUSTER_ALIAS;
+        if (top.containsKey(key)) {
+            return parseScalarField(top, key, "", TopologyValueCodec::parseName);
+        } else if (!isHandwritten) {
+            return reportMissingField("cluster", "");
+        }
+        String name = TopologyShortForms.toClusterName(fileName);
+        if (!Topology.isName(name)) {
+            reportProblem(
+                    new Position(1, 1),
+                    "the cluster can't be named after this file; add a line such as 'cluster: demo'.");
+        }
+        return name;
     }
 
     private Topology parseExternalProgramTopology(String cluster, Map<String, Field> top) {
@@ -222,11 +253,12 @@ final class TopologyReader {
             }
             Position at = root == null ? new Position(1, 1) : root.position();
             if (!reportLookalikeCharacter(lines.length)) {
-                reportProblem(at, "a topology begins with fields such as 'cluster: demo', 'nodes:' and 'groups:'.");
+                reportStructureProblem(
+                        at, "a topology begins with fields such as 'cluster: demo', 'nodes:' and 'groups:'.");
             }
         } catch (YamlTree.SyntaxException e) {
             if (!reportLookalikeCharacter(e.position().line())) {
-                reportProblem(e.position(), "this is not valid YAML: " + firstLine(e.getMessage()) + ".");
+                reportStructureProblem(e.position(), "this is not valid YAML: " + firstLine(e.getMessage()) + ".");
             }
         }
         throw buildExceptionFromProblems();
@@ -253,7 +285,8 @@ final class TopologyReader {
         }
         problems.sort(Comparator.comparingInt(Problem::line).thenComparingInt(Problem::column));
         // Remove duplicates, because a problem in an anchored YAML value is found at each alias.
-        return new TopologyException(problems.stream().distinct().toList());
+        return new TopologyException(
+                problems.stream().distinct().toList(), isHandwritten && hasStructureProblem ? MINIMAL_EXAMPLE : null);
     }
 
     private boolean hasPastedLineNumbers(List<Integer> contentLines) {
@@ -318,7 +351,7 @@ final class TopologyReader {
         List<Node> nodes = new ArrayList<>();
         Map<String, String> ports = new LinkedHashMap<>();
         Map<String, String> lowerCase = new LinkedHashMap<>();
-        for (Field field : parseUserNamedEntries(top, "nodes", Topology.MAX_NODES)) {
+        for (Field field : parseUserNamedEntries(top.get("nodes"), "nodes", Topology.MAX_NODES)) {
             int id = nodeIds.size() + 1;
             String name = field.name();
             nodeIds.put(name, id);
@@ -329,9 +362,8 @@ final class TopologyReader {
                         "the names '" + name + "' and '" + caseConflict
                                 + "' differ only in case; some file systems can't tell their directories" + " apart.");
             }
-            Map<String, Field> entries = field.value() instanceof Scalar s && s.text() == null
-                    ? Map.of()
-                    : parseFields(field.value(), "node '" + name + "'", allowed);
+            Map<String, Field> entries =
+                    hasNoValue(field) ? Map.of() : parseFields(field.value(), "node '" + name + "'", allowed);
             String host = parseScalarField(entries, "host", Topology.DEFAULT_HOST, TopologyValueCodec::parseHost);
             int port = parseScalarField(entries, "port", Math.min(basePort + id - 1, 65535), TopologyReader::parsePort);
             String address =
@@ -418,16 +450,31 @@ final class TopologyReader {
         return settings;
     }
 
-    private List<Group> parseGroups(Map<String, Field> top) {
+    private List<Group> parseGroups(Map<String, Field> top, List<Node> nodes) {
+        Position start = new Position(1, 1);
+        Field defaultSection = new Field(start, "groups", new Scalar(start, "" + Topology.DEFAULT_GROUPS), false);
+        Collection<Field> fields = parseUserNamedEntries(
+                top.getOrDefault("groups", isHandwritten ? defaultSection : null), "groups", Topology.MAX_GROUPS);
+        // Nodes that were added later get no default replicas, because the initial configuration must never change.
+        List<Integer> initialIds =
+                nodes.stream().filter(node -> !node.added()).map(Node::id).toList();
         List<Group> groups = new ArrayList<>();
-        for (Field field : parseUserNamedEntries(top, "groups", Topology.MAX_GROUPS)) {
+        for (Field field : fields) {
             if (field.name().equals(Topology.CONTROLLER)) {
                 reportProblem(
                         field.position(),
                         "'controller' is reserved for the shard controller's group; choose another name.");
             }
-            groups.add(new Group(
-                    groups.size() + 1, field.name(), parseReplicaList(field, "group '" + field.name() + "'")));
+            boolean hasDefaultNodes = isHandwritten && hasNoValue(field);
+            if (hasDefaultNodes && initialIds.isEmpty() && !nodes.isEmpty()) {
+                reportProblem(
+                        top.get("nodes").position(),
+                        "every node has 'added: true', so the groups have no initial nodes.");
+            }
+            List<Integer> replicas = hasDefaultNodes
+                    ? Topology.defaultReplicas(groups.size(), fields.size(), initialIds)
+                    : parseReplicaList(field, "group '" + field.name() + "'");
+            groups.add(new Group(groups.size() + 1, field.name(), replicas));
         }
         return groups;
     }
@@ -436,7 +483,7 @@ final class TopologyReader {
     private List<Integer> parseReplicaList(Field field, String context) {
         List<Integer> ids = new ArrayList<>();
         if (!(field.value() instanceof Sequence sequence)) {
-            reportProblem(
+            reportStructureProblem(
                     positionOf(field),
                     context + " must be a list of nodes, such as [" + String.join(", ", nodeIds.keySet()) + "].");
             return ids;
@@ -475,18 +522,15 @@ final class TopologyReader {
     }
 
     /**
-     * Returns the entries of a required mapping whose keys are chosen by the user, that is, {@code nodes} or
+     * Returns the entries of a required section whose keys are chosen by the user, that is, {@code nodes} or
      * {@code groups}.
      */
-    private Collection<Field> parseUserNamedEntries(Map<String, Field> top, String name, int maxEntries) {
-        Field field = top.get(name);
+    private Collection<Field> parseUserNamedEntries(@Nullable Field field, String name, int maxEntries) {
         if (field == null) {
             return reportMissingField(name, List.of());
         }
-        if (!(field.value() instanceof Mapping mapping)) {
-            reportProblem(
-                    field.value().position(),
-                    "'" + name + "' must map names to settings, such as '" + name + ": { a: ... }'.");
+        Mapping mapping = expandShortForm(field, maxEntries);
+        if (mapping == null) {
             return List.of();
         }
         if (mapping.fields().isEmpty() || mapping.fields().size() > maxEntries) {
@@ -505,6 +549,23 @@ final class TopologyReader {
         return fields;
     }
 
+    /** Returns {@code nodes} or {@code groups} as a mapping by name, or null after reporting a problem. */
+    private @Nullable Mapping expandShortForm(Field section, int maxEntries) {
+        if (section.value() instanceof Mapping mapping) {
+            return mapping;
+        } else if (section.value() instanceof Sequence list) {
+            return TopologyShortForms.expandList(section, list, this::reportStructureProblem);
+        }
+        Scalar count = (Scalar) section.value();
+        try {
+            return TopologyShortForms.expandCount(section, TopologyValueCodec.parseInt(count.text(), 1, maxEntries));
+        } catch (IllegalArgumentException e) {
+            String problem = count.text().matches("-?[0-9]+") ? e.getMessage() : "must be a number or a list of names.";
+            reportStructureProblem(count.position(), "'" + section.name() + "' " + problem);
+            return null;
+        }
+    }
+
     private Map<String, Field> parseOptionalSection(
             Map<String, Field> from, String name, String context, String... allowed) {
         Field field = from.get(name);
@@ -517,13 +578,15 @@ final class TopologyReader {
      */
     private Map<String, Field> parseFields(YamlValue item, String context, String... allowed) {
         if (!(item instanceof Mapping mapping)) {
-            reportProblem(item.position(), context + " must have fields: " + String.join(", ", allowed) + ".");
+            reportStructureProblem(item.position(), context + " must have fields: " + String.join(", ", allowed) + ".");
             return Map.of();
         }
         Map<String, Field> fields = indexFieldsByName(mapping);
         List<String> names = List.of(allowed);
         for (Field field : List.copyOf(fields.values())) {
-            if (!names.contains(field.name())) {
+            // The alias is not in the list of allowed fields, because it would turn similar anchor names into typos.
+            boolean isAlias = allowed == TOP_LEVEL_FIELDS && field.name().equals(CLUSTER_ALIAS);
+            if (!names.contains(field.name()) && !isAlias) {
                 String letters = field.name().replaceAll("[^a-z_]", "");
                 if (names.contains(letters)) {
                     fields.putIfAbsent(letters, field); // Avoid also reporting the misspelled field as missing.
@@ -532,6 +595,7 @@ final class TopologyReader {
                 if (allowed == TOP_LEVEL_FIELDS && field.isAnchored() && hint.isEmpty()) {
                     continue; // The field only defines an anchor for aliases to refer to.
                 }
+                hasStructureProblem |= hint.isEmpty();
                 reportProblem(
                         field.position(),
                         "unknown field '" + field.name() + "'."
@@ -540,7 +604,7 @@ final class TopologyReader {
                                         : hint));
             }
         }
-        fields.values().removeIf(field -> field.value() instanceof Scalar scalar && scalar.text() == null);
+        fields.values().removeIf(TopologyReader::hasNoValue);
         return fields;
     }
 
@@ -576,15 +640,23 @@ final class TopologyReader {
     }
 
     private <T> T reportMissingField(String name, T fallback) {
-        reportProblem(new Position(1, 1), "missing field '" + name + "'.");
+        reportStructureProblem(new Position(1, 1), "missing field '" + name + "'.");
         return fallback;
     }
 
     /** Returns the position of a field's value, or of the field itself if the value is empty. */
     private static Position positionOf(Field field) {
-        return field.value() instanceof Scalar scalar && scalar.text() == null
-                ? field.position()
-                : field.value().position();
+        return hasNoValue(field) ? field.position() : field.value().position();
+    }
+
+    private static boolean hasNoValue(Field field) {
+        return field.value() instanceof Scalar scalar && scalar.text() == null;
+    }
+
+    /** Reports a problem with the structure of the file, so that the error message ends with an example. */
+    private void reportStructureProblem(Position at, String message) {
+        hasStructureProblem = true;
+        reportProblem(at, message);
     }
 
     private void reportProblem(Position at, String message) {

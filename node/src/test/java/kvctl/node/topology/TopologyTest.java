@@ -229,16 +229,25 @@ class TopologyTest {
 
     @Test
     void missingRequiredFieldsAreReported() {
-        assertThat(errorHeadlines("shards: 4\n"))
+        assertThat(errorHeadlines("shards: 4\n")).containsExactly("topology.yaml:1:1: missing field 'nodes'.");
+        assertThat(errorHeadlines("cluster:\nnodes: {}\ngroups: g1\n"))
                 .containsExactly(
-                        "topology.yaml:1:1: missing field 'cluster'.",
-                        "topology.yaml:1:1: missing field 'nodes'.",
-                        "topology.yaml:1:1: missing field 'groups'.");
-        assertThat(errorHeadlines("cluster:\nnodes: {}\ngroups: [g1]\n"))
-                .containsExactly(
-                        "topology.yaml:1:1: missing field 'cluster'.",
                         "topology.yaml:2:1: 'nodes' has 0 entries; 1 to 128 are allowed.",
-                        "topology.yaml:3:9: 'groups' must map names to settings, such as 'groups: { a: ... }'.");
+                        "topology.yaml:3:9: 'groups' must be a number or a list of names.");
+    }
+
+    @Test
+    void truncatedGeneratedFileGetsNoDefaults(@TempDir Path dir) throws IOException {
+        String yaml = Topology.parse("t", VALID_YAML).toYaml();
+        for (String corrupt : List.of(
+                yaml.substring(0, yaml.indexOf("groups:")),
+                yaml.substring(0, yaml.indexOf("g1:") + 3),
+                yaml.replace("cluster:", "#"))) {
+            Path file = Files.writeString(dir.resolve("topology.yaml"), corrupt);
+            assertThat(catchThrowableOfType(TopologyException.class, () -> Topology.readGenerated(file)))
+                    .as(corrupt)
+                    .isNotNull();
+        }
     }
 
     @ParameterizedTest

@@ -33,7 +33,6 @@ import org.jspecify.annotations.Nullable;
 public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existing) {
     static final String DEFAULT_NAME = "demo";
     static final int DEFAULT_NODES = 3;
-    static final int DEFAULT_GROUPS = 2;
 
     /**
      * Default name of a cluster that runs a user's external program. Such a cluster has its own default name and ports,
@@ -150,7 +149,7 @@ public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existi
                 : stored != null ? initialNodeNames(stored).size() : DEFAULT_NODES;
         int groups = request.groups() != null
                 ? request.groups()
-                : stored != null ? stored.groups().size() : DEFAULT_GROUPS;
+                : stored != null ? stored.groups().size() : Topology.DEFAULT_GROUPS;
         Topology topology = Topology.defaults(name, nodes, groups, basePort);
         return request.program() == null ? topology : topology.running(request.program());
     }

@@ -108,7 +108,8 @@ record TopologyDiff(ClusterDir dir, Path file, Topology desired, List<List<Strin
      */
     static boolean isAlreadyApplied(ClusterDir dir, Topology desired) {
         Path appliedFile = dir.appliedFile();
-        return Files.exists(appliedFile) && ClusterStartPlan.hasSameDataLayout(desired, Topology.read(appliedFile));
+        return Files.exists(appliedFile)
+                && ClusterStartPlan.hasSameDataLayout(desired, Topology.readGenerated(appliedFile));
     }
 
     /**

@@ -1,0 +1,89 @@
+package kvctl.node.topology;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.BiConsumer;
+import java.util.stream.IntStream;
+import kvctl.node.topology.YamlTree.Field;
+import kvctl.node.topology.YamlTree.Mapping;
+import kvctl.node.topology.YamlTree.Position;
+import kvctl.node.topology.YamlTree.Scalar;
+import kvctl.node.topology.YamlTree.Sequence;
+import kvctl.node.topology.YamlTree.YamlValue;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Expands the short forms of {@code nodes} and {@code groups}, a count or a list, into the mapping by name that
+ * {@link TopologyReader} validates. It also derives the default cluster name from the file name.
+ */
+final class TopologyShortForms {
+    private TopologyShortForms() {}
+
+    /** Returns {@code count} entries without values, such as n1, n2 and n3 for the section {@code nodes}. */
+    static Mapping expandCount(Field section, int count) {
+        Position at = section.value().position();
+        return new Mapping(
+                at,
+                IntStream.rangeClosed(1, count)
+                        .mapToObj(number -> entryWithoutValue(at, defaultName(section, number)))
+                        .toList());
+    }
+
+    /** Returns one entry for each item of the list, or null after reporting an item that has no name. */
+    static @Nullable Mapping expandList(Field section, Sequence list, BiConsumer<Position, String> reportProblem) {
+        List<Field> entries = new ArrayList<>();
+        for (YamlValue item : list.items()) {
+            Field entry = toEntry(section, item);
+            if (entry == null) {
+                reportProblem.accept(
+                        item.position(),
+                        "each entry of '" + section.name() + "' needs a name, such as '- name: "
+                                + defaultName(section, 1) + "'.");
+                return null;
+            }
+            entries.add(entry);
+        }
+        return new Mapping(list.position(), entries);
+    }
+
+    /** Converts a list item of the form {@code a}, {@code {name: a, port: 1}} or {@code a: {port: 1}}. */
+    private static @Nullable Field toEntry(Field section, YamlValue item) {
+        if (item instanceof Scalar name && name.text() != null) {
+            return entryWithoutValue(name.position(), name.text());
+        }
+        List<Field> fields = item instanceof Mapping mapping ? mapping.fields() : List.of();
+        for (Field field : fields) {
+            if (field.name().equals("name") && field.value() instanceof Scalar name && name.text() != null) {
+                List<Field> others = new ArrayList<>(fields);
+                others.remove(field);
+                if (others.isEmpty()) {
+                    return entryWithoutValue(name.position(), name.text());
+                }
+                boolean isReplicaList = section.name().equals("groups")
+                        && others.size() == 1
+                        && others.get(0).name().equals("nodes");
+                YamlValue value = isReplicaList ? others.get(0).value() : new Mapping(item.position(), others);
+                return new Field(name.position(), name.text(), value, false);
+            }
+        }
+        return fields.size() == 1 && !(fields.get(0).value() instanceof Scalar) ? fields.get(0) : null;
+    }
+
+    private static Field entryWithoutValue(Position at, String name) {
+        return new Field(at, name, new Scalar(at, null), false);
+    }
+
+    private static String defaultName(Field section, int number) {
+        return section.name().substring(0, 1) + number;
+    }
+
+    /**
+     * Returns the file name without its extension, with hyphens in place of characters that a name may not contain. The
+     * result is still invalid if it is empty or too long.
+     */
+    static String toClusterName(String fileName) {
+        return fileName.replaceFirst("(?i)\\.(ya?ml|json)$", "")
+                .replaceAll("[^A-Za-z0-9._-]+", "-")
+                .replaceAll("^[._-]+|-+$", "");
+    }
+}
