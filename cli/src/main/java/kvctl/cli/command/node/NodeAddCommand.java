@@ -36,7 +36,9 @@ import picocli.CommandLine.Parameters;
         footer = {
             "  Add a node:",
             "    kvctl node add n4",
-            "  Choose its port:",
+            "  Add two nodes:",
+            "    kvctl node add n8 n9",
+            "  Choose the port:",
             "    kvctl node add n5 --port 7205",
             "  Add a node without replicas, then give it one:",
             "    kvctl node add n6 --empty && kvctl replica add g1 n6",
@@ -46,8 +48,8 @@ import picocli.CommandLine.Parameters;
 public final class NodeAddCommand implements Callable<Integer> {
     private final Shell shell;
 
-    @Parameters(paramLabel = "NAME", description = "The name of the new node.")
-    private String name;
+    @Parameters(arity = "1..*", paramLabel = "NAME", description = "The names of the new nodes.")
+    private List<String> names;
 
     @Option(
             names = "--port",
@@ -78,13 +80,18 @@ public final class NodeAddCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         long waitMs = LocalNodeStarter.startTimeoutMs(shell, wait);
+        if (names.size() > 1) {
+            validateSeveralNames();
+        }
         if (host != null) {
-            return addRemoteNode();
+            return addRemoteNode(names.get(0));
         }
         LocalMembershipManager cluster = new LocalMembershipManager(shell);
-        boolean isNew = cluster.withLock(() -> addLocalNode(cluster, waitMs));
-        if (!isNew) {
-            shell.printInfo("Node '" + name + "' already exists.");
+        for (String name : names) {
+            boolean isNew = cluster.withLock(() -> addLocalNode(cluster, name, waitMs));
+            if (!isNew) {
+                shell.printInfo("Node '" + name + "' already exists.");
+            }
         }
         if (!empty) {
             // Rebalance the replicas even if the node already existed, because an earlier "node add" may have failed at
@@ -95,21 +102,38 @@ public final class NodeAddCommand implements Callable<Integer> {
         return 0;
     }
 
+    /** Rejects invalid arguments before the first of several nodes is added. */
+    private void validateSeveralNames() {
+        if (host != null || port != null) {
+            String option = host != null ? "--host" : "--port";
+            throw UserException.usage(option + " applies to a single node.", "run kvctl node add once for each node");
+        }
+        for (String name : names) {
+            if (!Topology.isName(name)) {
+                throw UserException.usage(
+                        "'" + name + "' is not a valid node name.",
+                        "use letters, digits, '.', '_' and '-', and separate the names with spaces");
+            } else if (names.indexOf(name) != names.lastIndexOf(name)) {
+                throw UserException.usage("Node '" + name + "' is named twice.", null);
+            }
+        }
+    }
+
     /** Registers and starts a local node. Returns false if the node is already running. */
-    private boolean addLocalNode(LocalMembershipManager cluster, long waitMs) throws IOException {
+    private boolean addLocalNode(LocalMembershipManager cluster, String name, long waitMs) throws IOException {
         cluster.cleanUpRemovedNode(name); // An earlier removal of a node with this name may have been interrupted.
-        if (!isInitialOrStartedNode(cluster)) {
+        if (!isInitialOrStartedNode(cluster, name)) {
             cluster.addMissingNodesToTopology(); // An interrupted "node add" may have left a node unrecorded.
         }
         Topology.Node node = cluster.findNode(name);
-        if (isInitialOrStartedNode(cluster)) {
+        if (isInitialOrStartedNode(cluster, name)) {
             if (port != null && port != node.port()
                     || !cluster.dir().state(name).alive()) {
-                throw alreadyExistsError();
+                throw alreadyExistsError(name);
             }
             return false;
         } else if (node == null) {
-            node = registerLocalNode(cluster);
+            node = registerLocalNode(cluster, name);
         } else if (port != null && port != node.port()) {
             throw new UserException(
                     ExitCode.CONFLICT,
@@ -125,12 +149,12 @@ public final class NodeAddCommand implements Callable<Integer> {
      * Returns whether the node is an initial member or has been started on this machine, as opposed to only being
      * registered with the controller.
      */
-    private boolean isInitialOrStartedNode(LocalMembershipManager cluster) {
+    private static boolean isInitialOrStartedNode(LocalMembershipManager cluster, String name) {
         Topology.Node node = cluster.findNode(name);
         return node != null && (!node.added() || cluster.dir().run(name).isPresent());
     }
 
-    private UserException alreadyExistsError() {
+    private static UserException alreadyExistsError(String name) {
         return new UserException(ExitCode.CONFLICT, "Node '" + name + "' already exists.", "choose another name");
     }
 
@@ -138,7 +162,7 @@ public final class NodeAddCommand implements Callable<Integer> {
      * Registers a new local node with the controller and records it. Local checks such as port availability come first,
      * because a registered node would have to be removed again if it could not start.
      */
-    private Topology.Node registerLocalNode(LocalMembershipManager cluster) throws IOException {
+    private Topology.Node registerLocalNode(LocalMembershipManager cluster, String name) throws IOException {
         Topology before = cluster.topology();
         int nodePort = port != null
                 ? port
@@ -151,17 +175,17 @@ public final class NodeAddCommand implements Callable<Integer> {
                 before.adding(before.nodes().size() + 1, name, Topology.DEFAULT_HOST, nodePort));
         Launch launch = cluster.dir().launch().map(Launch::now).orElse(Launch.PLAIN);
         ClusterStartPlan.checkPortsAndDataDirsAvailable(cluster.dir(), next, next.node(name), launch);
-        registerWithController(Topology.DEFAULT_HOST, nodePort);
+        registerWithController(name, Topology.DEFAULT_HOST, nodePort);
         cluster.addMissingNodesToTopology();
         return cluster.topology().node(name);
     }
 
-    private void registerWithController(String nodeHost, int nodePort) {
+    private void registerWithController(String name, String nodeHost, int nodePort) {
         shell.connection().reconfigure("node add " + name, new Change.AddNode(name, nodeHost, nodePort), 0);
     }
 
     /** Registers a node on another machine with the controller and prints instructions for starting it there. */
-    private int addRemoteNode() {
+    private int addRemoteNode(String name) {
         boolean isRemote = !isLoopback(host);
         if (shell.connection().targetCluster().dir() != null
                 || isRemote
@@ -175,7 +199,7 @@ public final class NodeAddCommand implements Callable<Integer> {
         }
         int nodePort = port == null ? Topology.DEFAULT_BASE_PORT : port;
         try {
-            registerWithController(host, nodePort);
+            registerWithController(name, host, nodePort);
         } catch (KvException e) {
             if (e.code() != KvException.Code.BAD_REQUEST || !LocalMembershipManager.isMember(shell, name)) {
                 throw e;
@@ -184,7 +208,7 @@ public final class NodeAddCommand implements Callable<Integer> {
         ShardMap map = LocalMembershipManager.committedShardMap(shell);
         ShardMap.Node added = NodeSelector.requireNode(map, name);
         if (!added.host().equals(host) || added.port() != nodePort) {
-            throw alreadyExistsError();
+            throw alreadyExistsError(name);
         }
         if (added.nodeId() > map.nodes().size()) {
             shell.printInfo(
@@ -215,10 +239,14 @@ public final class NodeAddCommand implements Callable<Integer> {
     }
 
     private void printResult(LocalMembershipManager cluster) {
-        Topology.Node node = cluster.topology().node(name);
-        try (RowWriter rows = shell.openSingleRowWriter(
-                "node-add", Column.ofText("node"), Column.ofText("addr"), Column.ofInteger("pid"))) {
-            rows.writeRow(name, node.address(), new NodeProcessManager(cluster.dir()).pid(name));
+        Column[] columns = {Column.ofText("node"), Column.ofText("addr"), Column.ofInteger("pid")};
+        NodeProcessManager processes = new NodeProcessManager(cluster.dir());
+        try (RowWriter rows = names.size() == 1
+                ? shell.openSingleRowWriter("node-add", columns)
+                : shell.openRowWriter("nodes-add", columns)) {
+            for (String name : names) {
+                rows.writeRow(name, cluster.topology().node(name).address(), processes.pid(name));
+            }
         }
     }
 }

@@ -11,6 +11,7 @@ import java.util.stream.Collectors;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.cluster.view.ClusterView;
+import kvctl.node.topology.Topology;
 import kvctl.protocol.Change;
 import kvctl.protocol.Configuration;
 import kvctl.protocol.ShardMap;
@@ -152,6 +153,7 @@ public final class JoinGroupCommand implements Callable<Integer> {
             }
         }
         List<String> names = List.copyOf(groups.keySet());
+        String unknownNodeHint = nodesHint + suggestAddingNodes(names, nodes.keySet());
         for (int i = 0; i < names.size(); i++) {
             String name = names.get(i);
             if (i == 0 && groups.get(name).isEmpty()) {
@@ -159,13 +161,29 @@ public final class JoinGroupCommand implements Callable<Integer> {
                         names.size() == 1
                                 ? "Group '" + name + "' has no nodes."
                                 : CliText.unknownNodeMessage(names.get(1), nodes.keySet()),
-                        nodesHint);
+                        unknownNodeHint);
             }
-            validateGroup(name, groups.get(name), nodes, nodesHint);
+            validateGroup(name, groups.get(name), nodes, groups.get(name).isEmpty() ? unknownNodeHint : nodesHint);
         }
         return groups.entrySet().stream()
                 .map(group -> new Change.NewGroup(group.getKey(), List.copyOf(group.getValue()), weight))
                 .toList();
+    }
+
+    /**
+     * Returns a hint to add the arguments that are probably new nodes, or an empty string if there are none. The first
+     * argument, names that differ from it only in their digits, and misspelled nodes do not count.
+     *
+     * @param unknownNames the arguments that are not nodes of the cluster
+     */
+    private static String suggestAddingNodes(List<String> unknownNames, Set<String> nodes) {
+        String groupPrefix = unknownNames.get(0).replaceAll("[0-9]", "");
+        String newNodes = unknownNames.stream()
+                .filter(name ->
+                        Topology.isName(name) && !name.replaceAll("[0-9]", "").equals(groupPrefix))
+                .filter(name -> CliText.didYouMean(name, nodes).isEmpty())
+                .collect(Collectors.joining(" "));
+        return newNodes.isEmpty() ? "" : "; to add new ones: kvctl node add " + newNodes;
     }
 
     /**

@@ -60,7 +60,15 @@ public final class LeaveGroupCommand implements Callable<Integer> {
                     "leave",
                     shell.connection().fetchShardConfiguration(0).configuration());
         }
-        names.forEach(name -> requireDataGroup(map, name));
+        for (String name : names) {
+            if (map.group(name) == null
+                    && map.nodes().stream().anyMatch(node -> node.name().equals(name))) {
+                throw UserException.usage(
+                        "'" + name + "' is a node, but 'leave' removes groups.",
+                        "to remove the node: kvctl node remove " + name);
+            }
+            requireDataGroup(map, name);
+        }
         return runner.submit(shell, "leave", String.join(" ", names), new Change.Leave(names), skipQuorumCheck.yes);
     }
 

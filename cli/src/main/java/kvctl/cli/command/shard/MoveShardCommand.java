@@ -1,9 +1,12 @@
 package kvctl.cli.command.shard;
 
 import java.util.concurrent.Callable;
+import kvctl.cli.core.output.KeyTextCodec;
 import kvctl.cli.core.shell.Shell;
 import kvctl.protocol.Change;
 import kvctl.protocol.ShardMap;
+import kvctl.protocol.Shards;
+import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -26,7 +29,7 @@ public final class MoveShardCommand implements Callable<Integer> {
     private final Shell shell;
 
     @Parameters(index = "0", paramLabel = "SHARD", description = "The number of the shard.")
-    private int shard;
+    private String shardArgument;
 
     @Parameters(index = "1", paramLabel = "GROUP", description = "The group that takes it over.")
     private String group;
@@ -45,11 +48,29 @@ public final class MoveShardCommand implements Callable<Integer> {
     public Integer call() {
         ShardMap map = shell.connection().fetchShardMap();
         int shards = map.shardGroups().length;
+        int shard = parseShard(map);
         if (shard < 0 || shard >= shards) {
             throw UserException.usage(
                     "There is no shard " + shard + "; shards are 0 to " + (shards - 1) + ".", "kvctl shards");
         }
         LeaveGroupCommand.requireDataGroup(map, group);
         return runner.submit(shell, "move", shard + " " + group, new Change.Move(shard, group), skipQuorumCheck.yes);
+    }
+
+    /** Parses the shard number. Any other argument is probably a key, so the error names the shard of that key. */
+    private int parseShard(ShardMap map) {
+        try {
+            return Integer.parseInt(shardArgument);
+        } catch (NumberFormatException e) {
+            byte[] key = KeyTextCodec.parse(shardArgument);
+            LeaveGroupCommand.requireDataGroup(map, group);
+            int shard = Shards.forKey(key, map.shardGroups().length);
+            throw new UserException(
+                    ExitCode.USAGE,
+                    "'move' takes a shard number. The key " + KeyTextCodec.formatForMessage(key) + " is in shard "
+                            + shard + ".",
+                    "to move that shard with all its keys: kvctl move " + shard + " " + group,
+                    e);
+        }
     }
 }

@@ -97,8 +97,33 @@ final class ShardCommandsTest extends FakeNodeTestBase {
         assertThat(lastReconfigureRequest().change()).isEqualTo(new Change.Move(1, "g2"));
         assertThat(lastReconfigureRequest().expectedNumber()).isEqualTo(3);
         assertError(2, "There is no shard 4; shards are 0 to 3.", "move", "4", "g2");
-        assertError(2, "'x' is not valid for SHARD: it takes a number.", "move", "x", "g2");
         assertError(2, "'move' needs GROUP.", "move", "1");
+    }
+
+    @Test
+    void joinWithUnknownNodesSuggestsAddingThem() {
+        assertError(2, "There is no node 'n4'.", "join", "g3", "n4", "n5");
+        assertThat(kv.err()).contains("hint: nodes: solo, n2; to add new ones: kvctl node add n4 n5\n");
+        assertError(2, "There is no node 'n4'.", "join", "g3", "n2", "n4", "g4", "solo", "n5");
+        assertThat(kv.err()).contains("kvctl node add n4 n5\n");
+        assertError(2, "There is no node 'n4'.", "join", "g3", "n4", "n5", "g4", "n6");
+        assertThat(kv.err()).contains("kvctl node add n4 n5 n6\n");
+        assertError(2, "There is no node 'sol'. Did you mean 'solo'?", "join", "g3", "sol");
+        assertThat(kv.err()).doesNotContain("node add");
+    }
+
+    @Test
+    void leaveWithNodeSuggestsRemovingIt() {
+        assertError(2, "'n2' is a node, but 'leave' removes groups.", "leave", "n2");
+        assertThat(kv.err()).contains("hint: to remove the node: kvctl node remove n2\n");
+    }
+
+    @Test
+    void moveWithKeyNamesItsShard() {
+        int shard = Shards.forKey(Bytes.fromText("city"), 4);
+        assertError(2, "'move' takes a shard number. The key 'city' is in shard " + shard + ".", "move", "city", "g2");
+        assertThat(kv.err()).contains("kvctl move " + shard + " g2\n");
+        assertThat(lastReconfigureRequest()).isNull();
     }
 
     @Test
