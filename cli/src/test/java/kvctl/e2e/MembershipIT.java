@@ -57,8 +57,8 @@ final class MembershipIT {
                     written.put("k" + i % 500, "v" + i);
                 }
             });
-            kvctl.run("node", "add", "n4").assertSuccess();
-            kvctl.run("node", "add", "n5").assertSuccess();
+            assertThat(kvctl.run("node", "add", "n4", "n5").assertSuccess().out())
+                    .contains("\nn4\t", "\nn5\t");
             // A node with a slow disk is unresponsive for a while, but must not be treated as failed.
             kvctl.run("-e", "disk all slow 2s --for 6s", "-e", "node replace n4")
                     .assertSuccess();

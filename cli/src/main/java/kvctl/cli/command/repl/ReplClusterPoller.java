@@ -9,13 +9,13 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
+import kvctl.cli.core.monitor.NodeState;
 import kvctl.cli.core.monitor.PollingConnection;
 import kvctl.cli.core.monitor.PollingLoop;
 import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Target;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.client.KvClient;
-import kvctl.client.KvException;
 import kvctl.client.Scan;
 import kvctl.cluster.view.ClusterView;
 import kvctl.protocol.NodeStatus;
@@ -43,6 +43,7 @@ final class ReplClusterPoller implements AutoCloseable {
     private volatile PollResult latest = new PollResult(null, null, 0);
     private volatile CachedKeys cachedKeys;
     private boolean connectionLost;
+    private final NodeStateNotices nodeNotices = new NodeStateNotices();
 
     /**
      * The result of one poll of the cluster.
@@ -183,6 +184,12 @@ final class ReplClusterPoller implements AutoCloseable {
 
     private List<String> describeChanges(@Nullable ClusterView before, @Nullable ClusterView now) {
         List<String> notices = new ArrayList<>();
+        long nowMs = System.nanoTime() / 1_000_000;
+        if (now != null) {
+            List<String> members =
+                    now.map().nodes().stream().map(ShardMap.Node::name).toList();
+            nodeNotices.updateMembers(now.map().clusterId(), members, nowMs);
+        }
         boolean isReachable = now != null && now.upNodeCount() > 0;
         if (before != null && before.upNodeCount() > 0 && !isReachable && !connectionLost) {
             connectionLost = true;
@@ -203,8 +210,11 @@ final class ReplClusterPoller implements AutoCloseable {
         }
         for (ClusterView.Node node : now.nodes()) {
             ClusterView.Node old = before.node(node.info().nodeId());
-            if (old != null && old.isUp() != node.isUp()) {
-                notices.add(node.info().name() + (node.isUp() ? " is back" : describeNodeFailure(node.problem())));
+            String notice = old == null
+                    ? null
+                    : nodeNotices.describeChange(node.info().name(), stateOf(old), stateOf(node), nowMs);
+            if (notice != null) {
+                notices.add(notice);
             }
         }
         for (ShardMap.Group group : now.map().groups()) {
@@ -226,8 +236,8 @@ final class ReplClusterPoller implements AutoCloseable {
         }
     }
 
-    private static String describeNodeFailure(KvException problem) {
-        return problem.code() == KvException.Code.UNREACHABLE ? " is down" : " does not respond";
+    private static NodeState stateOf(ClusterView.Node node) {
+        return node.isUp() ? NodeState.UP : NodeState.ofFailure(node.problem());
     }
 
     private static void addLeaderChangeNotice(

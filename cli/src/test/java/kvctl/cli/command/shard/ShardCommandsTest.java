@@ -113,6 +113,14 @@ final class ShardCommandsTest extends FakeNodeTestBase {
     }
 
     @Test
+    void addingSeveralNodesValidatesAllArgumentsFirst() {
+        assertError(2, "--port applies to a single node.", "node", "add", "n4", "n5", "--port", "7204");
+        assertError(2, "Node 'n4' is named twice.", "node", "add", "n4", "n4");
+        assertError(2, "'n5,n6' is not a valid node name.", "node", "add", "n4", "n5,n6");
+        assertThat(lastReconfigureRequest()).isNull();
+    }
+
+    @Test
     void leaveWithNodeSuggestsRemovingIt() {
         assertError(2, "'n2' is a node, but 'leave' removes groups.", "leave", "n2");
         assertThat(kv.err()).contains("hint: to remove the node: kvctl node remove n2\n");
