@@ -57,6 +57,18 @@ public final class SimulatedShell implements AutoCloseable {
      * @param nodes the number of nodes; the controller and the group g1 run on the first three
      */
     public SimulatedShell(long seed, int nodes, Path home) {
+        this(seed, nodes, home, false);
+    }
+
+    /** Starts a simulated cluster and a CLI session whose commands print as they do on a terminal. */
+    public static SimulatedShell onTerminal(long seed, int nodes, Path home) {
+        return new SimulatedShell(seed, nodes, home, true);
+    }
+
+    private SimulatedShell(long seed, int nodes, Path home, boolean isTerminal) {
+        if (isTerminal) {
+            kv.simulateTerminal();
+        }
         cluster = new SimulatedCluster(seed, nodes, 3);
         random = new SplittableRandom(seed);
         kv.env.put("KVCTL_HOME", home.toString());

@@ -40,7 +40,8 @@ public final class NetworkPartitions {
                 .toList();
     }
 
-    private static boolean blocksAllMessages(Fault rule) {
+    /** Returns whether the rule lets no message through its link. */
+    public static boolean blocksAllMessages(Fault rule) {
         return rule instanceof Fault.Cut
                 || rule instanceof Fault.Clog
                 || rule instanceof Fault.Drop drop && drop.chance() == Fault.CERTAIN;

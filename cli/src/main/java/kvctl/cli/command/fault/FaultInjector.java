@@ -4,15 +4,18 @@ import java.util.List;
 import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.HelpPrinter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.FaultSpec;
 import kvctl.cluster.RunningFaults;
 import kvctl.cluster.RunningFaults.Question;
+import kvctl.cluster.view.NetworkPartitions;
 import kvctl.protocol.Request;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
@@ -43,7 +46,8 @@ final class FaultInjector {
     int inject(Function<LinkSelector, FaultSpec> faultFactory) {
         long durationMs = options.durationMs();
         FaultSpec spec = createFaultWithResolvedNodes(faultFactory);
-        String id = FaultIdAllocator.allocate(shell, ActiveFaults.fetch(resolver));
+        ActiveFaults active = ActiveFaults.fetch(resolver);
+        String id = FaultIdAllocator.allocate(shell, active);
         long injectedNs = shell.clock().nowNs();
         Set<String> unresponsive = sendToNodes(id, spec, durationMs);
         RunningFaults.Proof probeResult = faults.prove(spec, unresponsive, injectedNs);
@@ -54,6 +58,12 @@ final class FaultInjector {
             probeResult = new RunningFaults.Proof(0, 0);
         }
         printResult(id, spec, durationMs, unresponsive, probeResult);
+        if (probeResult.open() == 0) {
+            printPartitionSummary(id, spec, () -> active);
+        }
+        if (!options.shouldMoveFaultOnRoleChange()) {
+            shell.printInfo("undo: kvctl heal " + id);
+        }
         if (probeResult.open() > 0) {
             throw new UserException(
                     ExitCode.EXPECTATION,
@@ -105,8 +115,14 @@ final class FaultInjector {
         for (String node : unresponsive) {
             shell.printInfo(node + " does not respond; the fault works only at the other ends of its links.");
         }
-        if (!options.shouldMoveFaultOnRoleChange()) {
-            shell.printInfo("undo: kvctl heal " + id);
+    }
+
+    /** Prints the sides and who keeps the majority, if the fault blocks a link and the output is for a person. */
+    private void printPartitionSummary(String id, FaultSpec spec, Supplier<ActiveFaults> active) {
+        if (shell.isTableOutput() && spec.rules().stream().anyMatch(NetworkPartitions::blocksAllMessages)) {
+            new PartitionSummary(resolver.initialShardMap(), id, spec.rules(), active.get())
+                    .describe()
+                    .forEach(line -> shell.printInfo(HelpPrinter.wrapForTerminal(shell, line, 2)));
         }
     }
 
@@ -129,6 +145,7 @@ final class FaultInjector {
                             .toList());
                     sendToNodes(id, next, durationMs);
                     shell.printInfo(id + " is now " + next.text());
+                    printPartitionSummary(id, next, () -> ActiveFaults.fetch(resolver));
                     current = next;
                 }
             }

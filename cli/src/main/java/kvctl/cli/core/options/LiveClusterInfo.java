@@ -43,6 +43,11 @@ public final class LiveClusterInfo implements NodeSelector.ClusterInfo {
         return map.nodeId(node);
     }
 
+    /** Returns the shard map that this object was created with, without querying the nodes. */
+    public ShardMap initialShardMap() {
+        return map;
+    }
+
     @Override
     public ShardMap shardMap() {
         return clusterView().map();
