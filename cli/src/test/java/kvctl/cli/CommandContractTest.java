@@ -280,7 +280,7 @@ final class CommandContractTest extends FakeNodeTestBase {
                 "status");
         kv.simulateTerminal();
         assertThat(kv.run("status")).isZero();
-        assertThat(kv.out()).contains("* solo  up").contains("  g1     *solo");
+        assertThat(kv.out()).contains("solo  up     leader of g1").contains("\ng1     solo");
         assertThat(kv.run("status", "-o", "json")).isZero();
         assertThat(kv.out())
                 .startsWith("{\"schema\":\"kvctl/status/1\",\"cluster\":\"" + node.address() + "\"")

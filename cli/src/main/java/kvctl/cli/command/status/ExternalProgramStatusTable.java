@@ -5,6 +5,7 @@ import kvctl.cli.core.monitor.NodeState;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.HelpPrinter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.local.ProgramHostDir;
 import kvctl.cluster.view.ClusterView;
@@ -24,15 +25,15 @@ final class ExternalProgramStatusTable {
         ShardMap.Group group = view.groups().get(0);
         try (RowWriter rows = shell.openRowWriter(
                 "status",
-                Column.ofText("node").withHeading("  NODE"),
+                Column.ofText("node"),
                 Column.ofText("state"),
-                Column.ofInteger("pid"),
-                Column.ofText("addr"),
+                Column.ofInteger("pid").asOptional(),
+                Column.ofText("addr").withHeading("ADDRESS"),
                 Column.ofText("role"),
                 Column.ofInteger("term"),
                 Column.ofInteger("commit"),
                 Column.ofInteger("log"),
-                Column.ofByteSize("data_bytes", "DATA"))) {
+                Column.ofByteSize("data_bytes", "DATA").asOptional())) {
             view.nodes().forEach(node -> printNodeRow(rows, view, node, node.replica(group.groupId())));
         }
         GroupFaultTolerance tolerance = GroupFaultTolerance.forGroup(view, group);
@@ -41,7 +42,8 @@ final class ExternalProgramStatusTable {
         if (tolerance.quorum().rolesUnknown()
                 || !ProgramHostDir.programListensOnPort(
                         shell.connection().targetCluster().dir())) {
-            GroupFaultTolerance.describe(List.of(tolerance)).forEach(shell.console()::println);
+            GroupFaultTolerance.describe(List.of(tolerance))
+                    .forEach(line -> shell.console().println(HelpPrinter.wrapForTerminal(shell, line, 2)));
         }
     }
 
@@ -51,8 +53,7 @@ final class ExternalProgramStatusTable {
         String address = node.info().host() + ":" + node.info().port();
         if (replica == null) {
             String state = NodeState.ofFailure(node.problem()).text();
-            rows.writeRow(
-                    List.of(Color.PLAIN, Color.RED), "x " + name, state, null, address, null, null, null, null, null);
+            rows.writeRow(List.of(Color.PLAIN, Color.RED), name, state, null, address, null, null, null, null, null);
             return;
         }
         boolean isLeader = node.equals(view.leader(replica.groupId()));
@@ -61,11 +62,11 @@ final class ExternalProgramStatusTable {
         boolean reportsRole = !replica.is(Role.UNTOLD);
         rows.writeRow(
                 List.of(isLeader ? Color.BOLD : Color.PLAIN, Color.GREEN),
-                (isLeader ? "* " : isNotFollowingLeader ? "~ " : "  ") + name,
+                name,
                 NodeState.UP.text(),
                 node.status().pid(),
                 address,
-                reportsRole ? replica.role() : null,
+                reportsRole ? replica.role() + (isNotFollowingLeader ? " (out of date)" : "") : null,
                 reportsRole ? replica.term() : null,
                 reportsRole ? replica.commitIndex() : null,
                 reportsRole ? replica.lastLogIndex() : null,

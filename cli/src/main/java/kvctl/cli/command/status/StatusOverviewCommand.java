@@ -3,6 +3,7 @@ package kvctl.cli.command.status;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -16,8 +17,10 @@ import kvctl.cli.core.output.JsonWriter;
 import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.ClusterConnection;
+import kvctl.cli.core.shell.HelpPrinter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.Target;
+import kvctl.cli.core.syntax.CliText;
 import kvctl.cluster.local.ProgramHostDir;
 import kvctl.cluster.view.ClusterView;
 import kvctl.cluster.view.QuorumLoss;
@@ -36,18 +39,19 @@ import picocli.CommandLine.Command;
         header = "Show the cluster's nodes and groups, as the nodes themselves report them.",
         description = "%nThe first table has a line for each node, the second one for each group of nodes that"
                 + " share data. The group 'controller' stores no keys; it records which group has which"
-                + " shard. * marks a leader, x a node that does not respond, ~ a node that does not follow"
-                + " its group's leader, such as an old leader that was cut off, and ! a group without a"
-                + " leader. The last lines say how many more nodes each group can lose.%n%nNodes: STATE is"
+                + " shard. The last lines say how many more nodes each group can lose.%n%nNodes: STATE is"
                 + " up, down, silent (it does not respond), full (it has no space for writes), wiped (its"
-                + " data is lost) or new (it waits for the others). GROUPS 3/3 means that the node leads 3"
-                + " of its 3 groups. TERM is the highest term of its groups; COMMIT and APPLIED are the"
-                + " total numbers of log entries that are committed and that it has applied. LAG is how"
-                + " many entries it is behind its leaders. DATA is what it stores on disk or in memory, and"
-                + " LIVE%% the part of it that is in use; the rest is freed gradually.%n%nGroups: LEADER"
-                + " accepts the writes, TERM counts its elections, COMMIT its log entries, and REPLICAS are"
-                + " the nodes with a copy of its data.%n%nIn piped output, each row also lists the groups"
-                + " in which the node leads, follows, or does not follow the leader (column 'apart', as"
+                + " data is lost) or new (it waits for the others). ROLE names the groups that the node"
+                + " leads, or else its Raft role; an old leader has not noticed yet that it was replaced."
+                + " BEHIND is the number of committed log entries that it has not applied. DATA is what it"
+                + " stores on disk or in memory. A narrow terminal omits some columns.%n%nGroups: LEADER"
+                + " accepts the writes, TERM counts its elections, COMMIT INDEX its committed log entries,"
+                + " and REPLICAS are the nodes with a copy of its data.%n%nPiped output has one row for"
+                + " each node, with more columns. 'groups' 1/3 means that the node leads 1 of its 3 groups."
+                + " 'term' is their highest term; 'commit', 'applied' and 'lag' are sums over them."
+                + " 'live_percent' is the part of the data that is in use; the rest is freed gradually."
+                + " 'leads', 'follows' and 'apart' list the groups in which the node leads, follows, or"
+                + " does not follow the leader (as"
                 + " GROUP:ROLE:TERM). 'kvctl cluster status' shows the processes instead.",
         footer = {
             "  Show nodes and groups:",
@@ -58,6 +62,9 @@ import picocli.CommandLine.Command;
             "    \\watch 1 status"
         })
 public final class StatusOverviewCommand implements Callable<Integer> {
+    /** A longer list of group names in the ROLE column is replaced by a count, so that the table fits 80 columns. */
+    private static final int MAX_GROUP_LIST_LENGTH = 18;
+
     private final Shell shell;
 
     public StatusOverviewCommand(Shell shell) {
@@ -101,8 +108,11 @@ public final class StatusOverviewCommand implements Callable<Integer> {
         }
         if (shell.isTableOutput() && view.map().isOfPrograms()) {
             ExternalProgramStatusTable.print(shell, view);
-        } else {
+        } else if (shell.isTableOutput()) {
             printNodeTable(view, versions);
+            printGroupTable(view);
+        } else {
+            printNodeRecords(view, versions);
         }
         WipedNodeDetector.findWipedNodes(view, target.dir())
                 .forEach(node -> shell.printInfo(WipedNodeDetector.dataLossMessageWithHint(node)));
@@ -118,14 +128,55 @@ public final class StatusOverviewCommand implements Callable<Integer> {
     }
 
     private void printNodeTable(ClusterView view, Map<Integer, String> versions) {
-        boolean table = shell.isTableOutput();
-        try (RowWriter rows = shell.openRowWriter("status", nodeColumns(table))) {
+        try (RowWriter rows = shell.openRowWriter(
+                "status",
+                Column.ofText("node"),
+                Column.ofText("state"),
+                Column.ofText("role"),
+                Column.ofText("behind"),
+                Column.ofInteger("pid").asOptional(),
+                Column.ofText("addr").withHeading("ADDRESS"),
+                Column.ofByteSize("data_bytes", "DATA").asOptional(),
+                Column.ofText("version").asOptional())) {
+            for (ClusterView.Node node : view.nodes()) {
+                NodeRow row = NodeRow.forNode(view, node);
+                long lag = row.lag() == null ? 0 : row.lag();
+                rows.writeRow(
+                        rowColors(row),
+                        node.info().name(),
+                        row.state().text(),
+                        node.isUp() ? describeRole(view, node) : null,
+                        lag == 0 ? null : lag + (lag == 1 ? " entry" : " entries"),
+                        row.pid(),
+                        row.address(),
+                        row.dataBytes(),
+                        versions.get(node.info().nodeId()));
+            }
+        }
+    }
+
+    /** Returns the groups that a responding node leads or, if there are none, the roles of its replicas. */
+    private static String describeRole(ClusterView view, ClusterView.Node node) {
+        List<String> leads = groupNamesByReplicaRole(view, node).get(0);
+        if (!leads.isEmpty()) {
+            String names = String.join(", ", leads);
+            return "leader of "
+                    + (names.length() <= MAX_GROUP_LIST_LENGTH ? names : CliText.formatCount(leads.size(), "group"));
+        }
+        String roles = node.status().replicas().stream()
+                .map(replica -> replica.is(Role.LEADER) ? "old leader" : replica.role())
+                .distinct()
+                .collect(Collectors.joining(", "));
+        return roles.isEmpty() ? "in no group" : roles;
+    }
+
+    /** Prints one row per node in a machine-readable format. */
+    private void printNodeRecords(ClusterView view, Map<Integer, String> versions) {
+        try (RowWriter rows = shell.openRowWriter("status", recordColumns())) {
             for (ClusterView.Node node : view.nodes()) {
                 NodeRow row = NodeRow.forNode(view, node);
                 List<Object> cells = new ArrayList<>(Arrays.asList(
-                        table
-                                ? row.mark() + " " + node.info().name()
-                                : node.info().name(),
+                        node.info().name(),
                         row.state().text(),
                         row.pid(),
                         row.address(),
@@ -136,20 +187,11 @@ public final class StatusOverviewCommand implements Callable<Integer> {
                         row.lag(),
                         row.dataBytes(),
                         row.livePercent()));
-                if (!table) {
-                    cells.addAll(groupNamesByReplicaRole(view, node));
-                }
+                cells.addAll(groupNamesByReplicaRole(view, node));
                 String version = versions.get(node.info().nodeId());
-                if (table) {
-                    cells.add(version);
-                } else {
-                    cells.addAll(Arrays.asList(versionNumber(version), version));
-                }
+                cells.addAll(Arrays.asList(versionNumber(version), version));
                 rows.writeRow(rowColors(row), cells.toArray());
             }
-        }
-        if (table) {
-            printGroupTable(view);
         }
     }
 
@@ -191,12 +233,12 @@ public final class StatusOverviewCommand implements Callable<Integer> {
         stores.stream()
                 .filter(NodeStatus.Store::isFull)
                 .findFirst()
-                .ifPresent(full -> shell.printInfo(describeFullStorage(full)));
+                .ifPresent(full -> printNote(describeFullStorage(full)));
         QuorumLoss lost = view.detectQuorumLoss();
         if (!lost.hasNoAffectedGroups()) {
             shell.printInfo(lost.describe() + "\n" + lost.recoveryHint(cluster));
         } else if (stores.stream().anyMatch(store -> !store.lasts())) {
-            shell.printInfo(
+            printNote(
                     "All data is in memory. It lasts while a majority of each group's nodes keeps running; a restarted"
                             + " node copies it from the others.");
         }
@@ -204,7 +246,7 @@ public final class StatusOverviewCommand implements Callable<Integer> {
                 nodeNamesMatching(view, node -> node.isUp() && WipedNodeDetector.isAwaitingBootstrap(node.status()));
         if (!waiting.isEmpty()) {
             List<String> absent = nodeNamesMatching(view, node -> !node.isUp());
-            shell.printInfo(String.join(", ", waiting)
+            printNote(String.join(", ", waiting)
                     + (waiting.size() == 1
                             ? " has an empty disk. It may have lost data, so it waits"
                             : " have empty disks. They may have lost data, so they wait")
@@ -213,7 +255,7 @@ public final class StatusOverviewCommand implements Callable<Integer> {
         }
         List<String> faults = view.faultIds();
         if (!faults.isEmpty()) {
-            shell.printInfo("Active faults: " + String.join(" ", faults)
+            printNote("Active faults: " + String.join(" ", faults)
                     + ". 'kvctl faults' shows them, 'kvctl heal' removes them.");
         }
     }
@@ -233,31 +275,26 @@ public final class StatusOverviewCommand implements Callable<Integer> {
                 + (full.lasts() ? " It is freeing " + unusedBytes / (1 << 20) + " MiB of deleted data." : "");
     }
 
-    /**
-     * Returns the columns of the node table. Machine-readable output has no separate group table, so it gets extra
-     * group columns, which come after the others because scripts address columns by position.
-     */
-    private static Column[] nodeColumns(boolean table) {
-        List<Column> columns = new ArrayList<>(List.of(
-                Column.ofText("node").withHeading("  NODE"),
-                Column.ofText("state"),
-                Column.ofInteger("pid").asOptional(),
-                Column.ofText("addr"),
-                Column.ofText("groups"),
-                Column.ofInteger("term"),
-                Column.ofInteger("commit"),
-                Column.ofInteger("applied"),
-                Column.ofInteger("lag"),
-                Column.ofByteSize("data_bytes", "DATA"),
-                Column.ofInteger("live_percent").withHeading("LIVE%").asOptional()));
-        if (!table) {
-            columns.addAll(List.of(Column.ofText("leads"), Column.ofText("follows"), Column.ofText("apart")));
-        }
-        columns.add(Column.ofText("version").asOptional());
-        if (!table) {
-            columns.add(Column.ofText("build"));
-        }
-        return columns.toArray(Column[]::new);
+    /** Returns the machine-readable columns. New ones go last, because scripts address columns by position. */
+    private static Column[] recordColumns() {
+        return new Column[] {
+            Column.ofText("node"),
+            Column.ofText("state"),
+            Column.ofInteger("pid"),
+            Column.ofText("addr"),
+            Column.ofText("groups"),
+            Column.ofInteger("term"),
+            Column.ofInteger("commit"),
+            Column.ofInteger("applied"),
+            Column.ofInteger("lag"),
+            Column.ofByteSize("data_bytes", "DATA"),
+            Column.ofInteger("live_percent"),
+            Column.ofText("leads"),
+            Column.ofText("follows"),
+            Column.ofText("apart"),
+            Column.ofText("version"),
+            Column.ofText("build")
+        };
     }
 
     private static List<Color> rowColors(NodeRow row) {
@@ -267,7 +304,6 @@ public final class StatusOverviewCommand implements Callable<Integer> {
 
     /** One row of the node table. Values that only the node itself can report are null if it does not respond. */
     private record NodeRow(
-            String mark,
             NodeState state,
             @Nullable Long pid,
             String address,
@@ -287,7 +323,7 @@ public final class StatusOverviewCommand implements Callable<Integer> {
                         .filter(group -> group.nodeIds().contains(place.nodeId()))
                         .count();
                 NodeState state = NodeState.ofFailure(node.problem());
-                return new NodeRow("x", state, null, address, 0, groupsHeld, null, null, null, null, null, null);
+                return new NodeRow(state, null, address, 0, groupsHeld, null, null, null, null, null, null);
             }
             long term = 0;
             long commit = 0;
@@ -309,7 +345,6 @@ public final class StatusOverviewCommand implements Callable<Integer> {
             boolean wiped = WipedNodeDetector.isWiped(node.status());
             boolean isNew = WipedNodeDetector.isAwaitingBootstrap(node.status());
             return new NodeRow(
-                    groupsLed > 0 ? "*" : " ",
                     wiped ? NodeState.WIPED : isNew ? NodeState.NEW : store.isFull() ? NodeState.FULL : NodeState.UP,
                     node.status().pid(),
                     address,
@@ -328,10 +363,10 @@ public final class StatusOverviewCommand implements Callable<Integer> {
         shell.console().println("");
         try (RowWriter rows = shell.openRowWriter(
                 "groups",
-                Column.ofText("group").withHeading("  GROUP"),
+                Column.ofText("group"),
                 Column.ofText("leader"),
                 Column.ofInteger("term"),
-                Column.ofInteger("commit"),
+                Column.ofInteger("commit").withHeading("COMMIT INDEX").asOptional(),
                 Column.ofInteger("shards"),
                 Column.ofInteger("keys"),
                 Column.ofText("replicas"))) {
@@ -340,15 +375,15 @@ public final class StatusOverviewCommand implements Callable<Integer> {
                 NodeStatus.Replica leaderReplica = leader == null ? null : leader.replica(group.groupId());
                 rows.writeRow(
                         List.of(Color.PLAIN, leader == null ? Color.RED : Color.GREEN),
-                        (leader == null ? "! " : "  ") + group.name(),
-                        leader == null ? "none" : "*" + leader.info().name(),
+                        group.name(),
+                        leader == null ? "none" : leader.info().name(),
                         leaderReplica == null ? null : (Object) leaderReplica.term(),
                         leaderReplica == null ? null : (Object) leaderReplica.commitIndex(),
                         countShards(view, group),
                         leaderReplica == null || group.groupId() == ShardMap.CONTROLLER
                                 ? null
                                 : (Object) leaderReplica.keys(),
-                        replicaLabels(view, group));
+                        describeReplicas(view, group));
             }
         }
         List<ShardMap.Group> waiting = view.groups().stream()
@@ -358,21 +393,20 @@ public final class StatusOverviewCommand implements Callable<Integer> {
                         .filter(group -> !waiting.contains(group))
                         .map(group -> GroupFaultTolerance.forGroup(view, group))
                         .toList())
-                .forEach(shell.console()::println);
+                .forEach(this::printSentence);
         for (ShardMap.Group group : waiting) {
             List<String> names = findNodesBlockingReplicaMove(view, group);
-            shell.console()
-                    .println(group.name() + " can't move its replicas yet: " + String.join(", ", names)
-                            + (names.size() == 1
-                                    ? ", which should get a replica, does not respond. Start it"
-                                    : ", which should get replicas, do not respond. Start them")
-                            + ", or leave out such nodes: kvctl rebalance --without " + String.join(",", names));
+            printSentence(group.name() + " can't move its replicas yet: " + String.join(", ", names)
+                    + (names.size() == 1
+                            ? ", which should get a replica, does not respond. Start it"
+                            : ", which should get replicas, do not respond. Start them")
+                    + ", or leave out such nodes: kvctl rebalance --without " + String.join(",", names));
         }
         for (ShardMap.Group group : view.groups()) {
             group.nodeIds().stream()
                     .map(id -> describeReplicaNotFollowingLeader(view, group, view.node(id)))
                     .filter(Objects::nonNull)
-                    .forEach(shell.console()::println);
+                    .forEach(this::printSentence);
         }
     }
 
@@ -437,7 +471,7 @@ public final class StatusOverviewCommand implements Callable<Integer> {
         boolean aheadOfLeader = replica.leaderId() == 0
                 && replica.lastApplied() > leader.replica(group.groupId()).commitIndex();
         if (aheadOfLeader || replica.is(Role.DIVERGED)) {
-            return "~ " + name + " and its leader " + leader.info().name() + " have committed different entries in "
+            return name + " and its leader " + leader.info().name() + " have committed different entries in "
                     + group.name() + ": one of them was restored from an older disk. 'kvctl backup FILE --from "
                     + name + "' saves the data of " + name + "; 'kvctl node replace " + name
                     + "' then makes it copy the data of the others.";
@@ -448,7 +482,7 @@ public final class StatusOverviewCommand implements Callable<Integer> {
                 : other.equals(node)
                         ? " still leads "
                         : " still follows " + other.info().name() + " in ";
-        return "~ " + node.info().name() + relation + group.name() + " in term " + replica.term() + ", but "
+        return node.info().name() + relation + group.name() + " in term " + replica.term() + ", but "
                 + leader.info().name() + " leads it in term "
                 + leader.replica(group.groupId()).term();
     }
@@ -465,19 +499,36 @@ public final class StatusOverviewCommand implements Callable<Integer> {
         return shards;
     }
 
-    private static List<String> replicaLabels(ClusterView view, ShardMap.Group group) {
+    /** Lists the group's nodes, followed by those that have a problem, as in {@code n1 n2 n3 (n1 down)}. */
+    private static String describeReplicas(ClusterView view, ShardMap.Group group) {
         List<String> names = new ArrayList<>();
-        ClusterView.Node leader = view.leader(group.groupId());
+        Map<String, String> namesByProblem = new LinkedHashMap<>();
         for (int nodeId : group.nodeIds()) {
             ClusterView.Node node = view.node(nodeId);
-            if (node != null) {
-                boolean isNotFollowing =
-                        node.describeReplicaNotFollowingLeader(group.groupId(), view.leaderId(group.groupId())) != null;
-                names.add((node.equals(leader) ? "*" : !node.isUp() ? "x" : isNotFollowing ? "~" : "")
-                        + node.info().name());
+            if (node == null) {
+                continue;
+            }
+            String name = node.info().name();
+            names.add(name);
+            if (!node.isUp()) {
+                namesByProblem.merge(NodeState.ofFailure(node.problem()).text(), name + " ", String::concat);
+            } else if (node.describeReplicaNotFollowingLeader(group.groupId(), view.leaderId(group.groupId()))
+                    != null) {
+                namesByProblem.merge("not following", name + " ", String::concat);
             }
         }
-        return names;
+        String problems = namesByProblem.entrySet().stream()
+                .map(entry -> entry.getValue() + entry.getKey())
+                .collect(Collectors.joining(", "));
+        return String.join(" ", names) + (problems.isEmpty() ? "" : " (" + problems + ")");
+    }
+
+    private void printSentence(String text) {
+        shell.console().println(HelpPrinter.wrapForTerminal(shell, text, 2));
+    }
+
+    private void printNote(String text) {
+        shell.printInfo(shell.isTableOutput() ? HelpPrinter.wrapForTerminal(shell, text, 2) : text);
     }
 
     private static String formatStatusAsJson(

@@ -483,8 +483,8 @@ final class ShardCommandsTest extends FakeNodeTestBase {
     void controllerIsTreatedAsRegularGroupAndListedFirst() {
         kv.simulateTerminal();
         assertThat(kv.run("status")).isZero();
-        assertThat(kv.out()).containsSubsequence("  controller  *solo", "  g1          *solo", "  g2          *solo");
-        assertThat(kv.out()).contains("x n2    down");
+        assertThat(kv.out()).containsSubsequence("\ncontroller  solo", "\ng1          solo", "\ng2          solo");
+        assertThat(kv.out()).contains("\nn2    down");
         assertThat(kv.run("status", "-o", "json")).isZero();
         assertThat(kv.out())
                 .contains("\"groups\":[{\"group\":\"controller\",\"group_id\":0,\"leader\":\"solo\",\"replicas\"");

@@ -88,8 +88,9 @@ final class StatusOverviewCommandTest {
     @Test
     void showsBothLeadersOfPartitionedGroup() {
         assertThat(renderStatus(PARTITIONED_VIEW, OutputFormat.TABLE))
-                .containsPattern("g1 +\\*n2 +4 .* ~n1 \\*n2 n3\n")
-                .endsWith("~ n1 still leads g1 in term 3, but n2 leads it in term 4\n");
+                .containsPattern("g1 +n2 +4 .* n1 n2 n3 \\(n1 not following\\)\n")
+                .containsPattern("n1 +up +old leader .*\nn2 +up +leader of g1 .*\nn3 +up +follower ")
+                .endsWith("\nn1 still leads g1 in term 3, but n2 leads it in term 4\n");
         assertThat(renderStatus(PARTITIONED_VIEW, OutputFormat.JSON))
                 .contains(
                         "\"leader\":\"n2\",",
@@ -120,8 +121,8 @@ final class StatusOverviewCommandTest {
                                 roleTermAndLeader("leader", 4, 2),
                                 roleTermAndLeader("follower", 3, 1)),
                         OutputFormat.TABLE))
-                .contains("~ n1 knows no leader of g1 in term 3, but n2 leads it in term 4\n")
-                .contains("~ n3 still follows n1 in g1 in term 3, but n2 leads it in term 4\n");
+                .contains("\nn1 knows no leader of g1 in term 3, but n2 leads it in term 4\n")
+                .contains("\nn3 still follows n1 in g1 in term 3, but n2 leads it in term 4\n");
     }
 
     @Test
