@@ -19,11 +19,13 @@ final class HelpTopics {
             "controller", "the group that stores the list of nodes and the assignment of shards to groups");
 
     private static final String PROMPT_LEGEND = """
-            demo 4/5 s8/8 !1>   in the cluster demo, 4 of 5 nodes are up, 8 of 8 shards
-                                have a leader, and 1 node is down
-            NO-QUORUM           a shard has no leader, so its writes wait
-            faults:2            2 faults are active
-            ~demo               this status is more than 3 seconds old""";
+            demo>                      connected to the cluster demo, and all is well
+            demo (n1 down)>            the node n1 is not running
+            demo (n1 not responding)>  n1 is paused, overloaded or unreachable
+            demo (g1 without leader)>  writes to g1 wait until it has elected a leader
+            demo (no majority)>        writes wait until more nodes can reach each other
+            demo (2 faults)>           2 injected faults are active; 'faults' lists them
+            demo (status is stale)>    this status is more than 3 seconds old""";
 
     private HelpTopics() {}
 

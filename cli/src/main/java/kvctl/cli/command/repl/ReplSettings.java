@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Holds and validates the settings of a REPL session, which {@code \set} shows and changes. */
 final class ReplSettings {
-    static final String DEFAULT_PROMPT = "{cluster} {up}/{nodes} s{served}/{shards}{problems}> ";
+    static final String DEFAULT_PROMPT = "{cluster}{status}> ";
 
     /**
      * The value of the {@code "read"} and {@code "ack"} settings that selects the default mode configured in the

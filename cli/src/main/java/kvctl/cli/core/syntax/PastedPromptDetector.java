@@ -1,5 +1,7 @@
 package kvctl.cli.core.syntax;
 
+import java.util.Set;
+
 /**
  * Detects the prompt, list number or bullet that precedes a command pasted from a terminal, a slide or a list.
  * Stateless.
@@ -12,6 +14,23 @@ public final class PastedPromptDetector {
 
     /** The maximum number of tokens in a pasted prompt, as in {@code 1. [anna@host ~]$}. */
     private static final int MAX_PROMPT_TOKENS = 3;
+
+    /** The maximum number of tokens in a REPL prompt that lists several problems. */
+    private static final int MAX_REPL_PROMPT_TOKENS = 24;
+
+    /** The words with which the parenthesized status in a REPL prompt can end. */
+    private static final Set<String> LAST_STATUS_WORDS = Set.of(
+            "connected",
+            "down",
+            "responding",
+            "wiped",
+            "full",
+            "leader",
+            "majority",
+            "unassigned",
+            "fault",
+            "faults",
+            "stale");
 
     private PastedPromptDetector() {}
 
@@ -49,22 +68,36 @@ public final class PastedPromptDetector {
     }
 
     /**
-     * Returns the number of leading tokens that form a kvctl REPL prompt: {@code demo 3/3 s16/16 !1> },
-     * {@code demo (not connected)> }, {@code ...> } or {@code kvctl> }.
+     * Returns the number of leading tokens that form a kvctl REPL prompt: {@code demo> }, {@code demo (n1 down)> },
+     * {@code (not connected)> }, {@code ...> }, or {@code demo 3/3 s16/16 !1> } from a template with counts.
      */
     private static int countReplPromptTokens(String... tokens) {
-        boolean isStatusPrompt = tokens.length > 3
+        if (tokens.length > 1 && isPlainPrompt(tokens[0])) {
+            return 1;
+        }
+        boolean hasStatus = tokens.length > 2 && (tokens[0].startsWith("(") || tokens[1].startsWith("("));
+        boolean hasCounts = tokens.length > 3
                 && isFractionToken(tokens[1], 0)
                 && tokens[2].startsWith("s")
                 && isFractionToken(tokens[2], 1);
-        for (int i = 0; i < tokens.length - 1 && i < 6; i++) {
-            boolean isUnconnected = i > 0 && i < 3 && tokens[i].equals("connected)>") && tokens[i - 1].equals("(not");
-            boolean isPlain = i == 0 && (tokens[i].equals("kvctl>") || tokens[i].equals("...>"));
-            if (isUnconnected || isPlain || isStatusPrompt && i > 1 && tokens[i].endsWith(">")) {
+        for (int i = 1; i < tokens.length - 1 && i < MAX_REPL_PROMPT_TOKENS; i++) {
+            String token = tokens[i];
+            boolean endsStatus =
+                    token.endsWith(")>") && LAST_STATUS_WORDS.contains(token.substring(0, token.length() - 2));
+            if (hasStatus && endsStatus || hasCounts && i > 1 && i < 6 && token.endsWith(">")) {
                 return i + 1;
             }
         }
         return 0;
+    }
+
+    /** Returns whether the token is a cluster's name or address followed by {@code >}, or is {@code ...>}. */
+    private static boolean isPlainPrompt(String token) {
+        return token.length() > 1
+                && token.endsWith(">")
+                && token.chars()
+                        .limit(token.length() - 1L)
+                        .allMatch(c -> Character.isLetterOrDigit(c) || "._-:,[]".indexOf(c) >= 0);
     }
 
     /** Returns whether the token, starting at index {@code from}, has the form {@code 3/3} or {@code 3/3>}. */

@@ -26,7 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 final class ReplIT {
-    private static final String PROMPT = "demo 3/3 s16/16>";
+    private static final String PROMPT = "demo>";
 
     @TempDir
     static Path home;
@@ -165,7 +165,7 @@ final class ReplIT {
         // The REPL reports either no leader ("-> none") and then the new leader, or only the new leader if the election
         // was fast.
         awaitNotice("g1: leader n");
-        terminal.awaitText(" !1>");
+        terminal.awaitText(" down)>");
         terminal.typeLine("wait leader(g1)");
         terminal.typeLine("get user:1");
         terminal.awaitText("\nAnna K!\n");
@@ -180,7 +180,7 @@ final class ReplIT {
         clearScreen();
         terminal.typeLine("\\set notices off"); // The prompt must show the current state even with notices turned off.
         terminal.typeLine("pause n1 n2");
-        terminal.awaitText("s0/16 NO-QUORUM>");
+        terminal.awaitText("no majority)>");
         terminal.typeLine("put user:1 lost --timeout 1h");
         terminal.awaitText("--timeout 1h\n");
         Awaitility.await()
@@ -219,12 +219,12 @@ final class ReplIT {
         terminal.typeLine("ptu rec:1 two");
         terminal.awaitText("Did you mean 'put'?");
         terminal.typeLine("isolate leader-of:rec:1");
-        terminal.awaitText("faults:1>");
+        terminal.awaitText("1 fault)>");
         terminal.typeLine("append rec:1 ', two'");
         terminal.typeLine("heal");
         terminal.awaitTextAtEnd(PROMPT);
         terminal.typeLine("kill leader-of:rec:1");
-        terminal.awaitText(" !1>");
+        terminal.awaitText(" down)>");
         terminal.typeLine("append rec:1 ', three'");
         terminal.typeLine("start all");
         terminal.awaitTextAtEnd(PROMPT);

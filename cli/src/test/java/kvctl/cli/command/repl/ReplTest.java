@@ -64,11 +64,13 @@ final class ReplTest {
     @Test
     void bannerHasAtMostThreeLinesAndThePromptNamesTheCluster() throws IOException {
         String output = typeLines("\\q");
-        assertThat(output.substring(0, output.indexOf("1/1 s4/4> ")).lines().count())
+        assertThat(output.substring(0, output.indexOf(node.address() + "> "))
+                        .lines()
+                        .count())
                 .isLessThanOrEqualTo(3);
         assertThat(output)
                 .contains("Type ? for help, 'help prompt' to explain the prompt,")
-                .contains(node.address() + " 1/1 s4/4> ");
+                .contains(node.address() + "> ");
     }
 
     @Test
@@ -347,13 +349,15 @@ final class ReplTest {
         assertThat(ReplPrompt.renderPlain(unresponsive, ReplSettings.DEFAULT_PROMPT))
                 .isEqualTo("demo (not connected)> ");
         try (ReplClusterPoller poller = startPoller()) {
-            assertThat(renderPrompt(poller, 0)).isEqualTo("demo 1/1 s4/4> ");
-            assertThat(renderPrompt(poller, 5_000)).isEqualTo("~demo 1/1 s4/4> ");
+            assertThat(renderPrompt(poller, 0)).isEqualTo("demo> ");
+            assertThat(renderPrompt(poller, 5_000)).isEqualTo("demo (status is stale)> ");
+            assertThat(ReplPrompt.renderPlain(poller.latest(), "{up}/{nodes} s{served}/{shards}{problems}> "))
+                    .isEqualTo("1/1 s4/4> ");
             node.setResponseMode(FakeNode.ResponseMode.LEADERLESS);
             Awaitility.await()
                     .ignoreExceptions()
                     .until(() -> poller.latest().view().servedShardCount() == 0);
-            assertThat(renderPrompt(poller, 0)).isEqualTo("demo 1/1 s0/4 NO-QUORUM> ");
+            assertThat(renderPrompt(poller, 0)).isEqualTo("demo (no leader)> ");
         }
     }
 
@@ -386,7 +390,7 @@ final class ReplTest {
     void promptCountsUnassignedShardsAsNotServed() {
         node.enableSharding().owners = new int[] {1, 0, 0, 2};
         try (ReplClusterPoller poller = startPoller()) {
-            assertThat(renderPrompt(poller, 0)).isEqualTo("demo 1/2 s2/4 NO-QUORUM> ");
+            assertThat(renderPrompt(poller, 0)).isEqualTo("demo (n2 down, 2 shards unassigned)> ");
         }
     }
 

@@ -147,15 +147,18 @@ final class ScriptRunnerTest extends FakeNodeTestBase {
                 ~demo 2/3 s8/16 NO-QUORUM !1 faults:2> kvctl append a 0
                 (not connected)> append a x
                 kvctl> append a y
+                demo> append a _
+                demo (n1 n2 down, g1 without majority, 1 fault)> append a +
                    ...> append a z
                 put $ kvctl
                 echo a$ kvctl > b
+                echo (a b)> c
                 """;
         assertThat(kv.run("-f", writeScript(prompts + "get a").toString()))
                 .as(kv.err())
                 .isZero();
-        assertThat(kv.out()).isEqualTo("a$ kvctl > b\n1234567890xyz");
-        for (String copied : new String[] {"$ ", "> ", "1. ", "\u2022 ", "- ", "3) $ ", "demo> "}) {
+        assertThat(kv.out()).isEqualTo("a$ kvctl > b\n(a b)> c\n1234567890xy_+z");
+        for (String copied : new String[] {"$ ", "> ", "1. ", "\u2022 ", "- ", "3) $ ", "demo$ "}) {
             assertThat(kv.run("-f", writeScript(copied + "put a '2 3'").toString()))
                     .isEqualTo(2);
             assertThat(kv.err()).contains("' is not part of the command. Leave it out.\nhint: kvctl put a '2 3'\n");

@@ -140,11 +140,11 @@ final class TopIT {
     @Order(7)
     void replContinuesAfterTopExits() throws Exception {
         terminal.typeLine("clear; " + KVCTL);
-        terminal.awaitText("demo 3/3 s16/16>");
+        terminal.awaitText("demo>");
         terminal.typeLine("top");
         terminal.awaitText("all 3 nodes up");
         terminal.pressKey("C-c");
-        terminal.awaitTextAtEnd("demo 3/3 s16/16>");
+        terminal.awaitTextAtEnd("demo>");
         terminal.typeLine("echo still here");
         terminal.awaitText("\nstill here\n");
         terminal.typeLine("\\q");
@@ -190,7 +190,7 @@ final class TopIT {
 
     private void assertKeyBindingsWork(String command) throws Exception {
         terminal.typeLine("clear; " + command);
-        terminal.awaitText("demo 3/3 s16/16>");
+        terminal.awaitText("demo>");
         assertThat(terminal.captureScreen()).doesNotContain("WARNING", "Exception");
         terminal.typeLine("echo one");
         terminal.awaitText("\none\n");
