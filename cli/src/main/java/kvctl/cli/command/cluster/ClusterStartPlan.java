@@ -249,7 +249,7 @@ public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existi
                     "kvctl cluster clean");
         }
         if (!isExternalProgramHostRunning(dir)) {
-            checkPortAvailable(node);
+            checkPortAvailable(dir, node);
         }
     }
 
@@ -266,7 +266,7 @@ public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existi
         }
     }
 
-    private static void checkPortAvailable(Topology.Node node) {
+    private static void checkPortAvailable(ClusterDir dir, Topology.Node node) {
         String holder; // Describes the process that holds the port; null if the port is free.
         try {
             holder = Poll.until(
@@ -285,11 +285,14 @@ public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existi
                     e);
         }
         if (holder != null) {
+            boolean isBeingAdded = node.added() && dir.run(node.name()).isEmpty();
             throw new UserException(
                     ExitCode.CONFIG,
                     "Port " + node.port() + " for " + node.name() + " is in use" + holder + ".",
-                    "kvctl cluster status --all shows running clusters; or choose other ports with --base-port, or "
-                            + "base_port in the file");
+                    isBeingAdded
+                            ? "choose another port: kvctl node add " + node.name() + " --port PORT"
+                            : "kvctl cluster status --all shows running clusters; or choose other ports with --base-port, or "
+                                    + "base_port in the file");
         }
     }
 

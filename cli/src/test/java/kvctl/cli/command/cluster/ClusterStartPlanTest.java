@@ -192,6 +192,19 @@ class ClusterStartPlanTest {
     }
 
     @Test
+    void portInUseHintForNewNodeNamesPortOption() throws IOException {
+        try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getByName("127.0.0.1"))) {
+            ClusterStartPlan plan = ClusterStartPlan.fromRequest(home, EMPTY_REQUEST);
+            Topology next = plan.topology().adding(4, "n4", "127.0.0.1", socket.getLocalPort());
+            UserException error = assertThrows(
+                    UserException.class,
+                    () -> ClusterStartPlan.checkPortsAndDataDirsAvailable(
+                            plan.dir(), next, next.node("n4"), Launch.PLAIN));
+            assertThat(error.hint()).contains("kvctl node add n4 --port PORT").doesNotContain("--base-port");
+        }
+    }
+
+    @Test
     void nonLoopbackAddressIsRejectedWithoutTlsAndTokens() throws IOException {
         for (String host : List.of("0.0.0.0", "192.0.2.7")) {
             Path file = Files.writeString(
