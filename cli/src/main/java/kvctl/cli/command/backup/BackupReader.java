@@ -2,9 +2,12 @@ package kvctl.cli.command.backup;
 
 import java.io.BufferedInputStream;
 import java.io.Closeable;
+import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.Arrays;
+import java.util.zip.GZIPInputStream;
+import java.util.zip.ZipException;
 import kvctl.protocol.BytesReader;
 import kvctl.protocol.Limits;
 import kvctl.protocol.ProtocolException;
@@ -12,7 +15,10 @@ import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
 
-/** Reads a backup file block by block, and verifies the checksum of each block before decoding it. */
+/**
+ * Reads a backup file block by block, and verifies the checksum of each block before decoding it. The file may be
+ * compressed with gzip, in which case offsets refer to the uncompressed data.
+ */
 final class BackupReader implements Closeable {
     private static final int BUFFER_BYTES = 1 << 16;
 
@@ -28,13 +34,33 @@ final class BackupReader implements Closeable {
      * @param fileName the name to use in error messages
      */
     BackupReader(InputStream in, String fileName) throws IOException {
-        this.in = new BufferedInputStream(in, BUFFER_BYTES);
         this.fileName = fileName;
-        byte[] magic = this.in.readNBytes(BackupBlock.MAGIC.length);
+        this.in = decompressIfGzip(new BufferedInputStream(in, BUFFER_BYTES));
+        byte[] magic = read(BackupBlock.MAGIC.length);
         if (!Arrays.equals(magic, BackupBlock.MAGIC)) {
             throw invalidBackupError(fileName + " is not a backup made by kvctl, or its first line is corrupt");
         }
         offset = magic.length;
+    }
+
+    private InputStream decompressIfGzip(BufferedInputStream file) throws IOException {
+        file.mark(2);
+        boolean isGzip = (file.read() | file.read() << 8) == GZIPInputStream.GZIP_MAGIC;
+        file.reset();
+        try {
+            return isGzip ? new GZIPInputStream(file, BUFFER_BYTES) : file;
+        } catch (EOFException | ZipException e) {
+            throw corruptGzipError();
+        }
+    }
+
+    /** Reads the given number of bytes, or fewer at the end of the file. */
+    private byte[] read(int length) throws IOException {
+        try {
+            return in.readNBytes(length);
+        } catch (EOFException | ZipException e) {
+            throw corruptGzipError();
+        }
     }
 
     /** Returns the number of bytes read so far. */
@@ -55,12 +81,12 @@ final class BackupReader implements Closeable {
     @Nullable
     BackupBlock next() throws IOException {
         if (reachedEnd) {
-            if (in.read() >= 0) {
+            if (read(1).length > 0) {
                 throw invalidBackupError(fileName + " has extra data after its end, at byte " + offset);
             }
             return null;
         }
-        byte[] header = in.readNBytes(BackupBlock.HEADER_BYTES);
+        byte[] header = read(BackupBlock.HEADER_BYTES);
         if (header.length < BackupBlock.HEADER_BYTES) {
             throw truncatedFileError();
         }
@@ -71,7 +97,7 @@ final class BackupReader implements Closeable {
             if (length < 1 || length > Limits.MAX_FRAME_BYTES) {
                 throw corruptFileError();
             }
-            byte[] body = in.readNBytes(length);
+            byte[] body = read(length);
             if (body.length < length) {
                 throw truncatedFileError();
             }
@@ -87,6 +113,10 @@ final class BackupReader implements Closeable {
             throw invalidBackupError(
                     fileName + " was written in a format that this release can't read: " + e.getMessage());
         }
+    }
+
+    private UserException corruptGzipError() {
+        return invalidBackupError(fileName + " is a truncated or corrupt gzip file");
     }
 
     private UserException corruptFileError() {

@@ -46,7 +46,7 @@ import picocli.CommandLine.Parameters;
             "  Continue after an interrupted restore:",
             "    kvctl restore cities.backup --missing",
             "  Load a compressed backup:",
-            "    zcat cities.backup.gz | kvctl restore -"
+            "    kvctl restore cities.backup.gz"
         })
 public final class RestoreBackupCommand implements Callable<Integer> {
     /**
@@ -63,7 +63,9 @@ public final class RestoreBackupCommand implements Callable<Integer> {
 
     private final Shell shell;
 
-    @Parameters(paramLabel = "FILE", description = "A file that 'backup' wrote; - is standard input.")
+    @Parameters(
+            paramLabel = "FILE",
+            description = "A file that 'backup' wrote, which may be compressed with gzip; - is standard input.")
     private String file;
 
     @Option(

@@ -12,6 +12,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.stream.Stream;
+import java.util.zip.GZIPOutputStream;
 import kvctl.protocol.Response;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
@@ -68,6 +69,22 @@ final class BackupFileTest {
                 "x.backup",
                 row -> found.add(new String(row.key(), UTF_8) + row.version()));
         assertThat(found).containsExactly("a4", "b9", "c1");
+    }
+
+    @Test
+    void gzipBackupIsReadAndItsTruncationDetected() throws IOException {
+        ByteArrayOutputStream out = new ByteArrayOutputStream();
+        try (GZIPOutputStream gzip = new GZIPOutputStream(out)) {
+            gzip.write(createBackupBytes());
+        }
+        byte[] compressed = out.toByteArray();
+        assertThat(verifyBackup(compressed).keys()).isEqualTo(3);
+        for (int length = 0; length < compressed.length; length++) {
+            byte[] truncated = Arrays.copyOf(compressed, length);
+            assertThatThrownBy(() -> verifyBackup(truncated))
+                    .isInstanceOf(UserException.class)
+                    .hasMessageEndingWith("Nothing was restored.");
+        }
     }
 
     @Test
