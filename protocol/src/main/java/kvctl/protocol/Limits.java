@@ -112,7 +112,9 @@ public final class Limits {
      * valid.
      */
     public static @Nullable String validateTtl(long ttlMs) {
-        return ttlMs >= 0 && ttlMs <= MAX_TTL_MS ? null : "A TTL of " + ttlMs + " ms is out of range.";
+        return ttlMs >= 0 && ttlMs <= MAX_TTL_MS
+                ? null
+                : "A TTL of " + ttlMs + " ms is out of range: the limit is " + MAX_TTL_MS + " ms.";
     }
 
     /** Validates the size of a value. Returns the error as a sentence, or null if the size is within the limit. */

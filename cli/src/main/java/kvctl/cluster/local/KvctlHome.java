@@ -48,7 +48,10 @@ public final class KvctlHome {
      */
     public static @Nullable String hintForError(Path home, IOException error) {
         if (!(error instanceof FileSystemException fileError) || fileError.getFile() == null) {
-            return null;
+            // The error of a failed write does not say which file was being written.
+            return "No space left on device".equals(error.getMessage())
+                    ? "clusters and history are stored in " + home + "; KVCTL_HOME=DIR stores them in another directory"
+                    : null;
         }
         Path file = Path.of(fileError.getFile());
         if (!file.startsWith(home) && !home.startsWith(file)) {

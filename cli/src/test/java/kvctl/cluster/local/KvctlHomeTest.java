@@ -52,6 +52,12 @@ class KvctlHomeTest {
     }
 
     @Test
+    void fullDiskHintNamesHomeDirectory() {
+        assertThat(KvctlHome.hintForError(dir, new IOException("No space left on device")))
+                .contains(dir.toString(), "KVCTL_HOME=DIR");
+    }
+
+    @Test
     void rootOwnedDirectoryProducesChownHint() throws IOException {
         assumeThat(Files.getOwner(dir).getName())
                 .as("changing file owners requires root")
@@ -99,6 +105,8 @@ class KvctlHomeTest {
         kv.errBytes.reset();
         assertThat(shell.errorReporter().report(new IOException("No space left on device")))
                 .isEqualTo(8);
-        assertThat(kv.err()).isEqualTo("No space left on device.\n");
+        assertThat(kv.err())
+                .startsWith("No space left on device.\nhint: clusters and history are stored in ")
+                .hasLineCount(2);
     }
 }

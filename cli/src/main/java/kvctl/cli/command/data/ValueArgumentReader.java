@@ -36,7 +36,8 @@ final class ValueArgumentReader {
         }
         if (arg == null) {
             throw UserException.usage(
-                    "'" + spec.name() + "' needs a VALUE; - reads it from standard input, --from-file from a file.",
+                    "'" + spec.name() + "' needs a VALUE; - reads it from standard input, --from-file from a file."
+                            + " Quote a value that begins with #, because # starts a comment.",
                     "kvctl help " + spec.name());
         }
         return requireWithinSizeLimit(

@@ -31,6 +31,11 @@ public final class TtlOption {
      * @throws UserException with the usage exit code, if the text is not a valid TTL
      */
     public static long parseMs(String text) {
+        if (text.trim().matches("\\d{10}.*")) {
+            throw UserException.usage(
+                    "'" + text + "' is too long for a time to live: the number can have at most 9 digits.",
+                    "use a larger unit, such as h or d; the longest TTL is 999999999d");
+        }
         long ms = DurationFormat.parseMsDefaultingToSeconds(text.trim());
         if (ms < 1 || Limits.validateTtl(ms) != null) {
             throw UserException.usage(

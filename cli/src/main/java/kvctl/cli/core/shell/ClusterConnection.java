@@ -8,6 +8,8 @@ import java.util.function.Function;
 import java.util.function.IntPredicate;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import kvctl.cli.core.output.KeyTextCodec;
 import kvctl.cli.core.syntax.InvisibleCharacters;
@@ -43,6 +45,9 @@ import org.jspecify.annotations.Nullable;
  * resolves ids to names.
  */
 public final class ClusterConnection implements AutoCloseable {
+    /** Matches the reason that a leader gives for rejecting a write when a node's disk is full. */
+    private static final Pattern FULL_DISK_REASON = Pattern.compile("the disk of (\\S+) is nearly full");
+
     private static final int MAX_SIMILAR_KEYS = 3;
     private static final long POLL_INTERVAL_MS = 20;
 
@@ -440,7 +445,7 @@ public final class ClusterConnection implements AutoCloseable {
     }
 
     /**
-     * Adds the likely cause to a request failure: a stopped cluster, active faults, or warnings about a user's external
+     * Adds the likely cause to a request failure: a stopped cluster, a full disk, active faults, or warnings about a user's external
      * program that runs as the nodes. A stopped cluster is reported as such, instead of as a list of nodes that refuse
      * connections.
      */
@@ -456,6 +461,12 @@ public final class ClusterConnection implements AutoCloseable {
             return warnings.isEmpty()
                     ? none
                     : new UserException(none.code(), none.getMessage() + "\n" + warnings, none.hint(), error);
+        }
+        Matcher fullDisk = FULL_DISK_REASON.matcher(error.getMessage());
+        if (code == KvException.Code.BUSY && target.dir() != null && fullDisk.find()) {
+            String node = fullDisk.group(1);
+            return error.because(node + " stores its data in " + target.dir().dataDir(node)
+                    + "; free up space on that disk, or delete keys");
         }
         boolean mayBePartitioned = code == KvException.Code.NO_LEADER
                 || code == KvException.Code.NO_QUORUM

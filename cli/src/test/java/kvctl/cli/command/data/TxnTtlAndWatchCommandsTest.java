@@ -59,6 +59,14 @@ final class TxnTtlAndWatchCommandsTest extends FakeNodeTestBase {
     }
 
     @Test
+    void tooLongTtlErrorNamesLimit() {
+        for (String time : List.of("1000000000", "99999999999999999999d", "31536000000ms")) {
+            assertThat(runAndGetFirstErrorLine(2, "put a 1 --ttl " + time)).contains("at most 9 digits");
+        }
+        runAndGetOutput("put a 1 --ttl 999999999d");
+    }
+
+    @Test
     void invalidTtlIsRejected() {
         for (String time : List.of("0", "0.1ms", "-5", "soon", "''")) {
             assertThat(runAndGetFirstErrorLine(2, "put a 1 --ttl " + time)).endsWith("is not a time to live.");
