@@ -21,6 +21,7 @@ import org.jspecify.annotations.Nullable;
  * Resolves node selector expressions to node names. A selector is one of:
  * <ul>
  * <li>a node name, {@code all} or {@code random};
+ * <li>{@code leader}, if one node leads all data groups;
  * <li>{@code leader:GROUP} or {@code follower:GROUP}, where GROUP is a group name ({@code controller} for the
  *     controller) or the number of one of the group's shards;
  * <li>{@code leader-of:KEY} or {@code follower-of:KEY}, which refer to the group that owns the key.
@@ -140,6 +141,7 @@ public final class NodeSelector {
         }
         return switch (selector) {
             case "all" -> all;
+            case "leader" -> List.of(requireCommonLeader());
             case "random" -> List.of(all.get(random.nextInt(all.size())));
             default -> throw unknownNodeError(selector, argument);
         };
@@ -224,13 +226,29 @@ public final class NodeSelector {
         return map.group(groupId);
     }
 
+    /** Returns the node that leads all data groups, and fails if they have different leaders. */
+    private String requireCommonLeader() {
+        Set<String> leaders = new LinkedHashSet<>();
+        List<String> choices = new ArrayList<>();
+        for (ShardMap.Group group : cluster.shardMap().dataGroups()) {
+            String leader = requireLeader(group);
+            leaders.add(leader);
+            choices.add("leader:" + group.name() + " (" + leader + ")");
+        }
+        if (leaders.size() != 1) {
+            choices.add("leader-of:KEY");
+            throw UserException.usage(
+                    "'leader' is ambiguous: each group has its own leader.",
+                    "use one of " + String.join(", ", choices));
+        }
+        return leaders.iterator().next();
+    }
+
     private String requireLeader(ShardMap.Group group) {
         String leader = cluster.leader(group);
         if (leader == null) {
             throw new UserException(
-                    ExitCode.NO_QUORUM,
-                    "Group '" + group.name() + "' has no leader at the moment.",
-                    "kvctl cluster status");
+                    ExitCode.NO_QUORUM, "Group '" + group.name() + "' has no leader at the moment.", "kvctl status");
         }
         return leader;
     }
@@ -248,7 +266,7 @@ public final class NodeSelector {
         }
         if (followers.isEmpty()) {
             throw new UserException(
-                    ExitCode.CONFLICT, "No follower of group '" + group.name() + "' responds.", "kvctl cluster status");
+                    ExitCode.CONFLICT, "No follower of group '" + group.name() + "' responds.", "kvctl status");
         }
         return followers.get(random.nextInt(followers.size()));
     }

@@ -45,6 +45,22 @@ class NodeSelectorTest {
     }
 
     @Test
+    void leaderWithoutGroupSelectsNodeThatLeadsAllDataGroups() {
+        Survey oneLeader = createNodeStatusResponses(Map.of("g1", "n3", "g2", "n3"), List.of("n1", "n2", "n3", "n5"));
+        NodeSelector selector =
+                new NodeSelector(NodeSelector.clusterInfoFromStatuses(oneLeader, FIVE_NODES), new SplittableRandom(1));
+        assertThat(selectUsingSelector(selector, "leader")).containsExactly("n3");
+    }
+
+    @Test
+    void leaderWithoutGroupIsRejectedIfGroupsHaveDifferentLeaders() {
+        assertThatThrownBy(() -> select("leader")).isInstanceOfSatisfying(UserException.class, e -> {
+            assertThat(e.code()).isEqualTo(ExitCode.USAGE);
+            assertThat(e.hint()).contains("leader:g1 (n2), leader:g2 (n5)");
+        });
+    }
+
+    @Test
     void leaderIsSelectedByGroupNameOrShardNumber() {
         assertThat(select("leader(g1)")).containsExactly("n2");
         assertThat(select("leader(0)")).containsExactly("n2");
