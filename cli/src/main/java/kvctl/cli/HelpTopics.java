@@ -11,6 +11,8 @@ final class HelpTopics {
     static final Map<String, String> GLOSSARY_TERMS = Map.of(
             "node", "one server process of a cluster, with its own data directory",
             "shard", "a subset of the keys; a key always belongs to the same shard",
+            "hash",
+                    "a number computed from a key, which determines its shard. If the key contains a hash tag, as in {ann}:age, only the tag is hashed",
             "group", "the nodes that store copies of the same shards and agree on every write",
             "replica", "a node's copy of the data of one group",
             "leader", "the replica that accepts the writes of its group and sends them to the others, the followers",
@@ -44,7 +46,7 @@ final class HelpTopics {
             return false;
         }
         shell.console().println(singular + ": " + GLOSSARY_TERMS.get(singular) + ".");
-        shell.console().println("See also 'kvctl status', 'kvctl shards' and 'kvctl help nodes'.");
+        shell.console().println(shell.formatHint("See also 'kvctl status', 'kvctl shards' and 'kvctl help nodes'."));
         return true;
     }
 }

@@ -22,7 +22,8 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "ttl",
         header = "Show or set a key's TTL (time to live): the time until it expires.",
-        description = "%nPiped, it prints the remaining seconds, rounded up, or none; -o json has milliseconds."
+        description = "%nA TTL is the time until a key expires and is deleted. A key has none unless you set one, here"
+                + " or with 'put --ttl'; 'persist' removes it.%n%nPiped, it prints the remaining seconds, rounded up, or none; -o json has milliseconds."
                 + " Setting a TTL gives the key a new version. A key never expires early, but an outage can"
                 + " make it expire late. If the key does not exist, the exit code is 3.",
         footer = {

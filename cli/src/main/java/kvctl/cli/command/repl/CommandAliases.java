@@ -14,7 +14,8 @@ import picocli.CommandLine;
  */
 final class CommandAliases {
     /** Maps commands that are common in other shells to their equivalents in this REPL. */
-    static final Map<String, String> ALIASES = Map.of("?", "help", "clear", "\\clear", "history", "\\history");
+    static final Map<String, String> ALIASES =
+            Map.of("?", "help", "clear", "\\clear", "history", "\\history", "set", "put", "del", "delete");
 
     private CommandAliases() {}
 

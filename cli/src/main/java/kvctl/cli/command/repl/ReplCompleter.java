@@ -56,6 +56,8 @@ final class ReplCompleter implements Completer {
         String partial = line.word();
         if (tokens.get(0).startsWith("\\")) {
             completeMetaCommand(tokens, partial, candidates);
+        } else if (tokens.size() == 1 && partial.isEmpty()) {
+            addBasicCommandCandidates(candidates);
         } else {
             completeCommand(
                     tokens,
@@ -63,6 +65,21 @@ final class ReplCompleter implements Completer {
                     partial,
                     candidates);
         }
+    }
+
+    /** Adds the commands that the help overview recommends to beginners. The full list would not fit on the screen. */
+    private void addBasicCommandCandidates(List<Candidate> candidates) {
+        for (CommandTable.BeginnerCommand command : CommandTable.beginnerCommands()) {
+            String name = command.commandLine().split(" ")[0];
+            String[] header = root.getSubcommands()
+                    .get(name)
+                    .getCommandSpec()
+                    .usageMessage()
+                    .header();
+            candidates.add(createCandidate(name, "basic commands", header[0]));
+        }
+        candidates.add(createCandidate("help", "repl", "List all commands."));
+        candidates.add(createCandidate("exit", "repl", "Quit."));
     }
 
     private void completeMetaCommand(List<String> tokens, String partial, List<Candidate> candidates) {

@@ -147,7 +147,7 @@ public final class ErrorReporter {
         String hint = hintFor(error);
         if (hint != null) {
             console.printErr(console.colorizeForStderr(Color.DIM, "hint: ")
-                    + escapeForTerminal(hint).replace("\n", "\n      "));
+                    + escapeForTerminal(shell.formatHint(hint)).replace("\n", "\n      "));
         }
     }
 

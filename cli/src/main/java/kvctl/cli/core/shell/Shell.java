@@ -13,6 +13,7 @@ import kvctl.cli.core.output.LargeValues;
 import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.syntax.CliText;
+import kvctl.cli.core.syntax.ReplHints;
 import kvctl.client.KvClient;
 import kvctl.client.Result;
 import kvctl.cluster.Cluster;
@@ -177,8 +178,13 @@ public final class Shell implements AutoCloseable {
     /** Prints an informational line to standard error, unless {@code --quiet} is set. */
     public void printInfo(String text) {
         if (!settings.isQuiet()) {
-            console.printErr(console.colorizeForStderr(Color.DIM, text));
+            console.printErr(console.colorizeForStderr(Color.DIM, formatHint(text)));
         }
+    }
+
+    /** Returns the text with its suggested commands as the user would type them: in the REPL, without {@code kvctl}. */
+    public String formatHint(String text) {
+        return isRepl ? ReplHints.omitProgramName(text) : text;
     }
 
     /** Echoes a command to standard error before it runs. */

@@ -104,6 +104,34 @@ final class ReplTest {
     }
 
     @Test
+    void setAndDelAreAliasesOfPutAndDelete() throws IOException {
+        assertThat(typeLines("SET city Agra", "get city", "del city", "get city"))
+                .containsSubsequence("ok  version 1", "Agra\n", "Key 'city' not found")
+                .doesNotContain("Unknown command");
+    }
+
+    @Test
+    void hintsOmitProgramNameButKeepQuotedValues() throws IOException {
+        assertThat(typeLines("get", "put a kvctl get b"))
+                .contains("hint: help get\n", "goes in quotes: put a 'kvctl get b'\n");
+    }
+
+    @Test
+    void missingValueHintExplainsComments() throws IOException {
+        assertThat(typeLines("put color #ff0000")).contains("# starts a comment");
+    }
+
+    @Test
+    void completionOnEmptyLineOffersOnlyBasicCommands() {
+        try (ReplClusterPoller poller = startPoller()) {
+            assertThat(completionsFor(poller, ""))
+                    .contains("put", "get", "status", "kill", "mend", "help", "exit")
+                    .hasSizeLessThan(15);
+            assertThat(completionsFor(poller, "th")).contains("throttle");
+        }
+    }
+
+    @Test
     void endOfInputExitsRepl() throws IOException {
         assertThat(typeLines("echo bye")).contains("bye");
     }
@@ -152,8 +180,8 @@ final class ReplTest {
         assertThat(output)
                 .contains("> Delhi\n", "Store a value under a key.", "get '?'\n", "All other commands")
                 .contains("Did you mean 'history'?", "Key '?' not found", "  history 2\n", "prompt   TAB completes")
-                .contains("No key begins with 'C*'. This takes a prefix, not a pattern: kvctl keys C\n")
-                .contains("hint: a value with spaces goes in quotes: kvctl put city 'New Delhi'")
+                .contains("No key begins with 'C*'. This takes a prefix, not a pattern: keys C\n")
+                .contains("hint: a value with spaces goes in quotes: put city 'New Delhi'")
                 .containsOnlyOnce("Unknown command")
                 .doesNotContain("not reached\n");
         assertThat(Files.readString(script).lines().skip(2)).containsExactly("get City", "cluster list");

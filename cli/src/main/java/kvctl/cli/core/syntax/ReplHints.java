@@ -1,0 +1,34 @@
+package kvctl.cli.core.syntax;
+
+import java.util.regex.MatchResult;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/** Adapts the commands that a hint suggests to the REPL, where they are typed without the program name. */
+public final class ReplHints {
+    /**
+     * Matches a suggested command. The match includes the arguments, so that a quoted value is never mistaken for
+     * another command. A command that follows a pipe is for the system shell and does not match.
+     */
+    private static final Pattern SUGGESTED_COMMAND = Pattern.compile("(; )?(?<![\\w/.-]|\\| )kvctl "
+            + "(([a-z-]+)(?: (?:(?:'[^']*'|\"[^\"]*\"|\\\\')++|(?!kvctl )[^\\s;]+))*+)");
+
+    private ReplHints() {}
+
+    /**
+     * Removes {@code kvctl} from the commands in a hint. A command that follows a semicolon gets its own line, because
+     * the REPL reads one command per line.
+     */
+    public static String omitProgramName(String hint) {
+        return SUGGESTED_COMMAND.matcher(hint).replaceAll(match -> Matcher.quoteReplacement(rewrite(match)));
+    }
+
+    private static String rewrite(MatchResult match) {
+        String command = match.group(2);
+        // "node run" starts a server, usually on another machine, so it is not typed in the REPL.
+        if (!CommandTable.isTopLevelCommand(match.group(3)) || command.startsWith("node run")) {
+            return match.group();
+        }
+        return match.group(1) == null ? command : "\n" + command;
+    }
+}
