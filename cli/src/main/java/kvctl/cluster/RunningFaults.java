@@ -183,7 +183,7 @@ public final class RunningFaults {
             throw new UserException(
                     ExitCode.UNREACHABLE,
                     String.join(", ", unresponsive) + " does not respond, so nothing was done.",
-                    "kvctl cluster status");
+                    "kvctl status");
         }
         return unresponsive;
     }

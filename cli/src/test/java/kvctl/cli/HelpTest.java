@@ -58,6 +58,31 @@ final class HelpTest {
     }
 
     @Test
+    void similarCommandsPointToRecommendedOne() {
+        Map.of(
+                        "heal", "'mend'",
+                        "start", "'mend'",
+                        "cluster status", "'status'",
+                        "verify", "'check run'",
+                        "cluster verify", "'check run'",
+                        "migrate", "'move'",
+                        "rebalance", "'move'",
+                        "transfer", "'move'")
+                .forEach((command, recommended) -> {
+                    assertThat(kv.run(("help " + command).split(" "))).isZero();
+                    assertThat(kv.out().replaceAll("\\s+", " ")).as(command).contains(recommended);
+                });
+    }
+
+    @Test
+    void helpExplainsHashAndTtl() {
+        assertThat(kv.run("help", "hash")).isZero();
+        assertThat(kv.out()).startsWith("hash: ");
+        assertThat(kv.run("help", "ttl")).isZero();
+        assertThat(kv.out().replaceAll("\\s+", " ")).contains("the time until a key expires and is deleted");
+    }
+
+    @Test
     void helpTopicsMatchGlossary() throws IOException {
         String glossary = Files.readString(Path.of("glossary.md")).replace("**", "");
         HelpTopics.GLOSSARY_TERMS.forEach(

@@ -29,8 +29,8 @@ import picocli.CommandLine.Command;
             "%nReads and writes continue meanwhile. If a key differs, each node's copy of it is shown;"
                     + " keys that change during",
             "the check are skipped. The exit code is 11 if replicas differ, and 4 if a node could not be"
-                    + " read. To test the",
-            "cluster itself, use 'kvctl verify'."
+                    + " read. Use it to find",
+            "corrupt data, for example after a disk failure. To test linearizability, use 'check run'."
         },
         footer = {
             "  Compare all replicas:",

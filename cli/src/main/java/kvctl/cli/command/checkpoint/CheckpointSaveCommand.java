@@ -164,7 +164,7 @@ final class CheckpointSaveCommand implements Callable<Integer> {
             throw new UserException(
                     ExitCode.CONFLICT,
                     "No node of '" + dir.name() + "' responds, and the cluster may have nodes on other machines.",
-                    "run kvctl start all, then try again");
+                    "run kvctl mend, then try again");
         }
         Set<String> localNodes =
                 dir.endpoints().nodes().stream().map(Endpoints.Node::name).collect(Collectors.toSet());

@@ -397,7 +397,7 @@ final class ClusterUpCommand implements Callable<Integer> {
         shell.printInfo("      kvctl" + option + " ui");
         shell.printInfo(
                 topology.program() == null
-                        ? "      kvctl cluster status" + (option.isEmpty() ? "" : " " + dir.name())
+                        ? "      kvctl" + option + " status"
                         : "      kvctl" + option + " check run --nemesis "
                                 + (topology.program().keepsData() ? "kill," : "") + "partition");
         shell.printInfo("      kvctl cluster down " + dir.name());

@@ -18,7 +18,7 @@ import picocli.CommandLine.Parameters;
         name = "heal",
         header = "Remove faults: all of them, or only those named.",
         description = "%nFaults injected from other terminals are removed, too. Nodes that were killed or paused are"
-                + " not affected; use 'start' and 'resume' for them.",
+                + " not affected; to undo everything that was broken, use 'mend'.",
         footer = {"  Remove all faults:", "    kvctl heal", "  Remove a single one:", "    kvctl heal f3"})
 public final class HealFaultsCommand implements Callable<Integer> {
     private final Shell shell;
@@ -59,7 +59,7 @@ public final class HealFaultsCommand implements Callable<Integer> {
         if (shell.console().isStdoutTty()) {
             shell.printInfo(
                     healed.isEmpty()
-                            ? "There were no active faults. If nodes are down, 'start all' starts them."
+                            ? "There were no active faults. If nodes are down, 'mend' starts them."
                             : "Healed " + CliText.formatCount(healed.size(), "fault") + ".");
         }
         return 0;

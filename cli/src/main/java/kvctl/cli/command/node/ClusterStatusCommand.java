@@ -36,7 +36,8 @@ import picocli.CommandLine.Parameters;
             "(it exited unexpectedly) or new (never started). LEADS and HOLDS list groups. APART lists"
                     + " groups whose current",
             "leader the node does not follow, with the node's own role and term; an example is a"
-                    + " partitioned former leader."
+                    + " partitioned former leader.",
+            "To see the cluster itself, with its groups and their leaders, use 'status'."
         },
         footer = {
             "  Show the current cluster:",

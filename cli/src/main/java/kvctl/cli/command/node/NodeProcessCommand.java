@@ -61,9 +61,9 @@ public final class NodeProcessCommand implements Callable<Integer> {
     @Parameters(
             paramLabel = "NODE",
             arity = "1..*",
-            description =
-                    "Nodes by name, all, or random; leader:GROUP or follower:GROUP, where GROUP is a group's name or "
-                            + "a shard's number; leader-of:KEY or follower-of:KEY.")
+            description = "Nodes by name, all, or random; leader, if one node leads all groups that store keys; "
+                    + "leader:GROUP or follower:GROUP, where GROUP is a group's name or "
+                    + "a shard's number; leader-of:KEY or follower-of:KEY.")
     private List<String> selectors;
 
     @Option(
@@ -85,6 +85,11 @@ public final class NodeProcessCommand implements Callable<Integer> {
         spec.usageMessage()
                 .header(action.helpSummary())
                 .footer(action.helpExamples().toArray(String[]::new));
+        if (action == ProcessAction.START) {
+            spec.usageMessage()
+                    .description(
+                            "%nFaults and paused nodes are not affected; to undo everything that was broken, use 'mend'.");
+        }
     }
 
     @Override

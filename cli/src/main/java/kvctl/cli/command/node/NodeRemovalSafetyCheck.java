@@ -109,7 +109,7 @@ record NodeRemovalSafetyCheck(ClusterView before, ClusterView now) {
                         + ": data that only this node has would be lost." + detail,
                 check.hasRunningMajorityWithout(dir, group, node.nodeId())
                         ? "kvctl wait healthy, then run the same command again"
-                        : "kvctl start all, or kvctl replica add " + group.name() + " NODE");
+                        : "kvctl mend, or kvctl replica add " + group.name() + " NODE");
     }
 
     /** Returns a poller that uses the shell's connection to the cluster. */

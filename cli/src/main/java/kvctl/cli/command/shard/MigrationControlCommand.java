@@ -16,7 +16,8 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "migrate",
         header = "Pause, resume or throttle shard migrations.",
-        description = "%nThis applies to all migrations, including those of later changes, until you change it again.",
+        description = "%nThis applies to all migrations, including those of later changes, until you change it again."
+                + " It starts no migration; to move a shard, use 'move'.",
         footer = {
             "  Pause all migrations:",
             "    kvctl migrate pause",

@@ -56,7 +56,7 @@ final class QuorumPrecheck {
                     ExitCode.UNSAFE,
                     String.join(" ", GroupFaultTolerance.describe(unavailable))
                             + " Until that is fixed, these shards could not move, and every other change would be refused.",
-                    "kvctl status shows the details, kvctl start all starts the nodes; --yes makes the change anyway");
+                    "kvctl status shows the details, kvctl mend starts the nodes; --yes makes the change anyway");
         }
     }
 

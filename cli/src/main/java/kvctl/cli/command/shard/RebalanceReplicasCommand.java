@@ -14,7 +14,8 @@ import picocli.CommandLine.Option;
         name = "rebalance",
         header = "Spread the replicas of all groups evenly over the nodes.",
         description = "%nAs few replicas as possible move. A group with fewer than three replicas gets up to three, if "
-                + "there are enough nodes. Shards stay in their groups; 'join' and 'leave' balance those.",
+                + "there are enough nodes. Shards stay in their groups; 'join' and 'leave' balance those."
+                + " To move one shard, use 'move'.",
         footer = {
             "  Show what would move:",
             "    kvctl rebalance --plan",

@@ -14,7 +14,8 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "transfer",
         header = "Make another node the leader of a group.",
-        description = "%nNo data is lost; clients only wait for a moment.",
+        description = "%nNo data is lost; clients only wait for a moment. Only the leadership moves; to move a shard,"
+                + " use 'move'.",
         footer = {"  Make n2 the leader of g1:", "    kvctl transfer g1 n2", "  Check who leads:", "    kvctl status"})
 public final class TransferLeadershipCommand implements Callable<Integer> {
     private final Shell shell;

@@ -119,7 +119,6 @@ public final class CommandTable {
               > kill leader-of:KEY : Kill the leader of a key. Another node takes over.
             stop          changes  command.node.NodeProcessCommand          page
             start         changes  command.node.NodeProcessCommand          page
-              > start all : Start all nodes that are not running.
             restart       changes  command.node.NodeProcessCommand          page
             pause         breaks   command.node.NodeProcessCommand          page
             resume        changes  command.node.NodeProcessCommand          page
@@ -128,9 +127,9 @@ public final class CommandTable {
             cut           breaks   command.fault.LinkFaultCommand            page
             delay         breaks   command.fault.DelayMessagesCommand        page
             drop          breaks   command.fault.LinkFaultCommand            page
+            clog          breaks   command.fault.LinkFaultCommand            page
             duplicate     breaks   command.fault.LinkFaultCommand            page
             reorder       breaks   command.fault.ReorderMessagesCommand      page
-            clog          breaks   command.fault.LinkFaultCommand            page
             throttle      breaks   command.fault.ThrottleLinksCommand        page
             disk          breaks   command.fault.DiskFaultCommand*           page
             clock         breaks   command.fault.ClockFaultCommand*          page
@@ -139,6 +138,7 @@ public final class CommandTable {
             faults        reads    command.fault.ListFaultsCommand
             heal          changes  command.fault.HealFaultsCommand           page
             mend          changes  command.node.RestoreClusterHealthCommand  page   : fix recover reset undo
+              > mend : Undo everything you broke: faults, kills and pauses.
             = judge : check the cluster's guarantees and measure its performance
             check         changes  verify.check.CheckCommand
               run         changes  verify.check.CheckCommand$RunSubcommand

@@ -121,7 +121,7 @@ final class Nemesis implements AutoCloseable {
             throw new UserException(
                     ExitCode.INTERRUPTED,
                     "Interrupted while removing the faults: some faults may still be active.",
-                    "kvctl resume all; kvctl heal; kvctl start all",
+                    "kvctl mend",
                     e);
         }
         if (failure != null) {

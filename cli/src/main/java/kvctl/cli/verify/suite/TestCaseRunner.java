@@ -140,7 +140,7 @@ final class TestCaseRunner {
                     teardownInterrupted
                             ? "Interrupted while the cluster was being repaired: it may still be broken."
                             : "The cluster could not be repaired: " + teardownFailure.getMessage() + ".",
-                    "kvctl heal; kvctl start all; kvctl query; kvctl delete " + ClusterTeardown.LOCK_KEY,
+                    "kvctl mend; kvctl query; kvctl delete " + ClusterTeardown.LOCK_KEY,
                     teardownFailure);
         } else if (safetyViolated) {
             return ExitCode.VIOLATED.code();

@@ -35,7 +35,8 @@ import picocli.CommandLine.Parameters;
                 + " Afterwards it repairs the cluster, also after Ctrl-C or a failure. Its keys begin with"
                 + " 'verify:', its groups with 'verify-'. Without names, all cases that are possible on"
                 + " this cluster run. Exit codes: 0 no case failed, 10 a case failed, 11 data was lost,"
-                + " duplicated or stale, 12 no case could run.",
+                + " duplicated or stale, 12 no case could run.%n%nTo test linearizability, use 'check run'."
+                + " To compare the data of the replicas, use 'cluster verify'.",
         footer = {
             "  List all cases:",
             "    kvctl verify --list",
@@ -182,7 +183,7 @@ public final class VerifyCommand implements Callable<Integer> {
             throw new UserException(
                     ExitCode.CONFLICT,
                     commandName + " needs a cluster without faults. Active faults: " + ids + ".",
-                    "kvctl heal");
+                    "kvctl mend");
         }
     }
 

@@ -27,7 +27,7 @@ final class GroupReconfigurationTest {
             assertThat(kvctl.run("leave g2 --no-wait --timeout 8s")
                             .assertExitCode(9)
                             .err())
-                    .contains("g2 has lost its majority", "kvctl start all");
+                    .contains("g2 has lost its majority", "kvctl mend");
             // The rejected "leave" command started no migration that would block this change.
             kvctl.run("replica add g1 n4").assertSuccess();
             kvctl.run("start all");
