@@ -1,7 +1,7 @@
 #!/bin/sh
 # Tests the basic use of popular Redis-based libraries against Redis, kvctl with 16 shards, and kvctl with one shard.
 # Halfway through, kvctl's leader is killed while the clients stay connected to another node. The exit code is 0 if
-# every result matches the table in node/src/main/java/kvctl/node/resp/LIBRARIES.md.
+# every result matches the table in cli/docs/redis.md.
 #
 #   run.sh [python] [node] [php] [ruby] [java]
 #
@@ -12,7 +12,7 @@
 set -eu
 
 here=$(cd "$(dirname "$0")" && pwd)
-results_table=$here/../../node/src/main/java/kvctl/node/resp/LIBRARIES.md
+results_table=$here/../../cli/docs/redis.md
 kvctl=${KVCTL:-kvctl} port=${PORT:-7301} languages=${*:-python node php ruby java}
 for tool in "$kvctl" apt-get java mvn npm ruby micromamba; do
   command -v "$tool" >/dev/null || { echo "error: $tool is not installed" >&2; exit 2; }
@@ -129,6 +129,6 @@ while IFS= read -r expected; do
   esac
   printf '%-40s %s\n' "$name" "$result"
   [ "$result" = works ] || printf '    Redis:%s\n    kvctl:%s\n' "${expected#"$name":}" "${actual#"$name":}" | cut -c 1-200
-  grep -F "| $name |" "$results_table" | grep -qF "| $result |" || { echo '    This differs from the table in LIBRARIES.md.'; status=1; }
+  grep -F "| $name |" "$results_table" | grep -qF "| $result |" || { echo '    This differs from the table in cli/docs/redis.md.'; status=1; }
 done <"$work/redis.txt"
 exit $status
