@@ -323,7 +323,7 @@
   </build>
   <profiles>
     <profile>
-      <!-- Run with `mvn -Pfuzz -pl cli process-test-classes -Dfuzz=Frame`; see "Fuzzing" in cli/README.md. The fuzz
+      <!-- Run with `mvn -Pfuzz -pl cli process-test-classes -Dfuzz=Frame`; see node/docs/test-reference.md. The fuzz
            targets are plain methods, so only this profile depends on Jazzer. -->
       <id>fuzz</id>
       <properties>

@@ -5,7 +5,7 @@ import kvctl.cli.core.shell.Shell;
 
 /**
  * The help topics that are not commands: the meaning of the REPL prompt, and a few basic terms from
- * {@code glossary.md}.
+ * {@code cli/docs/glossary.md}.
  */
 final class HelpTopics {
     static final Map<String, String> GLOSSARY_TERMS = Map.of(

@@ -3,7 +3,7 @@
  * scripts and the REPL share.
  *
  * <p>{@code CommandTable} lists every command by name, and {@link CommandDispatcher} builds the tree from it. The
- * commands live in subpackages, one per subject, and shared code lives in {@code kvctl.cli.core}. The module's README
+ * commands live in subpackages, one per subject, and shared code lives in {@code kvctl.cli.core}. {@code node/docs/10-cli.md}
  * describes which groups of packages may depend on each other. {@code kvctl.cluster} is a lower layer than all of them
  * and does not depend on any command.
  */

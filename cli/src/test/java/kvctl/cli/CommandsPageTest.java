@@ -27,7 +27,7 @@ import picocli.CommandLine.Model.PositionalParamSpec;
  * is up to date.
  */
 final class CommandsPageTest {
-    private static final Path PAGE = Path.of("commands.md");
+    private static final Path PAGE = Path.of("docs/commands.md");
     private static final String REGENERATE_PROPERTY = "kvctl.write";
 
     private final StringBuilder page = new StringBuilder();
@@ -39,7 +39,7 @@ final class CommandsPageTest {
             Files.writeString(PAGE, page);
         }
         assertThat(Files.readString(PAGE))
-                .as("cli/commands.md is generated from the help texts of the commands. To regenerate it:\nmvn"
+                .as("cli/docs/commands.md is generated from the help texts of the commands. To regenerate it:\nmvn"
                         + " -pl cli -am test -Dtest=CommandsPageTest -Dsurefire.failIfNoSpecifiedTests=false -D"
                         + REGENERATE_PROPERTY + "=true\n")
                 .isEqualTo(page.toString());

@@ -84,7 +84,7 @@ final class HelpTest {
 
     @Test
     void helpTopicsMatchGlossary() throws IOException {
-        String glossary = Files.readString(Path.of("glossary.md")).replace("**", "");
+        String glossary = Files.readString(Path.of("docs/glossary.md")).replace("**", "");
         HelpTopics.GLOSSARY_TERMS.forEach(
                 (term, meaning) -> assertThat(glossary).contains("| " + term + " | " + meaning));
         for (String term : List.of("group", "groups", "shard", "leaders", "replicas", "prompt")) {

@@ -27,11 +27,11 @@ import org.junit.platform.commons.annotation.Testable;
 import org.opentest4j.AssertionFailedError;
 
 /**
- * Checks that users can write their own tests with the embedded cluster API. The README's example test must run
+ * Checks that users can write their own tests with the embedded cluster API. The manual's example test must run
  * unmodified with only the packaged jar and JUnit on the class path.
  */
 final class ClusterApiIT {
-    private static final Pattern README_TEST =
+    private static final Pattern EXAMPLE_TEST =
             Pattern.compile("(?s)```java\n([^`]*?class (\\w+) \\{[^`]*?@Test[^`]*)```");
 
     /** The jars that any project using JUnit has on its class path. */
@@ -45,8 +45,8 @@ final class ClusterApiIT {
     Path temp;
 
     @Test
-    void readmeExampleTestPasses() throws Exception {
-        Matcher example = README_TEST.matcher(Files.readString(Path.of("..", "README.md")));
+    void documentedExampleTestPasses() throws Exception {
+        Matcher example = EXAMPLE_TEST.matcher(Files.readString(Path.of("docs/java.md")));
         assertThat(example.find()).isTrue();
         compileAndRun(example.group(2), example.group(1));
     }

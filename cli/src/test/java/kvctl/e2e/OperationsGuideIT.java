@@ -35,14 +35,14 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Runs every command of the operations guide ({@code cli/running.md}) in a shell while clients write, starting from the
+ * Runs every command of the operations guide ({@code cli/docs/operations.md}) in a shell while clients write, starting from the
  * release at commit {@value #OLD_COMMIT}. That release is built from the Git history unless {@code -Dkvctl.old=FILE}
  * gives the path of its executable.
  */
 @Tag("full")
 @Timeout(value = 60, unit = TimeUnit.MINUTES)
 final class OperationsGuideIT {
-    static final String GUIDE_PATH = "cli/running.md";
+    static final String GUIDE_PATH = "cli/docs/operations.md";
 
     private static final String OLD_COMMIT = "28bc628d";
     private static final Path ROOT = Path.of("..").toAbsolutePath().normalize();

@@ -172,7 +172,7 @@ final class ReadmeIT {
     /** Covers only shell parsing. {@code HelpExamplesTest} checks the content of each help example. */
     @Test
     void bashAndZshTokenizeHelpExamplesIdentically() throws Exception {
-        String names = Files.readAllLines(ROOT.resolve("cli/commands.md")).stream()
+        String names = Files.readAllLines(ROOT.resolve("cli/docs/commands.md")).stream()
                 .filter(line -> line.startsWith("### "))
                 .map(line -> "help " + line.substring(4) + "\n")
                 .collect(Collectors.joining());
@@ -266,7 +266,7 @@ final class ReadmeIT {
 
     /**
      * Returns the documentation pages that have commands to run: the top-level README, then the pages that leave the
-     * cluster unchanged, then the rest. {@code -Dkvctl.page=cli/data.md} selects a single page.
+     * cluster unchanged, then the rest. {@code -Dkvctl.page=cli/docs/data.md} selects a single page.
      */
     private List<MarkdownPage> runnablePages() {
         String only = System.getProperty("kvctl.page", ".*");

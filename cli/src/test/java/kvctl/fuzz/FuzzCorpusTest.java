@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 
 /**
  * Replays the fuzzing corpus as a regression test in every build: the inputs that exposed bugs, and those that the
- * fuzzer kept for coverage. {@code cli/README.md} explains how to run the fuzzer.
+ * fuzzer kept for coverage. {@code node/docs/test-reference.md} explains how to run the fuzzer.
  */
 final class FuzzCorpusTest {
     private static final Path CORPUS_DIR = Path.of("src/test/resources/kvctl/fuzz");

@@ -43,7 +43,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * A running kvctl node, which wires together the storage, the replicas, the server and the peer connections. A
- * production process runs one node; tests run several. {@code loop/README.md} describes which thread owns which state.
+ * production process runs one node; tests run several. {@code node/docs/01-overview.md} describes which thread owns which state.
  */
 public final class Node {
     private static final Logger LOG = LoggerFactory.getLogger(Node.class);

@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The file formats in which a history can be written, and the entry point for reading history files.
- * {@code protocol/README.md} describes both formats. Stateless.
+ * {@code cli/docs/history-formats.md} describes both formats. Stateless.
  */
 public enum HistoryFormat {
     /** Jepsen's EDN format, with one map for each invocation or completion event. */

@@ -67,7 +67,7 @@ public record TxnHistory(List<TxnOperation> operations, Clocks clocks) {
     }
 
     /**
-     * Writes the history as JSON: one object for the clock bounds, then one per operation. {@code protocol/README.md}
+     * Writes the history as JSON: one object for the clock bounds, then one per operation. {@code cli/docs/history-formats.md}
      * describes the format.
      */
     public void write(Appendable out) throws IOException {

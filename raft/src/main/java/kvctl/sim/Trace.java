@@ -7,7 +7,7 @@ import java.util.function.Supplier;
 
 /**
  * The event trace of a simulation run. Events are always mixed into a hash, and are also kept as rows of text if
- * recording is enabled. The columns are explained in raft/README.md.
+ * recording is enabled. The columns are explained in {@code node/docs/test-reference.md}.
  */
 public final class Trace {
     /** The maximum number of text rows that the trace retains. The oldest rows are discarded first. */

@@ -15,8 +15,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Benchmarks on-disk storage and prints the throughput on this machine. It has no performance assertions; the README
- * quotes its results.
+ * Benchmarks on-disk storage and prints the throughput on this machine. It has no performance assertions;
+ * {@code cli/docs/benchmarks.md} quotes its results.
  */
 @Tag("full")
 class ThroughputTest {

@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Converts exceptions to a one-line message, a hint and an exit code, as specified under "Exit codes" in
- * {@code cli/scripts.md}.
+ * {@code cli/docs/scripts.md}.
  */
 public final class ErrorReporter {
     private final Shell shell;

@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The registry of all commands and their metadata. Every new command needs a row here. The command tree, help,
- * suggestions, the web UI, recordings and {@code cli/commands.md} are all derived from it. The table is a text block
+ * suggestions, the web UI, recordings and {@code cli/docs/commands.md} are all derived from it. The table is a text block
  * that is parsed once, on first use and without reflection.
  */
 public final class CommandTable {
