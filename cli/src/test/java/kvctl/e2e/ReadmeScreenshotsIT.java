@@ -50,7 +50,7 @@ final class ReadmeScreenshotsIT {
         AnimatedWebp animation = new AnimatedWebp();
         try (BrowserPage page = openBrowser(ui)) {
             page.awaitExpressionValue("document.querySelectorAll('.figure.leads').length", "1");
-            page.awaitExpressionValue("document.querySelectorAll('.entry').length > 20", "true");
+            page.awaitExpressionValue("/now [1-9]/.test(document.querySelector('main').textContent)", "true");
             kvctl.run("kill", "delhi").assertSuccess();
             page.awaitExpressionValue("document.querySelectorAll('.figure.leads').length", "1");
             page.awaitExpressionValue(
