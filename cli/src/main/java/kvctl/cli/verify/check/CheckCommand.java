@@ -164,7 +164,8 @@ public final class CheckCommand implements Callable<Integer> {
             RunSettings settings,
             NemesisOptions nemesis,
             @Nullable String kinds,
-            long forMs) {
+            long forMs,
+            boolean repeatSchedule) {
         LinearizabilityWorkload.Options load = options.toWorkloadOptions(settings.findings());
         ResultFiles.checkWritable(settings.history());
         ResultFiles.checkWritable(settings.report());
@@ -180,6 +181,7 @@ public final class CheckCommand implements Callable<Integer> {
                 kinds == null ? null : nemesis.createSchedule(kinds, cluster, settings.seed(), forMs);
         if (schedule != null) {
             shell.printInfo(NemesisOptions.formatSchedule(schedule, settings.seed()));
+            schedule = repeatSchedule ? schedule.repeatedEvery(forMs) : schedule;
         }
         // Transactions are always checked against the strongest consistency levels, whatever the topology's defaults
         // are.
@@ -443,7 +445,8 @@ public final class CheckCommand implements Callable<Integer> {
             long forMs = Durations.parseMs(time);
             RunSettings settings = resolveSettings(options);
             try (StopSignalHandler stop = new StopSignalHandler(shell);
-                    ConsistencyCheckRun check = startCheck(options, settings, nemesis, kinds, forMs)) {
+                    ConsistencyCheckRun check =
+                            startCheck(options, settings, nemesis, kinds, forMs, /* repeatSchedule= */ false)) {
                 long elapsedMs = 0;
                 while (elapsedMs < forMs
                         && !shouldStopEarly(check, settings, elapsedMs)
@@ -488,7 +491,8 @@ public final class CheckCommand implements Callable<Integer> {
                 throw new UserException(ExitCode.CONFLICT, "A check is already running.", "check stop stops it");
             }
             RunSettings next = resolveSettings(options);
-            backgroundRun = startCheck(options, next, nemesis, kinds, BACKGROUND_SCHEDULE_MS);
+            backgroundRun =
+                    startCheck(options, next, nemesis, kinds, BACKGROUND_SCHEDULE_MS, /* repeatSchedule= */ true);
             backgroundSettings = next;
             return 0;
         }

@@ -1,6 +1,5 @@
 package kvctl.cli.verify.check;
 
-import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -14,14 +13,13 @@ import org.jspecify.annotations.Nullable;
  * commands as a user would. It always removes all faults when it finishes, even if it is stopped early.
  */
 final class Nemesis implements AutoCloseable {
-    private static final List<String> HEAL_ALL_COMMANDS = List.of("resume all", "heal", "start all --wait 0");
-
     private final NemesisSchedule schedule;
     private final SystemUnderTest cluster;
     private final Consumer<String> logger;
     private final CountDownLatch stopRequested = new CountDownLatch(1);
     private final Thread thread;
-    private final long startNs;
+    private long startNs;
+    private volatile boolean healed;
     private int injectedFaultCount;
     private @Nullable String failure;
 
@@ -43,12 +41,15 @@ final class Nemesis implements AutoCloseable {
 
     private void run() {
         try {
-            for (NemesisSchedule.ScheduledFault fault : schedule.faults()) {
-                if (sleepUntilTimeOrStop(fault.atMs())) {
-                    return;
+            do {
+                for (NemesisSchedule.ScheduledFault fault : schedule.faults()) {
+                    if (sleepUntilTimeOrStop(fault.atMs())) {
+                        return;
+                    }
+                    injectAndHeal(fault);
                 }
-                injectAndHeal(fault);
-            }
+                startNs += TimeUnit.MILLISECONDS.toNanos(schedule.periodMs());
+            } while (schedule.periodMs() > 0 && !sleepUntilTimeOrStop(0));
         } catch (RuntimeException e) {
             failure = e.toString();
         } finally {
@@ -85,7 +86,11 @@ final class Nemesis implements AutoCloseable {
     }
 
     private void healAll() {
-        HEAL_ALL_COMMANDS.forEach(cluster::runCommand);
+        // Only the exit code of heal counts, because resume and start always fail on a cluster that is not local.
+        cluster.runCommand("resume all");
+        int healCode = cluster.runCommand("heal");
+        cluster.runCommand("start all --wait 0");
+        healed = healCode == 0;
     }
 
     /**
@@ -107,16 +112,27 @@ final class Nemesis implements AutoCloseable {
         return injectedFaultCount;
     }
 
+    /** Returns a line that says how many faults were injected and whether all of them have been removed. */
+    String formatSummary() {
+        return injectedFaultCount() + " faults injected, "
+                + (healed ? "all healed" : "but some may still be active. To remove them: kvctl mend");
+    }
+
     /**
-     * Stops the nemesis and waits until all faults have been removed.
+     * Stops the nemesis and waits up to two minutes until all faults have been removed.
      *
      * @throws IllegalStateException if the nemesis thread failed with an exception
      */
     @Override
     public void close() {
+        stop(TimeUnit.MINUTES.toMillis(2));
+    }
+
+    /** Stops the nemesis like {@link #close}, waiting at most {@code timeoutMs} for the faults to be removed. */
+    void stop(long timeoutMs) {
         stopRequested.countDown();
         try {
-            thread.join(TimeUnit.MINUTES.toMillis(2));
+            thread.join(timeoutMs);
         } catch (InterruptedException e) {
             throw new UserException(
                     ExitCode.INTERRUPTED,

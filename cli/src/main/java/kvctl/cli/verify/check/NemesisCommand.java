@@ -95,7 +95,7 @@ public final class NemesisCommand {
         } finally {
             cluster.close();
         }
-        shell.printInfo(nemesis.injectedFaultCount() + " faults injected, all healed");
+        shell.printInfo(nemesis.formatSummary());
     }
 
     /** Implements {@code nemesis run}, which injects faults for a fixed time or only prints the schedule. */

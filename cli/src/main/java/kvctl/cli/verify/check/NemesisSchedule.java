@@ -18,14 +18,24 @@ import org.jspecify.annotations.Nullable;
  * followed by a quiet period in which the cluster must recover. Instances are immutable.
  *
  * @param faults the scheduled faults in chronological order
+ * @param periodMs the time after which the schedule starts again, or 0 if it runs only once
  */
-record NemesisSchedule(List<ScheduledFault> faults) {
+record NemesisSchedule(List<ScheduledFault> faults, long periodMs) {
     /**
      * The maximum fraction of the interval between faults for which a fault is active. The remainder is recovery time.
      */
     private static final double MAX_ACTIVE_FRACTION = 0.6;
 
     private static final double MIN_ACTIVE_FRACTION = 0.25;
+
+    NemesisSchedule(List<ScheduledFault> faults) {
+        this(faults, 0);
+    }
+
+    /** Returns a schedule that injects the same faults again every {@code ms} milliseconds. */
+    NemesisSchedule repeatedEvery(long ms) {
+        return new NemesisSchedule(faults, ms);
+    }
 
     /** The types of fault that a nemesis can inject. */
     enum FaultType {
