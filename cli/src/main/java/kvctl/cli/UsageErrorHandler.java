@@ -197,6 +197,14 @@ final class UsageErrorHandler
     private UserException unmatchedArgumentError(
             CommandLine command, String arg, @Nullable String escapedLine, String helpHint, List<String> args) {
         String name = command.getCommandName();
+        if (name.equals("get") && arg.equals("--prefix")) {
+            List<String> keys =
+                    command.getCommandSpec().positionalParameters().get(0).originalStringValues();
+            return UserException.usage(
+                    "Unknown option '--prefix'.",
+                    "to read all keys with a prefix: kvctl scan "
+                            + (keys.isEmpty() ? "PREFIX" : CliText.quote(keys.get(0))));
+        }
         if (arg.startsWith("-") && arg.length() > 1) {
             List<String> optionNames = new ArrayList<>();
             command.getCommandSpec().options().forEach(option -> optionNames.addAll(List.of(option.names())));
@@ -212,7 +220,11 @@ final class UsageErrorHandler
             return UserException.usage("Unknown option '" + arg + "'." + dashHint, helpHint);
         }
         if (!command.getSubcommands().isEmpty()) {
-            String suggestion = TypoSuggestions.suggestCommand(shell, command.getCommandSpec(), arg);
+            String suggestion =
+                    TypoSuggestions.suggestGroupCommand(args.subList(Math.max(0, args.indexOf(arg)), args.size()));
+            if (suggestion.isEmpty()) {
+                suggestion = TypoSuggestions.suggestCommand(shell, command.getCommandSpec(), arg);
+            }
             return UserException.usage(
                     "Unknown command '" + arg + "'" + describeLookalikeChar(arg) + "." + suggestion,
                     suggestion.isEmpty() ? helpHint : null);
@@ -238,7 +250,7 @@ final class UsageErrorHandler
 
     /**
      * Returns a hint that repeats the command line with its value in quotes, if the extra arguments look like a value
-     * that contains spaces. Otherwise returns {@code helpHint}.
+     * that contains spaces, or with {@code --ttl} if they are a Redis expiry option. Otherwise returns {@code helpHint}.
      */
     private static String suggestQuotingValue(CommandSpec command, List<String> args, String helpHint) {
         int valueIndex = command.positionalParameters().size() - 1;
@@ -250,11 +262,28 @@ final class UsageErrorHandler
                 || first + valueIndex >= args.size()) {
             return helpHint;
         }
+        String ttl = parseRedisTtl(args.subList(Math.min(first + valueIndex + 1, args.size()), args.size()));
+        if (ttl != null && command.findOption("--ttl") != null) {
+            List<String> kept = args.subList(first, args.size() - 2);
+            String line = commandLineThroughCommandName(command, args) + " "
+                    + String.join(" ", kept.stream().map(CliText::quote).toList());
+            return "to expire the key: " + (line.length() < MAX_SUGGESTION_LENGTH ? line : "add") + " --ttl " + ttl;
+        }
         List<String> commandArgs = new ArrayList<>(args.subList(first, first + valueIndex));
         commandArgs.add(String.join(" ", args.subList(first + valueIndex, args.size())));
         String line = commandLineThroughCommandName(command, args) + " "
                 + String.join(" ", commandArgs.stream().map(CliText::quote).toList());
         return line.length() < MAX_SUGGESTION_LENGTH ? "a value with spaces goes in quotes: " + line : helpHint;
+    }
+
+    /** Converts the Redis arguments {@code EX seconds} or {@code PX milliseconds} to a duration, or returns null. */
+    private static @Nullable String parseRedisTtl(List<String> args) {
+        if (args.size() != 2
+                || !args.get(0).matches("(?i)[EP]X")
+                || !args.get(1).matches("[0-9]+")) {
+            return null;
+        }
+        return args.get(1) + (args.get(0).equalsIgnoreCase("EX") ? "s" : "ms");
     }
 
     private static boolean hasPositionalParameter(CommandSpec command, String label) {

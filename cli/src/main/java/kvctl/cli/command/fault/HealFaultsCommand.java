@@ -38,7 +38,8 @@ public final class HealFaultsCommand implements Callable<Integer> {
         LiveClusterInfo resolver = new LiveClusterInfo(shell);
         ActiveFaults before = ActiveFaults.fetch(resolver);
         List<ActiveFaults.Entry> healed = new ArrayList<>(before.entries());
-        if (!ids.isEmpty()) {
+        boolean healAll = ids.isEmpty() || ids.equals(List.of("all"));
+        if (!healAll) {
             healed.removeIf(entry -> !ids.contains(entry.id()));
             for (String id : ids) {
                 if (before.paused().isEmpty()
@@ -48,7 +49,7 @@ public final class HealFaultsCommand implements Callable<Integer> {
                 }
             }
         }
-        List<String> unresponsive = resolver.faultController().heal(ids.isEmpty() ? List.of("") : ids);
+        List<String> unresponsive = resolver.faultController().heal(healAll ? List.of("") : ids);
         try (RowWriter rows = shell.openRowWriter(
                 "healed", Column.ofText("id"), Column.ofText("fault"), Column.ofDurationMs("age_ms", "AGE"))) {
             healed.forEach(entry -> rows.writeRow(entry.id(), entry.command(), entry.ageMs()));

@@ -72,7 +72,7 @@ final class LinkFaultCommand implements Callable<Integer> {
      */
     static String requireFaultMagnitudeArgument(String commandName, List<String> args, String example) {
         String last = args.get(args.size() - 1);
-        if (args.size() < 2 || !Character.isDigit(last.charAt(0))) {
+        if (args.size() < 2 || last.isEmpty() || !Character.isDigit(last.charAt(0))) {
             String expected = example.endsWith("%") ? "a percentage." : example.endsWith("/s") ? "a rate." : "a time.";
             throw UserException.usage(
                     "'" + commandName + "' needs links, followed by " + expected,

@@ -154,6 +154,10 @@ final class LinkSelector {
 
     // --- Network partitions ---
 
+    boolean includesAllNodes(List<String> side) {
+        return side.containsAll(nodes);
+    }
+
     /**
      * Returns the links to cut so that no side of a partition can reach another. Nodes that are not listed form one
      * additional side.

@@ -7,6 +7,7 @@ import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
 import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.CliText;
 import kvctl.cluster.FaultSpec;
 import kvctl.protocol.Fault;
 import kvctl.text.UserException;
@@ -82,6 +83,12 @@ public final class NetworkPartitionCommand implements Callable<Integer> {
         }
         String sidesText = sides.stream().map(side -> String.join(",", side)).collect(Collectors.joining(" | "));
         String command = "partition '" + sidesText + "'" + (oneWay ? " --one-way" : "");
+        if (sides.size() == 1 && args.size() > 1 && links.includesAllNodes(sides.get(0))) {
+            throw UserException.usage(
+                    "All nodes are on the same side of the partition.",
+                    "separate the sides with |: kvctl partition " + CliText.quote(String.join(" | ", args))
+                            + (oneWay ? " --one-way" : ""));
+        }
         return createLinkCutFault(command, links.linksToCutForPartition(sides, oneWay), resolver);
     }
 

@@ -539,9 +539,10 @@ public final class ClusterConnection implements AutoCloseable {
         if (invisibleHint != null) {
             shell.printInfo(none + ": " + invisibleHint);
         } else if (literalPrefix != null) {
-            String prefixArg =
-                    literalPrefix.isEmpty() ? "" : " " + KeyTextCodec.quoteForCommand(Bytes.fromText(literalPrefix));
-            shell.printInfo(none + ". This takes a prefix, not a pattern: kvctl keys" + prefixArg);
+            String advice = literalPrefix.isEmpty()
+                    ? ". To list all keys, omit the prefix: kvctl keys"
+                    : ": kvctl keys " + KeyTextCodec.quoteForCommand(Bytes.fromText(literalPrefix));
+            shell.printInfo(none + ". This takes a prefix, not a pattern" + advice);
         }
     }
 

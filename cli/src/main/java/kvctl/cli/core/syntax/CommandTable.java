@@ -137,7 +137,7 @@ public final class CommandTable {
             client        writes   command.data.ClientPlacementCommand
             faults        reads    command.fault.ListFaultsCommand
             heal          changes  command.fault.HealFaultsCommand           page
-            mend          changes  command.node.RestoreClusterHealthCommand  page   : fix recover reset undo
+            mend          changes  command.node.RestoreClusterHealthCommand  page   : fix repair recover reset undo
               > mend : Undo everything you broke: faults, kills and pauses.
             = judge : check the cluster's guarantees and measure its performance
             check         changes  verify.check.CheckCommand
