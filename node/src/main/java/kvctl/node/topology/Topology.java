@@ -352,6 +352,11 @@ public record Topology(
     /** Returns the nodes of one group when {@code groupCount} groups are placed as in {@link #defaults}. */
     static List<Integer> defaultReplicas(int groupIndex, int groupCount, List<Integer> nodeIds) {
         int replicas = groupCount == 1 && nodeIds.size() >= 5 ? 5 : Math.min(nodeIds.size(), 3);
+        return placeReplicas(groupIndex, replicas, nodeIds);
+    }
+
+    /** Returns the nodes of one group when groups of {@code replicas} nodes each are placed round robin. */
+    static List<Integer> placeReplicas(int groupIndex, int replicas, List<Integer> nodeIds) {
         return IntStream.range(0, replicas)
                 .mapToObj(replica -> nodeIds.get((groupIndex * replicas + replica) % nodeIds.size()))
                 .sorted()

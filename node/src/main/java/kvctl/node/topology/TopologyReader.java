@@ -41,6 +41,7 @@ final class TopologyReader {
         "nodes",
         "controller",
         "groups",
+        "replicas",
         "node",
         "read",
         "ack",
@@ -362,8 +363,9 @@ final class TopologyReader {
                         "the names '" + name + "' and '" + caseConflict
                                 + "' differ only in case; some file systems can't tell their directories" + " apart.");
             }
-            Map<String, Field> entries =
-                    hasNoValue(field) ? Map.of() : parseFields(field.value(), "node '" + name + "'", allowed);
+            Map<String, Field> entries = hasNoValue(field)
+                    ? Map.of()
+                    : parseFields(TopologyShortForms.expandAddress(field.value()), "node '" + name + "'", allowed);
             String host = parseScalarField(entries, "host", Topology.DEFAULT_HOST, TopologyValueCodec::parseHost);
             int port = parseScalarField(entries, "port", Math.min(basePort + id - 1, 65535), TopologyReader::parsePort);
             String address =
@@ -458,8 +460,17 @@ final class TopologyReader {
         // Nodes that were added later get no default replicas, because the initial configuration must never change.
         List<Integer> initialIds =
                 nodes.stream().filter(node -> !node.added()).map(Node::id).toList();
+        int replicaCount = parseScalarField(
+                top, "replicas", 0, text -> TopologyValueCodec.parseInt(text, 1, Topology.MAX_REPLICAS));
+        if (replicaCount > initialIds.size() && !initialIds.isEmpty()) {
+            reportProblem(
+                    top.get("replicas").value().position(),
+                    "'replicas' is " + replicaCount + ", but the cluster starts with only " + initialIds.size()
+                            + (initialIds.size() == 1 ? " node." : " nodes."));
+        }
         List<Group> groups = new ArrayList<>();
-        for (Field field : fields) {
+        for (Field entry : fields) {
+            Field field = TopologyShortForms.unwrapReplicaList(entry);
             if (field.name().equals(Topology.CONTROLLER)) {
                 reportProblem(
                         field.position(),
@@ -471,9 +482,14 @@ final class TopologyReader {
                         top.get("nodes").position(),
                         "every node has 'added: true', so the groups have no initial nodes.");
             }
-            List<Integer> replicas = hasDefaultNodes
-                    ? Topology.defaultReplicas(groups.size(), fields.size(), initialIds)
-                    : parseReplicaList(field, "group '" + field.name() + "'");
+            List<Integer> replicas;
+            if (!hasDefaultNodes) {
+                replicas = parseReplicaList(field, "group '" + field.name() + "'");
+            } else if (replicaCount == 0) {
+                replicas = Topology.defaultReplicas(groups.size(), fields.size(), initialIds);
+            } else {
+                replicas = Topology.placeReplicas(groups.size(), Math.min(replicaCount, initialIds.size()), initialIds);
+            }
             groups.add(new Group(groups.size() + 1, field.name(), replicas));
         }
         return groups;
@@ -578,12 +594,18 @@ final class TopologyReader {
      */
     private Map<String, Field> parseFields(YamlValue item, String context, String... allowed) {
         if (!(item instanceof Mapping mapping)) {
-            reportStructureProblem(item.position(), context + " must have fields: " + String.join(", ", allowed) + ".");
+            reportStructureProblem(
+                    item.position(),
+                    context + " must be a map. Fields allowed here: " + String.join(", ", allowed) + ".");
             return Map.of();
         }
         Map<String, Field> fields = indexFieldsByName(mapping);
         List<String> names = List.of(allowed);
         for (Field field : List.copyOf(fields.values())) {
+            if (allowed == TOP_LEVEL_FIELDS && field.isAnchored() && resemblesReplicasField(field.name())) {
+                fields.remove(field.name()); // Existing files may use such a key only to define an anchor.
+                continue;
+            }
             // The alias is not in the list of allowed fields, because it would turn similar anchor names into typos.
             boolean isAlias = allowed == TOP_LEVEL_FIELDS && field.name().equals(CLUSTER_ALIAS);
             if (!names.contains(field.name()) && !isAlias) {
@@ -591,7 +613,8 @@ final class TopologyReader {
                 if (names.contains(letters)) {
                     fields.putIfAbsent(letters, field); // Avoid also reporting the misspelled field as missing.
                 }
-                String hint = formatSpellingSuggestion(field.name(), names);
+                boolean meansReplicas = allowed == TOP_LEVEL_FIELDS && resemblesReplicasField(field.name());
+                String hint = formatSpellingSuggestion(meansReplicas ? "replicas" : field.name(), names);
                 if (allowed == TOP_LEVEL_FIELDS && field.isAnchored() && hint.isEmpty()) {
                     continue; // The field only defines an anchor for aliases to refer to.
                 }
@@ -606,6 +629,11 @@ final class TopologyReader {
         }
         fields.values().removeIf(TopologyReader::hasNoValue);
         return fields;
+    }
+
+    private static boolean resemblesReplicasField(String name) {
+        return name.startsWith("replica")
+                || !formatSpellingSuggestion(name, List.of("replicas")).isEmpty();
     }
 
     private Map<String, Field> indexFieldsByName(Mapping mapping) {

@@ -3,6 +3,8 @@ package kvctl.node.topology;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.BiConsumer;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import kvctl.node.topology.YamlTree.Field;
 import kvctl.node.topology.YamlTree.Mapping;
@@ -17,7 +19,35 @@ import org.jspecify.annotations.Nullable;
  * {@link TopologyReader} validates. It also derives the default cluster name from the file name.
  */
 final class TopologyShortForms {
+    private static final Pattern ADDRESS = Pattern.compile("(?:\\[(?<ipv6>.+)]:|(?<host>[^:]+):)?(?<port>[0-9]+)");
+
     private TopologyShortForms() {}
+
+    /** Expands {@code HOST:PORT} or {@code PORT} into the fields of a node. Returns any other value unchanged. */
+    static YamlValue expandAddress(YamlValue value) {
+        Matcher address = ADDRESS.matcher(value instanceof Scalar scalar && scalar.text() != null ? scalar.text() : "");
+        if (!address.matches()) {
+            return value;
+        }
+        Position at = value.position();
+        Field port = new Field(at, "port", new Scalar(at, address.group("port")), false);
+        String host = address.group("ipv6") != null ? address.group("ipv6") : address.group("host");
+        // The default host is omitted, because the nodes of an external program have no 'host' field.
+        return host == null || host.equals(Topology.DEFAULT_HOST)
+                ? new Mapping(at, List.of(port))
+                : new Mapping(at, List.of(new Field(at, "host", new Scalar(at, host), false), port));
+    }
+
+    /** Converts {@code g1: {nodes: [a]}} or {@code g1: {members: [a]}} to {@code g1: [a]}. */
+    static Field unwrapReplicaList(Field group) {
+        if (group.value() instanceof Mapping mapping && mapping.fields().size() == 1) {
+            Field only = mapping.fields().get(0);
+            if (only.name().equals("nodes") || only.name().equals("members")) {
+                return new Field(group.position(), group.name(), only.value(), false);
+            }
+        }
+        return group;
+    }
 
     /** Returns {@code count} entries without values, such as n1, n2 and n3 for the section {@code nodes}. */
     static Mapping expandCount(Field section, int count) {
@@ -59,11 +89,7 @@ final class TopologyShortForms {
                 if (others.isEmpty()) {
                     return entryWithoutValue(name.position(), name.text());
                 }
-                boolean isReplicaList = section.name().equals("groups")
-                        && others.size() == 1
-                        && others.get(0).name().equals("nodes");
-                YamlValue value = isReplicaList ? others.get(0).value() : new Mapping(item.position(), others);
-                return new Field(name.position(), name.text(), value, false);
+                return new Field(name.position(), name.text(), new Mapping(item.position(), others), false);
             }
         }
         return fields.size() == 1 && !(fields.get(0).value() instanceof Scalar) ? fields.get(0) : null;

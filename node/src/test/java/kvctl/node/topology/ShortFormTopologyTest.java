@@ -23,6 +23,9 @@ class ShortFormTopologyTest {
                 "{ nodes: [{ name: n1 }, { name: n2, port: 7102 }], groups: [g1] } | 2 | 1",
                 "{ nodes: [{ n1: { port: 7101 } }], groups: [{ name: g1 }] }     | 1 | 1",
                 "{ nodes: 2, groups: [{ name: g1, nodes: [n1, n2] }] }           | 2 | 1",
+                "{ nodes: 2, groups: [{ name: g1, members: [n1, n2] }] }         | 2 | 1",
+                "{ nodes: 2, groups: { g1: { nodes: [n1, n2] } } }               | 2 | 1",
+                "{ nodes: 5, replicas: 3 }                                       | 5 | 2",
             })
     void shortFormEqualsTheCommandLineOptions(String yaml, int nodes, int groups) {
         Topology topology = Topology.parse("lab.yaml", yaml);
@@ -53,6 +56,29 @@ class ShortFormTopologyTest {
     }
 
     @Test
+    void replicasSetsTheSizeOfGroupsThatListNoNodes() {
+        assertThat(Topology.parse("t", "nodes: 5\nreplicas: 2\ngroups:\n  a:\n  b:\n  c: [n5]")
+                        .groups())
+                .extracting(Topology.Group::nodeIds)
+                .containsExactly(List.of(1, 2), List.of(3, 4), List.of(5));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"replicas", "replica", "replication_factor"})
+    void anchorThatResemblesTheReplicasFieldIsStillAccepted(String key) {
+        assertThat(Topology.parse("t", key + ": &all [n1]\nnodes: 2\ngroups: { g1: *all }"))
+                .isEqualTo(Topology.parse("t", "nodes: 2\ngroups: { g1: [n1] }"));
+    }
+
+    @Test
+    void nodeCanBeGivenAsAddressOrPort() {
+        assertThat(Topology.parse("t", "nodes:\n  a: 127.0.0.1:7301\n  b: 7302\n  c: db:7303\n  d: '[::1]:7304'")
+                        .nodes())
+                .extracting(node -> node.host() + " " + node.port())
+                .containsExactly("127.0.0.1 7301", "127.0.0.1 7302", "db 7303", "::1 7304");
+    }
+
+    @Test
     void externalProgramAcceptsNodeCount() {
         assertThat(Topology.parse("t", "nodes: 2\nprogram: ./raft").groups())
                 .extracting(Topology.Group::nodeIds)
@@ -72,6 +98,10 @@ class ShortFormTopologyTest {
             value = {
                 "{ nodes: 0 }                       | 'nodes' must be a whole number from 1 to 128, not 0.",
                 "{ nodes: 1, groups: 257 }          | 'groups' must be a whole number from 1 to 256, not 257.",
+                "{ nodes: 2, replicas: 3 }          | 'replicas' is 3, but the cluster starts with only 2 nodes.",
+                "{ nodes: 3, replication_factor: 3 } | unknown field 'replication_factor'. Did you mean 'replicas'?",
+                "{ nodes: { a: 70000 } }            | 'port' must be a whole number from 1 to 65535, not 70000.",
+                "{ nodes: 1, node: { snapshot: 5 } } | 'snapshot' must be a map. Fields allowed here: entries, bytes.",
                 "{ nodes: [a, a] }                  | duplicate field 'a', first in line 1.",
                 "{ nodes: [{ port: 1 }] }           | each entry of 'nodes' needs a name, such as '- name: n1'.",
                 "{ nodes: [{ name: a, prot: 1 }] }  | unknown field 'prot'. Did you mean 'port'?",
@@ -83,7 +113,7 @@ class ShortFormTopologyTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"", "shards: 4", "nodes: a b", "nodes: [[a]]", "nodes: 3\nreplicas: 3", "nodes: [a"})
+    @ValueSource(strings = {"", "shards: 4", "nodes: a b", "nodes: [[a]]", "nodes: 3\ncopies: 3", "nodes: [a"})
     void errorAboutTheStructureEndsWithValidExample(String yaml) {
         String[] parts = parseExpectingFailure(yaml).getMessage().split("\nA minimal topology:\n");
 

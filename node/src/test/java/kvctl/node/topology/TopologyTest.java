@@ -183,7 +183,7 @@ class TopologyTest {
         assertThat(errorHeadlines("""
                         cluster: -demo
                         shards: 5000
-                        replicas: 3
+                        copies: 3
                         nodes:
                           delhi: { port: 7101, hots: x }
                           mumbai: { port: 7101 }
@@ -201,8 +201,8 @@ class TopologyTest {
                                 + " with a letter or a"
                                 + " digit, not '-demo'.",
                         "topology.yaml:2:9: 'shards' must be a whole number from 1 to 4096, not 5000.",
-                        "topology.yaml:3:1: unknown field 'replicas'. Fields allowed here: cluster, shards, "
-                                + "base_port, nodes, controller, groups, node, read, ack, storage, redis, "
+                        "topology.yaml:3:1: unknown field 'copies'. Fields allowed here: cluster, shards, "
+                                + "base_port, nodes, controller, groups, replicas, node, read, ack, storage, redis, "
                                 + "answer_within, tls, tokens, names, program.",
                         "topology.yaml:5:24: unknown field 'hots'. Did you mean 'host'?",
                         "topology.yaml:6:19: port 7101 of node 'mumbai' is already used by node 'delhi' on 127.0.0.1.",
