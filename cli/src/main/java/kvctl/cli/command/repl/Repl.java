@@ -23,6 +23,7 @@ import kvctl.cli.core.shell.ScriptPosition;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.cli.core.syntax.CommandReader;
+import kvctl.cli.core.syntax.CommandTable;
 import kvctl.cli.core.syntax.PastedPromptDetector;
 import kvctl.cli.core.syntax.Tokenizer;
 import kvctl.client.Result;
@@ -53,6 +54,7 @@ import picocli.CommandLine;
  */
 public final class Repl {
     private static final long FIRST_POLL_TIMEOUT_MS = 2_000;
+    private static final long REFRESH_TIMEOUT_MS = 500;
     private static final int MAX_HISTORY_LINES = 5_000;
     private static final int MAX_NOTICES_PER_WINDOW = 5;
     private static final long NOTICE_WINDOW_NS = 2_000_000_000L;
@@ -482,7 +484,26 @@ public final class Repl {
             shell.printInfo(formatLatencyAndShard(response));
         }
         syncPollerWithSelectedCluster();
+        refreshStatusAfter(line);
         return code;
+    }
+
+    /**
+     * Polls the cluster after a command that changes it, so that the next prompt is up to date. Discards the notices
+     * about shard migrations that the command has already reported.
+     */
+    private void refreshStatusAfter(Tokenizer.TokenizedLine line) {
+        CommandTable.CommandInfo command =
+                SessionRecorder.lookUpCommandInfo(CommandLineExecutor.stripPastedPrompt(line.args()));
+        if (command == null || !command.effect().needsTimeToSettle()) {
+            return;
+        }
+        poller.refresh(REFRESH_TIMEOUT_MS);
+        if (command.effect() == CommandTable.ClusterEffect.MOVES) {
+            synchronized (pendingNotices) {
+                pendingNotices.removeIf(notice -> notice.contains("] " + ReplClusterPoller.MIGRATION_NOTICE_PREFIX));
+            }
+        }
     }
 
     private static String formatLatencyAndShard(Shell.ResultWithLatency response) {

@@ -8,6 +8,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import kvctl.cli.core.monitor.NodeState;
 import kvctl.cli.core.monitor.PollingConnection;
@@ -26,10 +27,12 @@ import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Polls the cluster on a background thread, so that the REPL's prompt, completion and notices never block on the
- * cluster. The poller uses its own connection. {@link #latest} and {@link #cachedKeys} may be called from any thread.
+ * Polls the cluster on a background thread, so that the REPL's prompt, completion and notices do not depend on a
+ * responsive cluster. The poller uses its own connection. {@link #latest} and {@link #cachedKeys} may be called from any thread.
  */
 final class ReplClusterPoller implements AutoCloseable {
+    static final String MIGRATION_NOTICE_PREFIX = "configuration ";
+
     private static final long POLL_INTERVAL_MS = 700;
     private static final long REQUEST_TIMEOUT_MS = 600;
     private static final long KEY_CACHE_TTL_MS = 1_000;
@@ -39,6 +42,7 @@ final class ReplClusterPoller implements AutoCloseable {
     private final PollingLoop loop =
             PollingLoop.withFixedDelay("kvctl-poll", POLL_INTERVAL_MS, this::pollAndWakeWaiters);
     private final PollingConnection connection = new PollingConnection(REQUEST_TIMEOUT_MS);
+    private final AtomicReference<CompletableFuture<Void>> pendingRefresh = new AtomicReference<>();
     private volatile GlobalSettings settings;
     private volatile PollResult latest = new PollResult(null, null, 0);
     private volatile CachedKeys cachedKeys;
@@ -123,6 +127,7 @@ final class ReplClusterPoller implements AutoCloseable {
     }
 
     private void pollAndWakeWaiters() {
+        CompletableFuture<Void> refresh = pendingRefresh.getAndSet(null);
         try {
             pollOnce();
         } catch (RuntimeException e) {
@@ -131,6 +136,17 @@ final class ReplClusterPoller implements AutoCloseable {
         synchronized (this) {
             notifyAll();
         }
+        if (refresh != null) {
+            refresh.complete(null);
+        }
+    }
+
+    /** Requests a new poll and waits up to {@code timeoutMs} until its result and notices have been delivered. */
+    void refresh(long timeoutMs) {
+        CompletableFuture<Void> done = new CompletableFuture<>();
+        pendingRefresh.set(done);
+        loop.pollNow();
+        done.completeOnTimeout(null, timeoutMs, TimeUnit.MILLISECONDS).join();
     }
 
     /**
@@ -229,10 +245,10 @@ final class ReplClusterPoller implements AutoCloseable {
             return; // The shard map is not newer. This poll may have been served by another node whose map is stale.
         }
         if (now.number() > before.number()) {
-            notices.add("configuration " + now.number() + ": "
+            notices.add(MIGRATION_NOTICE_PREFIX + now.number() + ": "
                     + (now.moves() == 0 ? "in effect" : CliText.formatCount(now.moves(), "shard") + " to move"));
         } else if (now.moves() == 0 && before.moves() > 0) {
-            notices.add("configuration " + now.number() + ": all shards have moved");
+            notices.add(MIGRATION_NOTICE_PREFIX + now.number() + ": all shards have moved");
         }
     }
 

@@ -177,7 +177,7 @@ final class SessionRecorder implements ReplListener {
     }
 
     /** Returns the command table entry for the command in the arguments, or null if the command is unknown. */
-    private static CommandTable.@Nullable CommandInfo lookUpCommandInfo(String... args) {
+    static CommandTable.@Nullable CommandInfo lookUpCommandInfo(String... args) {
         return CommandTable.lookup(Arrays.copyOfRange(args, commandNameIndex(args), args.length));
     }
 

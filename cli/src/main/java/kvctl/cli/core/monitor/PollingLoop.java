@@ -1,6 +1,6 @@
 package kvctl.cli.core.monitor;
 
-import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -12,7 +12,8 @@ public final class PollingLoop implements AutoCloseable {
     private final boolean isFixedRate;
     private final Runnable poll;
     private final Thread thread;
-    private final CountDownLatch stopped = new CountDownLatch(1);
+    private final Semaphore wakeUps = new Semaphore(0);
+    private volatile boolean stopped;
 
     private PollingLoop(String threadName, long intervalMs, boolean isFixedRate, Runnable poll) {
         this.intervalNs = TimeUnit.MILLISECONDS.toNanos(intervalMs);
@@ -39,7 +40,13 @@ public final class PollingLoop implements AutoCloseable {
     private void run() {
         long dueNs = System.nanoTime();
         try {
-            while (!stopped.await(dueNs - System.nanoTime(), TimeUnit.NANOSECONDS)) {
+            while (true) {
+                if (wakeUps.tryAcquire(dueNs - System.nanoTime(), TimeUnit.NANOSECONDS)) {
+                    wakeUps.drainPermits();
+                }
+                if (stopped) {
+                    return;
+                }
                 poll.run();
                 dueNs = (isFixedRate ? dueNs : System.nanoTime()) + intervalNs;
             }
@@ -48,9 +55,15 @@ public final class PollingLoop implements AutoCloseable {
         }
     }
 
+    /** Starts the next poll immediately, or as soon as the poll in progress has finished. */
+    public void pollNow() {
+        wakeUps.release();
+    }
+
     /** Stops the loop without interrupting a poll in progress or waiting for it. */
     public void stop() {
-        stopped.countDown();
+        stopped = true;
+        wakeUps.release();
     }
 
     /** Stops the loop and waits until a poll in progress has finished. */

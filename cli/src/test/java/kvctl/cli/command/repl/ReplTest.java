@@ -10,6 +10,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -435,6 +436,31 @@ final class ReplTest {
             shards.completeMigrations();
             Awaitility.await().until(() -> notices.contains("configuration 4: all shards have moved"));
         }
+    }
+
+    @Test
+    void promptShowsTheEffectOfThePreviousCommand() throws IOException {
+        FakeShardedCluster shards = node.enableSharding();
+        shards.controller = request -> {
+            shards.owners = new int[] {1, 0, 0, 2};
+            shards.configNumber++;
+            return shards.createReconfiguredResponse(shards.owners, "");
+        };
+        assertThat(typeLines("leave g2 --yes", "\\q")).contains("2 shards unassigned)> ");
+    }
+
+    @Test
+    void migrationThatTheCommandReportedProducesNoNotice() throws IOException {
+        FakeShardedCluster shards = node.enableSharding();
+        shards.remainingMigrations.addAll(0, Collections.nCopies(8, 1));
+        shards.controller = request -> {
+            shards.configNumber++;
+            shards.startMigratingShard1("copying", 0, 0, "");
+            return shards.createReconfiguredResponse(new int[] {1, 2, 2, 2}, "");
+        };
+        assertThat(typeLines("move 1 g2 --yes", "\\q"))
+                .contains("1 shard moved in")
+                .doesNotContain("shard to move");
     }
 
     @Test
