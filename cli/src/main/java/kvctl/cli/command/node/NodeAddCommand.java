@@ -96,10 +96,15 @@ public final class NodeAddCommand implements Callable<Integer> {
         if (!empty) {
             // Rebalance the replicas even if the node already existed, because an earlier "node add" may have failed at
             // this step.
-            LocalMembershipManager.rebalanceAndWait(shell, "rebalance", List.of());
+            rebalanceReplicas();
         }
         printResult(cluster);
         return 0;
+    }
+
+    void rebalanceReplicas() {
+        shell.printInfo("Spreading the replicas evenly over all nodes; with --empty, 'node add' moves none.");
+        LocalMembershipManager.rebalanceAndWait(shell, "rebalance", List.of());
     }
 
     /** Rejects invalid arguments before the first of several nodes is added. */

@@ -94,7 +94,7 @@ final class ExplainJoinCommand implements Callable<Integer> {
                 .findFirst()
                 .orElse(lastWaitReason);
         if (!reason.equals(lastWaitReason)) {
-            shell.printInfo("The shards are waiting: " + reason);
+            shell.printInfo(MigrationProgress.formatStallMessage(view, reason));
             lastWaitReason = reason;
         }
     }

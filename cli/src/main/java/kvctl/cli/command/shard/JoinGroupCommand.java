@@ -8,6 +8,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.cluster.view.ClusterView;
@@ -80,7 +81,7 @@ public final class JoinGroupCommand implements Callable<Integer> {
         String groupNames = groups.stream().map(Change.NewGroup::name).collect(Collectors.joining(" "));
         int exitCode = runner.submit(shell, "join", groupNames, new Change.Join(groups), skipQuorumCheck.yes);
         if (shell.console().isStderrTty()) {
-            groups.stream().filter(group -> group.nodeIds().size() == 1).forEach(this::warnAboutSingleNodeGroup);
+            groups.forEach(this::warnIfNotFaultTolerant);
         }
         return exitCode;
     }
@@ -98,16 +99,29 @@ public final class JoinGroupCommand implements Callable<Integer> {
      */
     Change.Join parseJoinRequest(List<String> tokens) {
         ShardMap map = shell.connection().fetchShardMap();
-        List<Change.NewGroup> groups = parseGroups(map, tokens);
+        List<Change.NewGroup> groups = parseGroups(
+                map, tokens.stream().flatMap(JoinGroupCommand::splitAtCommas).toList());
         if (!skipQuorumCheck.yes && !runner.isPlanOnly()) {
             requireQuorums(groups, shell.connection().fetchClusterView(map));
         }
         return new Change.Join(groups);
     }
 
-    private void warnAboutSingleNodeGroup(Change.NewGroup group) {
-        shell.printInfo(
-                "Group '" + group.name() + "' has only one node: if that node is lost, so are the group's keys.");
+    /** Splits an argument such as {@code n4,n5}. An argument without any name is kept, so that it is reported. */
+    private static Stream<String> splitAtCommas(String token) {
+        return token.matches(",*")
+                ? Stream.of(token)
+                : Stream.of(token.split(",", -1)).filter(name -> !name.isEmpty());
+    }
+
+    private void warnIfNotFaultTolerant(Change.NewGroup group) {
+        if (group.nodeIds().size() == 1) {
+            shell.printInfo(
+                    "Group '" + group.name() + "' has only one node: if that node is lost, so are the group's keys.");
+        } else if (group.nodeIds().size() == 2) {
+            shell.printInfo("Group '" + group.name() + "' has only two nodes: it is unavailable if either fails."
+                    + " Three nodes tolerate one failure.");
+        }
     }
 
     /**

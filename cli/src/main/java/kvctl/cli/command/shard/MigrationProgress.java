@@ -120,7 +120,10 @@ final class MigrationProgress {
             }
             progress += view.migrationProgress(move.shardId());
             String reason = view.migrationWaitReason(move.shardId());
-            waitsFor = waitsFor.isEmpty() && reason != null ? "  shard " + move.shardId() + ": " + reason : waitsFor;
+            if (waitsFor.isEmpty() && reason != null) {
+                waitsFor = "  shard " + move.shardId() + ": "
+                        + (view.shardMap().steering().paused() ? "" : "waiting for ") + reason;
+            }
         }
         updateTransferRate(view);
         double fraction = Math.min(1, progress / moves.size());
@@ -159,9 +162,14 @@ final class MigrationProgress {
                 .ifPresent(reason -> {
                     stallReported = true;
                     boolean isPaused = view.shardMap().steering().paused();
-                    shell.printInfo("The shards are waiting: " + reason
+                    shell.printInfo(formatStallMessage(view, reason)
                             + (isPaused ? "; kvctl migrate resume continues them" : "; kvctl status " + "shows more"));
                 });
+    }
+
+    /** Returns a sentence for a reason from {@link ShardStatusView#migrationWaitReason}. */
+    static String formatStallMessage(ShardStatusView view, String reason) {
+        return (view.shardMap().steering().paused() ? "The shards are waiting: " : "A shard is waiting for ") + reason;
     }
 
     /**

@@ -56,6 +56,38 @@ final class ShardCommandsTest extends FakeNodeTestBase {
     }
 
     @Test
+    void joinAcceptsCommasBetweenNodes() {
+        assertOutput(0, "configuration 4: 1 shard moves\n", "join", "--yes", "g3", "solo,n2", "g4", "solo,", "n2");
+        assertThat(lastReconfigureRequest().change())
+                .isEqualTo(new Change.Join(List.of(
+                        new Change.NewGroup("g3", List.of(1, 2), 1), new Change.NewGroup("g4", List.of(1, 2), 1))));
+        assertError(2, "Group ',' has no nodes.", "join", ",");
+    }
+
+    @Test
+    void joinWarnsAboutTwoNodeGroupOnlyOnTerminal() {
+        assertThat(kv.run("join", "--yes", "g3", "solo", "n2")).isZero();
+        assertThat(kv.err()).isEmpty();
+        kv.simulateTerminal();
+        assertThat(kv.run("join", "--yes", "g3", "solo", "n2")).isZero();
+        assertThat(kv.err()).contains("Group 'g3' has only two nodes: it is unavailable if either fails.");
+    }
+
+    @Test
+    void migrationProgressSaysWhatTheShardIsWaitingFor() {
+        kv.simulateTerminal();
+        cluster.startMigratingShard1("copying", 0, 1024, "its turn");
+        cluster.remainingMigrations.add(0, 1);
+        assertThat(kv.run("move", "1", "g2")).isZero();
+        assertThat(kv.err()).contains("shard 1: waiting for its turn");
+        cluster.steering = new ShardMap.Steering(true, 0);
+        cluster.configNumber++;
+        cluster.remainingMigrations.add(0, 1);
+        assertThat(kv.run("move", "1", "g2", "--yes")).isZero();
+        assertThat(kv.err()).contains("shard 1: moves are paused");
+    }
+
+    @Test
     void joinRejectsGroupWithoutQuorumUnlessForced() {
         assertError(9, "Group 'g3' would have no majority: n2 does not respond.", "join", "g3", "solo", "n2");
         assertThat(kv.err()).contains("hint: kvctl start n2; --yes joins anyway");

@@ -1,0 +1,29 @@
+package kvctl.cli.command.node;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import kvctl.cli.FakeNode;
+import kvctl.cli.TestConsole;
+import kvctl.cli.core.shell.GlobalSettings;
+import kvctl.cli.core.shell.Shell;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Tests the steps of {@code node add} that need no node process. */
+final class NodeAddCommandTest {
+    @Test
+    void rebalancingGivesItsReasonAndTheOptionThatAvoidsIt(@TempDir Path home) throws IOException {
+        TestConsole streams = new TestConsole();
+        streams.env.put("KVCTL_HOME", home.toString());
+        try (FakeNode node = new FakeNode();
+                Shell shell = new Shell(
+                        streams.console(),
+                        GlobalSettings.fromEnvironment(streams.env).withCluster(node.address()))) {
+            node.enableSharding();
+            new NodeAddCommand(shell).rebalanceReplicas();
+        }
+        assertThat(streams.err()).contains("evenly", "--empty");
+    }
+}
