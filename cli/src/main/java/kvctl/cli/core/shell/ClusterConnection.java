@@ -45,8 +45,11 @@ import org.jspecify.annotations.Nullable;
  * resolves ids to names.
  */
 public final class ClusterConnection implements AutoCloseable {
-    /** Matches the reason that a leader gives for rejecting a write when a node's disk is full. */
-    private static final Pattern FULL_DISK_REASON = Pattern.compile("the disk of (\\S+) is nearly full");
+    /**
+     * Matches the reason that a leader gives for rejecting a write when a node's disk is full. It is compiled only when
+     * needed, because loading the regular expression classes would slow down every command.
+     */
+    private static final String FULL_DISK_REGEX = "the disk of (\\S+) is nearly full";
 
     private static final int MAX_SIMILAR_KEYS = 3;
     private static final long POLL_INTERVAL_MS = 20;
@@ -462,7 +465,7 @@ public final class ClusterConnection implements AutoCloseable {
                     ? none
                     : new UserException(none.code(), none.getMessage() + "\n" + warnings, none.hint(), error);
         }
-        Matcher fullDisk = FULL_DISK_REASON.matcher(error.getMessage());
+        Matcher fullDisk = Pattern.compile(FULL_DISK_REGEX).matcher(error.getMessage());
         if (code == KvException.Code.BUSY && target.dir() != null && fullDisk.find()) {
             String node = fullDisk.group(1);
             return error.because(node + " stores its data in " + target.dir().dataDir(node)
