@@ -65,6 +65,11 @@ export class GroupView {
           put('circle', {class: 'plate', cx: x, cy: y, r: 16});
           put('path', {d: `M${x - 9} ${y - 9}l18 18m0 -18l-18 18`});
         }
+        const coming = !cuts && !isInactive && scene.preview.ofLink(a.name, b.name);
+        if (coming) {
+          put('line', {class: 'coming', ...line});
+          drawComingTag(put, x, y + (label ? -24 : 0), ['delay', 'drop'].includes(coming) ? coming : 'next');
+        }
         if (label && !isInactive) {
           const labelWidth = textWidth(label, 16);
           put('rect', {class: 'plate', x: x - labelWidth / 2 - 5, y: y + (cuts ? 14 : -12), width: labelWidth + 10, height: 23});
@@ -99,6 +104,11 @@ export class GroupView {
     put('text', {class: 'in strong middle', x, y: isRoleUnknown && !isInactive ? y + 7 : y - 2, style: `font-size:${size}px`}, truncate(node.name, 2 * r - 10, size, 700));
     put('text', {id: 'term', class: 'in middle', x, y: y + (r < 46 ? 18 : 22), style: `font-size:${r < 46 ? 16 : 17}px`}, isInactive ? node.state : replica && !isRoleUnknown ? `${r < 37 && replica.term > 9 ? 't' : 'term '}${replica.term}` : '');
     put('title', {}, node.name);
+    const coming = !isInactive && scene.preview.ofNode(node.name);
+    if (coming) {
+      put('circle', {class: 'coming', cx: x, cy: y, r: r + 9});
+      drawComingTag(put, x, y + (position.above || position.side ? r + 8 : -r - 8), `next: ${coming}`);
+    }
     const lines = scene.members.length > 5 ? [role] : [role, detail];
     lines.forEach((text, i) => {
       const offset = position.side ? (position.isLowest ? 22 : 6) + (i - (lines.length - 1) / 2) * 20 : position.above ? -r - 17 - (lines.length - 1 - i) * 21 : r + 32 + i * 21;
@@ -287,6 +297,13 @@ export class GroupView {
     flights.filter((flight, i) => i < capacity + (flight.label ? MAX_ANIMATED_MESSAGES : 0))
       .forEach(({from, to, label, lost}) => animateMessage(this.messageLayer, from, to, label, label ? 'real' : 'beat', lost));
   }
+}
+
+/** Draws the label of a fault that has not been injected yet. */
+function drawComingTag(put, x, y, text) {
+  const width = textWidth(text, 16) + 14;
+  put('rect', {class: 'coming', x: x - width / 2, y: y - 11, width, height: 22, rx: 11});
+  put('text', {class: 'coming middle', x, y: y + 5}, text);
 }
 
 /** Returns the positions of an external program's clients and services, in the corners outside the ring of nodes. */

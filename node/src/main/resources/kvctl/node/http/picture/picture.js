@@ -30,6 +30,7 @@ let isExtraTabActive = false;    // true while the extra tab replaces the drawin
 let latest = null;         // the newest frame
 let previous = null;      // the frame before the newest
 let startedAt = 0;
+let comingFaults = [];      // the commands passed to previewFaults
 let pausedIndex = -1;       // index in history of the paused frame, or -1 when live
 
 // --- incoming data ---
@@ -134,6 +135,16 @@ export function addTab(name) {
   redraw();
 }
 
+/**
+ * Draws faults faintly before they are injected, so that a lesson can ask about them. An empty list removes the preview.
+ *
+ * @param commands command lines with node names, such as 'isolate n1' or 'cut n2,n3-n4,n5'; commands that are not faults are ignored
+ */
+export function previewFaults(commands) {
+  comingFaults = commands;
+  redraw();
+}
+
 /** Shows a banner that explains why the view is not updating. An empty text hides the banner. */
 export function showError(text) {
   $('trouble').hidden = !text;
@@ -194,7 +205,7 @@ function buildScene(frame) {
   const layout = computeLayout(svg, members.length);
   const hasNoRoles = members.some(node => node.replica) && members.every(node => !node.replica || node.replica.role === 'untold');
   return {slow: frame.slow > 1, map, group: activeGroup, members, leader, rules, term, isBusy, layout, name, textOf, hasNoRoles, traffic: frame.traffic,
-    faultText: id => faultTexts.get(id) ?? id};
+    preview: parsePreview(comingFaults), faultText: id => faultTexts.get(id) ?? id};
 }
 
 /** Parses a link fault rule such as `delay 1>2 80ms jitter 20ms`. Returns null if the rule is not about a link. */
@@ -204,6 +215,26 @@ function parseRule(id, text) {
   const labels = {delay: rest[0], drop: `${rest[0]} lost`, clog: 'held back', duplicate: 'duplicates', reorder: 'out of order'};
   const blocksLink = verb === 'cut' || verb === 'clog' || verb === 'drop' && rest[0] === '100%';
   return to ? {id, verb, from, to, blocksLink, label: labels[verb] ?? verb} : null;
+}
+
+/** Returns two functions that give the verb of the coming fault, if any, for a node and for the link between two nodes. */
+function parsePreview(commands) {
+  const parsed = commands.map(line => line.replace(/ --.*/, '').replace(/['"]/g, '').split(' ')).map(([verb, ...args]) => ({verb, args}));
+  const contains = (list, name) => list === 'all' || list.split(/[ ,]+/).includes(name);
+  const separates = ({verb, args}, a, b) => {
+    if (verb === 'isolate') {
+      return contains(args.join(), a);
+    }
+    if (verb === 'partition') {
+      return args.join().split(/[|/]/).some(side => contains(side, a) && !contains(side, b));
+    }
+    const link = ['cut', 'delay', 'drop'].includes(verb) && args[0] || '';
+    return link === 'all' || [...link.matchAll(/[->]/g)].some(({index}) => contains(link.slice(0, index), a) && contains(link.slice(index + 1), b));
+  };
+  return {
+    ofNode: name => parsed.find(({verb, args}) => ['kill', 'stop', 'pause'].includes(verb) && contains(args.join(), name))?.verb,
+    ofLink: (a, b) => parsed.find(command => separates(command, a, b) || separates(command, b, a))?.verb,
+  };
 }
 
 function draw(frame) {
