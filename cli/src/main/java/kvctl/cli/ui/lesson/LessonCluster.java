@@ -74,6 +74,11 @@ public interface LessonCluster extends AutoCloseable {
      */
     default void requireCompatibleRelease(List<Integer> nodeIds) {}
 
+    /** Returns whether a lesson may repair this cluster without asking, because it holds nothing of value. */
+    default boolean isRepairedWithoutAsking() {
+        return false;
+    }
+
     /** Cancels the running command, unless it is part of the cleanup. May be called from any thread. */
     void cancelRunningCommand();
 

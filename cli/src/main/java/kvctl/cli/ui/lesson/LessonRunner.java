@@ -71,7 +71,8 @@ public final class LessonRunner {
         String problem = fixture.findClusterProblem();
         requireMigrationsEnabled();
         if (problem != null) {
-            if (!view.confirmRepair("The cluster is not ready for a lesson: " + problem + ".")) {
+            if (!cluster.isRepairedWithoutAsking()
+                    && !view.confirmRepair("The cluster is not ready for a lesson: " + problem + ".")) {
                 return false;
             }
             fixture.repairCluster();
