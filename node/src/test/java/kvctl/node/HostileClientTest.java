@@ -228,10 +228,10 @@ class HostileClientTest {
 
     @Test
     void A6_unsupportedProtocolVersionIsRejected() throws Exception {
-        Hello newer = new Hello(Hello.Role.CLIENT, "test", 0, "c", 0, 7, 8, 0, "");
+        Hello newer = new Hello(Hello.Role.CLIENT, "test", 0, "c", 0, 8, 9, 0, "");
         assertThat(sendRejectedHello(newer))
                 .isEqualTo(new HelloReply.Refused(
-                        HelloReply.Code.WRONG_VERSION, "n1 speaks protocol versions 1 to 6, not 7 to 8"));
+                        HelloReply.Code.WRONG_VERSION, "n1 speaks protocol versions 1 to 7, not 8 to 9"));
     }
 
     @Test

@@ -2,6 +2,7 @@ package kvctl.protocol;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -12,8 +13,14 @@ import org.jspecify.annotations.Nullable;
  * @param shardGroups the id of the group that each shard is assigned to, or {@link ShardMap#NO_GROUP} if it is
  *     unassigned
  * @param groups all groups except the controller, ordered by id
+ * @param placement the strategy that assigns shards to groups, which is the same in all configurations of a cluster
  */
-public record Configuration(long number, int[] shardGroups, List<Group> groups) {
+public record Configuration(long number, int[] shardGroups, List<Group> groups, Placement placement) {
+    /** Creates a configuration of a cluster with the balanced placement. */
+    public Configuration(long number, int[] shardGroups, List<Group> groups) {
+        this(number, shardGroups, groups, Placement.BALANCED);
+    }
+
     /**
      * A replica group in a configuration.
      *
@@ -40,6 +47,29 @@ public record Configuration(long number, int[] shardGroups, List<Group> groups) 
                 .filter(group -> group.groupId() == groupId)
                 .findFirst()
                 .orElse(null);
+    }
+
+    /** Returns the configuration that follows this one and has the given assignment and groups. */
+    public Configuration next(int[] newShardGroups, List<Group> newGroups) {
+        return new Configuration(number + 1, newShardGroups, List.copyOf(newGroups), placement);
+    }
+
+    /** Returns the hash ring of the groups, or null if the placement is balanced. */
+    public @Nullable HashRing ring() {
+        return placement.isRing() ? HashRing.of(placement.vnodes(), groups) : null;
+    }
+
+    /**
+     * Computes the shards that a move has pinned to a group other than their owner on the ring, in ascending order. The
+     * balanced placement has none.
+     */
+    public List<Integer> pinnedShards() {
+        HashRing ring = ring();
+        int[] owners = ring == null ? shardGroups : ring.owners(shardGroups.length);
+        return IntStream.range(0, shardGroups.length)
+                .filter(shard -> shardGroups[shard] != owners[shard])
+                .boxed()
+                .toList();
     }
 
     /** Returns the shard migrations that turn this configuration into {@code after}, ordered by shard id. */

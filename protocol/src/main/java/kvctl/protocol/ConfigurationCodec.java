@@ -16,10 +16,17 @@ public final class ConfigurationCodec {
     private static final int ADD_NODE = 6;
     private static final int REMOVE_NODE = 7;
 
+    /**
+     * Takes the place of the shard count to announce a ring, after which the real count follows. No cluster has 0
+     * shards, so a release that does not support the ring rejects the data instead of misreading it.
+     */
+    static final int RING_MARKER = 0;
+
     private ConfigurationCodec() {}
 
     public static void write(BytesWriter out, Configuration configuration) {
         out.varint(configuration.number());
+        writePlacement(out, configuration.placement());
         out.varint(configuration.shardGroups().length);
         for (int groupId : configuration.shardGroups()) {
             out.varint(groupId);
@@ -40,7 +47,13 @@ public final class ConfigurationCodec {
      */
     public static Configuration read(BytesReader in) throws ProtocolException {
         long number = in.varint();
-        int[] shardGroups = new int[readShardCount(in, 1)];
+        int shards = in.count(1);
+        Placement placement = Placement.BALANCED;
+        if (shards == RING_MARKER) {
+            placement = readRingPlacement(in);
+            shards = in.count(1);
+        }
+        int[] shardGroups = new int[checkShardCount(shards)];
         for (int i = 0; i < shardGroups.length; i++) {
             shardGroups[i] = in.varintAsInt();
         }
@@ -50,7 +63,8 @@ public final class ConfigurationCodec {
                 in.readList(
                         4,
                         each -> new Configuration.Group(
-                                each.varintAsInt(), each.string(), readNodeIds(each), each.varintAsInt())));
+                                each.varintAsInt(), each.string(), readNodeIds(each), each.varintAsInt())),
+                placement);
     }
 
     public static void writeChange(BytesWriter out, Change change) {
@@ -113,8 +127,24 @@ public final class ConfigurationCodec {
         };
     }
 
-    static int readShardCount(BytesReader in, int minBytesPerShard) throws ProtocolException {
-        int shards = in.count(minBytesPerShard);
+    /** Writes nothing for the balanced placement, so that older releases can decode the result. */
+    static void writePlacement(BytesWriter out, Placement placement) {
+        if (placement.isRing()) {
+            out.varint(RING_MARKER);
+            out.varint(placement.vnodes());
+        }
+    }
+
+    /** Reads the placement that follows {@link #RING_MARKER}. */
+    static Placement readRingPlacement(BytesReader in) throws ProtocolException {
+        int vnodes = in.varint(Placement.MAX_VNODES);
+        if (vnodes == 0) {
+            throw new ProtocolException("a ring without virtual nodes");
+        }
+        return new Placement(vnodes);
+    }
+
+    static int checkShardCount(int shards) throws ProtocolException {
         if (shards < 1 || shards > Limits.MAX_SHARDS) {
             throw new ProtocolException(shards + " shards; the allowed range is 1 to " + Limits.MAX_SHARDS);
         }

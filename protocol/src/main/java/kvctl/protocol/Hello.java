@@ -31,7 +31,7 @@ public record Hello(
         String token)
         implements Frame {
     /** The newest protocol version that this build supports. */
-    public static final int VERSION = 6;
+    public static final int VERSION = 7;
 
     /** The first protocol version that supports group membership changes and the log entries that record them. */
     public static final int CHANGES_MEMBERS = 2;
@@ -59,6 +59,9 @@ public record Hello(
      * versions to keys restored from a backup.
      */
     public static final int SHARD_UPGRADE_VERSION = 6;
+
+    /** The first protocol version that supports {@code placement: ring}. */
+    public static final int RING_VERSION = 7;
 
     /** The oldest protocol version that this build still supports. */
     public static final int OLDEST_VERSION = 1;

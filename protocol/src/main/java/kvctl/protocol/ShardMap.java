@@ -20,6 +20,8 @@ import org.jspecify.annotations.Nullable;
  * @param groups all groups, including the controller
  * @param nodes all nodes of the cluster
  * @param steering the pause and throttle settings for shard migrations
+ * @param ring the hash ring of the latest configuration, or null if the placement is balanced. Requests are routed by
+ *     {@code shardGroups} alone, because a shard may be pinned or still migrating
  */
 public record ShardMap(
         long revision,
@@ -29,7 +31,8 @@ public record ShardMap(
         int[] movingTo,
         List<Group> groups,
         List<Node> nodes,
-        Steering steering) {
+        Steering steering,
+        @Nullable HashRing ring) {
     /** The id of the controller group, the Raft group that stores the cluster's configurations and owns no shards. */
     public static final int CONTROLLER = 0;
 
@@ -61,6 +64,24 @@ public record ShardMap(
      */
     public record Steering(boolean paused, long bytesPerS) {
         public static final Steering FREE = new Steering(false, 0);
+    }
+
+    /** Creates the map of a cluster with the balanced placement. */
+    public ShardMap(
+            long revision,
+            long number,
+            String clusterId,
+            int[] shardGroups,
+            int[] movingTo,
+            List<Group> groups,
+            List<Node> nodes,
+            Steering steering) {
+        this(revision, number, clusterId, shardGroups, movingTo, groups, nodes, steering, null);
+    }
+
+    /** Returns the strategy that assigns shards to groups. */
+    public Placement placement() {
+        return ring == null ? Placement.BALANCED : new Placement(ring.vnodes());
     }
 
     /**
@@ -143,7 +164,7 @@ public record ShardMap(
 
     /** Returns a copy of this map with the given nodes and their addresses. */
     public ShardMap withNodes(List<Node> newNodes) {
-        return new ShardMap(revision, number, clusterId, shardGroups, movingTo, groups, newNodes, steering);
+        return new ShardMap(revision, number, clusterId, shardGroups, movingTo, groups, newNodes, steering, ring);
     }
 
     /**
@@ -156,6 +177,7 @@ public record ShardMap(
             int leaderId = leaders.getOrDefault(group.groupId(), 0);
             groupsWithLeaders.add(new Group(group.groupId(), group.name(), group.nodeIds(), leaderId));
         }
-        return new ShardMap(revision, number, clusterId, shardGroups, movingTo, groupsWithLeaders, nodes, steering);
+        return new ShardMap(
+                revision, number, clusterId, shardGroups, movingTo, groupsWithLeaders, nodes, steering, ring);
     }
 }

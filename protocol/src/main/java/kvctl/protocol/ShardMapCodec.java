@@ -13,6 +13,9 @@ public final class ShardMapCodec {
         out.varint(map.revision());
         out.varint(map.number());
         out.string(map.clusterId());
+        if (map.ring() != null) {
+            writeRing(out, map);
+        }
         out.varint(map.shardGroups().length);
         for (int shard = 0; shard < map.shardGroups().length; shard++) {
             out.varint(map.shardGroups()[shard]);
@@ -45,8 +48,13 @@ public final class ShardMapCodec {
         long revision = in.varint();
         long number = in.varint();
         String clusterId = in.string();
-        int shards = ConfigurationCodec.readShardCount(in, 2);
-        int[] shardGroups = new int[shards];
+        int shards = in.count(2);
+        HashRing ring = null;
+        if (shards == ConfigurationCodec.RING_MARKER) {
+            ring = readRing(in);
+            shards = in.count(2);
+        }
+        int[] shardGroups = new int[ConfigurationCodec.checkShardCount(shards)];
         int[] movingTo = new int[shards];
         for (int i = 0; i < shards; i++) {
             shardGroups[i] = in.varintAsInt();
@@ -64,6 +72,21 @@ public final class ShardMapCodec {
             nodes.add(new ShardMap.Node(in.varintAsInt(), in.string(), in.string(), in.varint(65535)));
         }
         ShardMap.Steering steering = new ShardMap.Steering(in.bool(), in.varint());
-        return new ShardMap(revision, number, clusterId, shardGroups, movingTo, groups, nodes, steering);
+        return new ShardMap(revision, number, clusterId, shardGroups, movingTo, groups, nodes, steering, ring);
+    }
+
+    private static void writeRing(BytesWriter out, ShardMap map) {
+        ConfigurationCodec.writePlacement(out, map.placement());
+        out.writeList(map.ring().members(), (each, member) -> {
+            each.varint(member.groupId());
+            each.string(member.name());
+            each.varint(member.weight());
+        });
+    }
+
+    private static HashRing readRing(BytesReader in) throws ProtocolException {
+        return new HashRing(
+                ConfigurationCodec.readRingPlacement(in).vnodes(),
+                in.readList(3, each -> new HashRing.Member(each.varintAsInt(), each.string(), each.varintAsInt())));
     }
 }

@@ -62,7 +62,8 @@ public final class Controller implements StateMachine {
         }
         this.tables = tables;
         this.initialMap = initialMap;
-        initialConfiguration = new Configuration(1, initialMap.shardGroups().clone(), List.copyOf(initialGroups));
+        initialConfiguration = new Configuration(
+                1, initialMap.shardGroups().clone(), List.copyOf(initialGroups), initialMap.placement());
         configurations = new ConfigurationStore(tables);
         stateTable = tables.table("state");
         reloadIfSnapshotInstalled();
@@ -269,8 +270,7 @@ public final class Controller implements StateMachine {
         DesiredMembership next = placement.planChange(change, index);
         Configuration after = next.equals(state.desiredMembership())
                 ? latest
-                : new Configuration(
-                        latest.number() + 1, latest.shardGroups(), groupsWithDesiredNodes(latest.groups(), next));
+                : latest.next(latest.shardGroups(), groupsWithDesiredNodes(latest.groups(), next));
         return new ReconfigurationResult(
                 new Response.Reconfigured(latest, after, placement.describeChange(next)), next);
     }

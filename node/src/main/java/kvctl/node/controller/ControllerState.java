@@ -195,7 +195,8 @@ final class ControllerState {
                 movingTo,
                 List.copyOf(groups.values()),
                 desiredMembership.currentNodes(initialMap.nodes()),
-                migrationSettings);
+                migrationSettings,
+                latest.ring());
     }
 
     private static ShardMap.Group toShardMapGroup(Configuration.Group group) {

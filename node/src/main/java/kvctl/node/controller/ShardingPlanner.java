@@ -8,6 +8,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import kvctl.protocol.Change;
 import kvctl.protocol.Configuration;
+import kvctl.protocol.HashRing;
 import kvctl.protocol.ShardMap;
 
 /** Validates a join, leave or move and computes the next configuration. The result depends only on the arguments. */
@@ -133,12 +134,21 @@ final class ShardingPlanner {
         }
         int[] shardGroups = latest.shardGroups().clone();
         shardGroups[move.shardId()] = group.groupId();
-        return new Configuration(latest.number() + 1, shardGroups, latest.groups());
+        return latest.next(shardGroups, latest.groups());
     }
 
-    private Configuration rebalance(List<Configuration.Group> groups) {
-        int[] shardGroups = ShardBalancer.balance(latest.shardGroups(), groups);
-        return new Configuration(latest.number() + 1, shardGroups, List.copyOf(groups));
+    private Configuration rebalance(List<Configuration.Group> groups) throws InvalidChangeException {
+        if (!latest.placement().isRing()) {
+            return latest.next(ShardBalancer.balance(latest.shardGroups(), groups), groups);
+        }
+        int vnodes = latest.placement().vnodes();
+        long virtualNodes = HashRing.of(vnodes, groups).virtualNodeCount();
+        InvalidChangeException.throwUnless(
+                virtualNodes <= HashRing.MAX_VIRTUAL_NODES,
+                "The ring can have at most " + HashRing.MAX_VIRTUAL_NODES + " virtual nodes, not " + virtualNodes
+                        + ": the weights of all groups must add up to at most " + HashRing.MAX_VIRTUAL_NODES / vnodes
+                        + ".");
+        return latest.next(RingAssigner.assign(latest, groups), groups);
     }
 
     private Configuration.Group requireGroup(String name) throws InvalidChangeException {

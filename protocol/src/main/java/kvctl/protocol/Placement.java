@@ -1,0 +1,37 @@
+package kvctl.protocol;
+
+/**
+ * The strategy by which the controller assigns shards to groups: the balanced table, or consistent hashing on a
+ * {@link HashRing}. It is fixed when the cluster is created.
+ *
+ * @param vnodes the number of virtual nodes of a group of weight 1, or 0 for the balanced table
+ */
+public record Placement(int vnodes) {
+    /** Gives each group its exact share with the fewest moves. The result depends on the order of earlier changes. */
+    public static final Placement BALANCED = new Placement(0);
+
+    /** With 256 shards, more virtual nodes than this no longer make the assignment more even. */
+    public static final int DEFAULT_VNODES = 128;
+
+    public static final int MAX_VNODES = 1024;
+
+    public Placement {
+        if (vnodes < 0 || vnodes > MAX_VNODES) {
+            throw new IllegalArgumentException("vnodes must be 0 to " + MAX_VNODES + ", not " + vnodes);
+        }
+    }
+
+    public boolean isRing() {
+        return vnodes > 0;
+    }
+
+    /** Returns the value of the topology key {@code placement}. */
+    public String name() {
+        return isRing() ? "ring" : "balanced";
+    }
+
+    /** Returns the oldest protocol version that nodes and clients of a cluster with this placement must support. */
+    public int minProtocolVersion() {
+        return isRing() ? Hello.RING_VERSION : Hello.OLDEST_VERSION;
+    }
+}
