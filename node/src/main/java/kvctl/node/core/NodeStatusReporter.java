@@ -105,6 +105,7 @@ final class NodeStatusReporter {
     List<EntryText> describeLastLogEntries(int count) {
         List<EntryText> texts = new ArrayList<>();
         for (int groupId : raft.groupIds()) {
+            KvStateMachine machine = replicaManager.stateMachinesByGroup().get(groupId);
             for (Entry entry : raft.logTail(groupId, count)) {
                 String text = switch (entry.kind()) {
                     case NOOP -> "no-op";
@@ -112,7 +113,12 @@ final class NodeStatusReporter {
                     case COMMAND ->
                         groupId == ShardMap.CONTROLLER ? "map" : LogCommandFormatter.summarize(entry.command());
                 };
-                texts.add(new EntryText(groupId, entry.index(), entry.term(), text));
+                boolean isRefused = machine != null && machine.hasConditionFailed(entry.index());
+                texts.add(new EntryText(
+                        groupId,
+                        entry.index(),
+                        entry.term(),
+                        isRefused ? text + LogCommandFormatter.REFUSED_SUFFIX : text));
             }
         }
         return texts;

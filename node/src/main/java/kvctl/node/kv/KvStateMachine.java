@@ -83,6 +83,10 @@ public final class KvStateMachine implements StateMachine {
     private final KeyTable keys;
     private final WatchEventBuffer events;
     private final LongSupplier nowMs;
+
+    /** The log indexes of recent writes whose condition failed, for diagnostics only. The slot is the index modulo the length. */
+    private final long[] failedConditionIndexes = new long[Limits.MAX_ENTRY_SUMMARIES];
+
     private long lastApplied;
     private long lastAppliedTerm;
     private long migrationStepCount;
@@ -327,6 +331,12 @@ public final class KvStateMachine implements StateMachine {
             }
         }
         CachedWriteResult result = executeWrite(index, command, shard);
+        if (result.kind() == CachedWriteResult.CONDITION_FAILED
+                || (result.kind() == CachedWriteResult.UNCHANGED
+                        && command instanceof WriteCommand write
+                        && (write.write().op() == Op.CAS || write.write().expectedVersion() != 0))) {
+            failedConditionIndexes[(int) (index % failedConditionIndexes.length)] = index;
+        }
         sessions.cacheResult(
                 session, tag, shard.isUpgraded ? result.withFingerprint(WriteFingerprints.of(command)) : result);
         if (shard.status == ShardState.Status.COPYING) {
@@ -342,6 +352,14 @@ public final class KvStateMachine implements StateMachine {
         shard.writes++;
         shards.markDirty(shard);
         return result.toResponse(groupId);
+    }
+
+    /**
+     * Returns whether the entry at the index is known to be a write whose condition failed. Only recent entries that
+     * this process has applied are known.
+     */
+    public boolean hasConditionFailed(long index) {
+        return failedConditionIndexes[(int) (index % failedConditionIndexes.length)] == index;
     }
 
     private Response wrongGroupResponse(ShardMetadata shard) {

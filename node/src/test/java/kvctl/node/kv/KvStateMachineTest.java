@@ -55,6 +55,8 @@ class KvStateMachineTest {
                 .isEqualTo(unchangedResponse(0, 1, 3));
         assertThat(replica.getString("a")).isEqualTo("first");
         assertThat(replica.getString("b{a}")).isNull();
+        assertThat(replica.machine().hasConditionFailed(1)).isFalse();
+        assertThat(replica.machine().hasConditionFailed(2)).isTrue();
     }
 
     @Test

@@ -25,7 +25,15 @@ public final class RaftEntrySummaryLookup {
     public RaftEntrySummaryLookup(Collection<List<EntryText>> entriesPerNode) {
         entriesPerNode.stream()
                 .flatMap(List::stream)
-                .forEach(each -> texts.put(new EntryKey(each.groupId(), each.index(), each.term()), each.text()));
+                .forEach(each -> texts.merge(
+                        new EntryKey(each.groupId(), each.index(), each.term()),
+                        each.text(),
+                        RaftEntrySummaryLookup::moreDetailed));
+    }
+
+    /** Chooses between two texts of one entry. Only a node that has applied the entry can add that it was refused. */
+    static String moreDetailed(String one, String other) {
+        return other.length() > one.length() ? other : one;
     }
 
     /**

@@ -201,13 +201,16 @@ public final class SnapshotJsonEncoder {
 
     /** Writes the texts of the log entries as an object whose keys have the form {@code GROUP/INDEX/TERM}. */
     private static void writeLogEntryTexts(JsonWriter json, ClusterSnapshot snapshot, Predicate<String> mayRead) {
-        json.beginContainer('{');
+        Map<String, String> texts = new LinkedHashMap<>();
         snapshot.nodes().values().stream()
                 .flatMap(node -> node.entries().stream())
-                .distinct()
                 .filter(entry -> mayRead.test(entry.text()))
-                .forEach(entry -> json.writeFieldName(entry.groupId() + "/" + entry.index() + "/" + entry.term())
-                        .writeString(entry.text()));
+                .forEach(entry -> texts.merge(
+                        entry.groupId() + "/" + entry.index() + "/" + entry.term(),
+                        entry.text(),
+                        RaftEntrySummaryLookup::moreDetailed));
+        json.beginContainer('{');
+        texts.forEach((key, text) -> json.writeFieldName(key).writeString(text));
         json.endContainer('}');
     }
 
@@ -256,6 +259,8 @@ public final class SnapshotJsonEncoder {
                 .writeNumber(logs.lastCommittedIndex(replica))
                 .writeFieldName("lost")
                 .writeNumber(logs.firstOverwrittenIndex(replica));
+        json.writeFieldName("commitIndex").writeNumber(replica.commitIndex());
+        json.writeFieldName("lastApplied").writeNumber(replica.lastApplied());
         json.writeFieldName("first")
                 .writeNumber(replica.firstIndex())
                 .writeFieldName("last")

@@ -9,6 +9,12 @@ import kvctl.text.Durations;
 
 /** Formats the commands in a group's log as short, human-readable summaries. */
 public final class LogCommandFormatter {
+    /**
+     * Follows the summary of a write whose condition failed. It is longer than an abbreviated value, so the web UI
+     * cannot mistake a value for it.
+     */
+    public static final String REFUSED_SUFFIX = " (refused: condition failed)";
+
     private static final int MAX_KEY_BYTES = 24;
     private static final int MAX_VALUE_BYTES = 24;
     private static final int MAX_WRITES_SHOWN = 2;
@@ -55,7 +61,7 @@ public final class LogCommandFormatter {
     }
 
     /**
-     * Returns a summary of the first writes of a transaction, such as {@code lock=ann for 30 s if lock …} or
+     * Returns a summary of the first writes of a transaction, such as {@code lock=ann for 30 s if lock v0} or
      * {@code a=1, b=2, …}.
      */
     public static String summarize(Txn txn) {
@@ -65,7 +71,12 @@ public final class LogCommandFormatter {
                 .collect(Collectors.joining(", "));
         String text =
                 txn.writes().isEmpty() ? "nothing" : txn.writes().size() > MAX_WRITES_SHOWN ? writes + ", …" : writes;
-        return txn.conditions().isEmpty() ? text : text + " if " + abbreviate(txn.firstKey(), MAX_KEY_BYTES) + " …";
+        if (txn.conditions().isEmpty()) {
+            return text;
+        }
+        Txn.Condition first = txn.conditions().get(0);
+        boolean isVersionCheck = txn.conditions().size() == 1 && first.test() == Txn.Test.VERSION_IS;
+        return text + " if " + abbreviate(first.key(), MAX_KEY_BYTES) + (isVersionCheck ? " v" + first.number() : " …");
     }
 
     private static String summarize(Txn.Write write) {

@@ -2,10 +2,12 @@ package kvctl.node.kv.command;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.util.List;
 import java.util.Random;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Op;
 import kvctl.protocol.Request;
+import kvctl.protocol.Txn;
 import kvctl.text.Bytes;
 import org.junit.jupiter.api.Test;
 
@@ -29,6 +31,14 @@ final class LogCommandFormatterTest {
         assertThat(LogCommandFormatter.summarize(
                         new MigrationCommand(MigrationCommand.Op.FREEZE, 3, 2, 0, null).encode()))
                 .isEqualTo("freeze shard 3");
+    }
+
+    @Test
+    void transactionSummaryShowsExpectedVersion() {
+        Txn txn = new Txn(
+                List.of(Txn.Condition.version(Bytes.fromText("lock"), 12)),
+                List.of(Txn.Write.put(Bytes.fromText("file"), Bytes.fromText("Ann"))));
+        assertThat(LogCommandFormatter.summarize(txn)).isEqualTo("file=Ann if lock v12");
     }
 
     @Test
