@@ -20,7 +20,7 @@ final class OneFile {
     private static final Path VISUALIZATION_DIR = Path.of("../node/src/main/resources/kvctl/node/http/picture");
     private static final Path SIMULATOR_DIR = Path.of("src/main/browser");
     private static final Path LESSONS = Path.of("src/main/resources/kvctl/cli/ui/lesson/lessons.txt");
-    private static final int MAX_PAGE_BYTES = 600_000;
+    private static final int MAX_PAGE_BYTES = 640_000;
 
     private static final String HEAD = """
             <meta http-equiv="Content-Security-Policy" content="default-src 'none'; script-src 'unsafe-inline' data: blob:; \
@@ -48,7 +48,7 @@ final class OneFile {
             imports.append("\": \"data:text/javascript;charset=utf-8;base64,").append(base64(text.getBytes(UTF_8))).append('"');
         }
         String head = HEAD.formatted(
-                Files.readString(VISUALIZATION_DIR.resolve("picture.css")),
+                Files.readString(VISUALIZATION_DIR.resolve("picture.css")) + Files.readString(WEB_UI_DIR.resolve("lesson.css")),
                 base64(gzip(Files.readAllBytes(Path.of(args[0])))),
                 Files.readString(LESSONS),
                 imports);

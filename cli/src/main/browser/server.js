@@ -1,3 +1,4 @@
+import './tour.js';
 import {discardAfter, pauseAtLatest, seek, pausedFrame, showError, onSeek, onStepPastEnd} from './picture.js';
 
 /**
@@ -7,6 +8,7 @@ import {discardAfter, pauseAtLatest, seek, pausedFrame, showError, onSeek, onSte
 const $ = id => document.getElementById(id);
 const TICK_MS = 100;
 const START_TIME_MS = 1_000_000;
+const FIRST_ELECTION_TICKS = 10;
 const SPEEDS = [1, 4, 16];
 
 /** Limits the length of a run, because opening a link or rewinding replays the run from its start. */
@@ -34,6 +36,21 @@ export function post(path, body) {
   }
   return new Promise(resolve => core.run(body.replace(/^kvctl /, '').replaceAll('\n', ' '), (kind, json) => resolve(JSON.parse(json))));
 }
+
+/** Drops a message that is in flight in the displayed frame, and stays paused on that frame. */
+function dropMessage(id) {
+  if (pausedTick < currentTick) {
+    seek(-1);
+  }
+  core.run(`drop-message ${id}`, (kind, json) => {
+    const {code, err} = JSON.parse(json);
+    $('ran').textContent = '';
+    $('said').textContent = code ? err : 'The message is dropped.';
+  });
+  core.publishState();
+  pauseAtLatest();
+}
+source.addEventListener('drop', event => dropMessage(event.data));
 
 export function link() {
   return '#' + new URLSearchParams({seed, at: (pausedTick ?? currentTick) / 10, do: core.orders()});
@@ -85,8 +102,7 @@ function adaptPage() {
   };
   $('slow').after(faster);
   $('pause').title = 'Stops time (space bar); the arrow keys move one step at a time';
-  $('said').className = 'hint';
-  $('said').textContent = 'Click the leader, and kill it.';
+  document.querySelector('h1').firstChild.textContent = 'Raft in your browser';
   $('help').querySelector('h2').textContent = "kvctl's own Raft, on five simulated nodes in this page";
   [...$('help').querySelectorAll('dd')].find(each => each.textContent.startsWith('freeze')).textContent = 'stop time';
 }
@@ -114,6 +130,11 @@ export const ready = loadCore().then(compiled => {
       tick();
     }
     pauseAtLatest();
+  } else if (!commandsFromLink()) { // A new run opens with a leader, and in slow motion, because a real election is too fast to see.
+    while (currentTick < FIRST_ELECTION_TICKS) {
+      tick();
+    }
+    post('run', 'slow');
   }
   document.title = 'Raft in your browser – kvctl';
   startClock();

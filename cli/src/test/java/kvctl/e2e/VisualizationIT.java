@@ -62,6 +62,10 @@ final class VisualizationIT {
         Path profile = Files.createDirectories(temp.resolve("profile"));
         try (BrowserPage page = BrowserPage.open(profile, address)) {
             String old = awaitDisplayedLeader(page);
+            page.click(jsNodeCircle(old));
+            assertThat(page.evaluate("document.getElementById('details').textContent"))
+                    .contains("votedFor" + old, "commitIndex", "nextIndex", "matchIndex")
+                    .doesNotContain("undefined");
             clickMenuItem(page, jsNodeCircle(old), "Kill");
             awaitCommandDone(page, "kill");
             page.awaitExpressionValue("!['undefined', '" + old + "'].includes(String(" + LEADER_NAME + "))", "true");

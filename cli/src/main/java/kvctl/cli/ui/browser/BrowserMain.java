@@ -69,14 +69,16 @@ public final class BrowserMain {
         publishState();
     }
 
-    private static void publishState() {
+    /** Publishes the current state, including the messages in flight, without advancing the simulation. */
+    @JSExport
+    public static void publishState() {
         SimulatedRaftGroup group = simulation.raftGroup();
         String events = SnapshotJsonEncoder.encodeEvents(group.drainEvents());
         if (!events.equals("[]")) {
             uiListener.onEvent("news", events);
         }
-        uiListener.onEvent(
-                "moment", SnapshotJsonEncoder.encodeSnapshot(group.captureState(), group.nowMs(), text -> true));
+        String snapshot = SnapshotJsonEncoder.encodeSnapshot(group.captureState(), group.nowMs(), text -> true);
+        uiListener.onEvent("moment", "{\"messages\":" + group.messages().toJson() + "," + snapshot.substring(1));
     }
 
     /** Rewinds the simulation by replaying it up to the given tick. It then continues from that tick. */

@@ -45,6 +45,7 @@ final class SimulatedCommandRunner {
             "partition",
             "cut",
             "delay",
+            "drop-message",
             "heal",
             "mend",
             "slow",
@@ -53,7 +54,7 @@ final class SimulatedCommandRunner {
             "log");
     private static final List<String> SUPPORTED_OPTIONS = List.of("--timeout", "--ack", "--read", "--from");
     private static final Map<String, Integer> MAX_ARGS_BY_COMMAND =
-            Map.of("get", 1, "cut", 1, "delay", 2, "slow", 1, "transfer", 2, "mend", 0);
+            Map.of("get", 1, "cut", 1, "delay", 2, "slow", 1, "transfer", 2, "mend", 0, "drop-message", 1);
 
     /**
      * Limits the length of a command, because commands are stored in the shareable URL and written values are decoded
@@ -153,6 +154,11 @@ final class SimulatedCommandRunner {
                 injectFault(
                         "delay " + args.get(0) + " " + args.get(1),
                         parseLinkFaults(args.get(0), (from, to) -> new Fault.Delay(from, to, ms, 0)));
+            }
+            case "drop-message" -> {
+                if (!group.messages().drop(requireArg(args, 0, "the number of a message"), group.nowMs())) {
+                    throw usageError("That message is not in flight.");
+                }
             }
             case "heal" -> healFaults(args);
             case "slow" -> setSlowMotionFactor(SlowMotion.factor(args.isEmpty() ? "on" : args.get(0)));

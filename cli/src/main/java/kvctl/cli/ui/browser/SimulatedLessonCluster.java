@@ -75,6 +75,11 @@ final class SimulatedLessonCluster implements LessonCluster {
     }
 
     @Override
+    public boolean isRepairedWithoutAsking() {
+        return true;
+    }
+
+    @Override
     public boolean awaitCondition(BooleanSupplier condition) {
         long deadlineMs = simulation.raftGroup().nowMs() + TIMEOUT_MS;
         while (!condition.getAsBoolean()) {

@@ -16,9 +16,9 @@ import kvctl.protocol.Fault;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.NodeSight;
 import kvctl.protocol.ShardMap;
+import kvctl.raft.Message;
 import kvctl.raft.RaftConfig;
 import kvctl.raft.RaftStatus;
-import kvctl.sim.LinkFaults;
 import kvctl.sim.SimCluster;
 import kvctl.sim.SimNode;
 import kvctl.sim.Simulation;
@@ -28,7 +28,8 @@ import org.jspecify.annotations.Nullable;
  * A Raft group of five simulated nodes, which reports its state to the web UI in the same form as a real cluster.
  *
  * <p>Time advances in ticks of UI time, the time that the user perceives. In slow motion, less virtual time passes per
- * tick. Injected delays take as long in UI time as they do on a real cluster.
+ * tick. Injected delays take as long in UI time as they do on a real cluster. In slow motion, messages take longer
+ * than they do there, so that the user can follow them.
  */
 final class SimulatedRaftGroup {
     static final int TICK_MS = 100;
@@ -36,6 +37,12 @@ final class SimulatedRaftGroup {
 
     private static final int NODE_COUNT = 5;
     private static final int REPORTED_ENTRY_COUNT = 20;
+
+    /** The travel time of a message in slow motion, in UI time. */
+    private static final int SLOW_MESSAGE_MS = 500;
+
+    /** Limits that travel time in virtual time, where it must stay far below the election timeout. */
+    private static final int MAX_VIRTUAL_MESSAGE_MS = 50;
 
     /**
      * The initial value of the web UI's clock, which slow motion does not affect. It is not 0, because the web UI
@@ -48,6 +55,11 @@ final class SimulatedRaftGroup {
     private final Map<Integer, NodeTracker> nodes = new LinkedHashMap<>();
     private final Map<String, FaultStatus> faults = new LinkedHashMap<>();
     private final List<NodeEvent> pendingEvents = new ArrayList<>();
+    private final SimulatedMessages messages;
+
+    /** The injected delay of each link in UI time, indexed by the ids of the sender and the receiver. */
+    private long[][] delaysMs = new long[NODE_COUNT + 1][NODE_COUNT + 1];
+
     private int slowFactor = 1;
     private int ticks;
     private long tickStartUs;
@@ -67,7 +79,10 @@ final class SimulatedRaftGroup {
 
         NodeTracker(SimNode node) {
             this.node = node;
-            node.setMessageObserver(eventLog);
+            node.setMessageObserver((groupId, to, message) -> {
+                eventLog.send(groupId, to, message);
+                interceptIfDelayed(node.nodeId(), to, message);
+            });
         }
 
         void recordStatusChange() {
@@ -117,6 +132,7 @@ final class SimulatedRaftGroup {
                         defaults.electionTimeoutMaxMs(),
                         noCompaction,
                         0));
+        messages = new SimulatedMessages(cluster);
         cluster.nodes().forEach(node -> nodes.put(node.nodeId(), new NodeTracker(node)));
         cluster.simulation().setAfterEventHook(() -> nodes.values().forEach(NodeTracker::recordStatusChange));
         cluster.startAll();
@@ -128,6 +144,23 @@ final class SimulatedRaftGroup {
 
     ShardMap shardMap() {
         return map;
+    }
+
+    // --- Messages ---
+
+    SimulatedMessages messages() {
+        return messages;
+    }
+
+    private void interceptIfDelayed(int from, int to, Message message) {
+        if (delaysMs[from][to] > 0) {
+            messages.intercept(from, to, message, nowMs(), delaysMs[from][to]);
+            scheduleArrivals();
+        }
+    }
+
+    private void scheduleArrivals() {
+        messages.scheduleArrivals(nowMs(), START_TIME_MS + (ticks + 1L) * TICK_MS, slowFactor);
     }
 
     // --- Time ---
@@ -147,6 +180,7 @@ final class SimulatedRaftGroup {
     }
 
     void tick() {
+        scheduleArrivals();
         cluster.simulation().runFor(TICK_MS * 1000L / slowFactor);
         ticks++;
         tickStartUs = cluster.simulation().nowUs();
@@ -235,22 +269,17 @@ final class SimulatedRaftGroup {
 
     private void applyFaultsToNetwork() {
         slowFactor = SlowMotion.factor(faults.values());
-        long[][] delaysUs = new long[NODE_COUNT + 1][NODE_COUNT + 1];
+        long slowMessageMs = Math.min(SLOW_MESSAGE_MS, MAX_VIRTUAL_MESSAGE_MS * slowFactor);
+        delaysMs = new long[NODE_COUNT + 1][NODE_COUNT + 1];
         cluster.healAllLinks();
         for (FaultStatus fault : faults.values()) {
             for (FaultStatus.Rule rule : fault.rules()) {
                 if (rule.fault() instanceof Fault.Cut cut) {
                     cluster.network().cutLink(cut.from(), cut.to());
                 } else if (rule.fault() instanceof Fault.Delay delay) {
-                    delaysUs[delay.from()][delay.to()] += delay.delayMs() * 1000L / slowFactor;
+                    delaysMs[delay.from()][delay.to()] +=
+                            fault.id().equals(SlowMotion.ID) ? slowMessageMs : delay.delayMs();
                 }
-            }
-        }
-        LinkFaults baseline = LinkFaults.NONE;
-        for (int from : nodes.keySet()) {
-            for (int to : nodes.keySet()) {
-                long delayUs = baseline.delayMinUs() + delaysUs[from][to];
-                cluster.network().setFaults(from, to, new LinkFaults(delayUs, baseline.delayMeanUs(), 0, 0, 0, 0, 0));
             }
         }
     }

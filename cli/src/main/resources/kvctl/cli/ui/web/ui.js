@@ -1,12 +1,13 @@
 import './feed.js';
 import {setLessonController} from './lesson.js';
-import {current, seek, isPaused, onSelect} from './picture.js';
+import {current, displayedScene, seek, isPaused, onSeek, onSelect, pauseAtLatest} from './picture.js';
 import {post, source} from './server.js';
 
 /** The interactive controls of the web UI, which read-only viewers do not get: context menus, the command line and lessons. */
 const $ = id => document.getElementById(id);
 let lessons = [];
 let nextValue = 1;
+let describeTarget = null; // returns the details of the node or message whose menu is open
 
 document.body.classList.add('own');
 source.addEventListener('prefix', event => {
@@ -46,7 +47,7 @@ $('shell').onsubmit = event => {
   event.preventDefault();
   const line = $('line').value.trim();
   if (line) {
-    runCommand(line);
+    line === 'w' ? writeSample('put') : runCommand(line);
     $('line').value = '';
     $('line').blur();
   }
@@ -79,35 +80,79 @@ $('append').onclick = () => writeSample('append');
 const sendLessonLine = line => post('lesson', line);
 source.addEventListener('lessons', event => {
   lessons = JSON.parse(event.data);
-  setLessonController({send: sendLessonLine, nextLesson: name => lessons[lessons.findIndex(each => each.name === name) + 1]?.name});
+  setLessonController({send: sendLessonLine, nextLesson});
 });
+
+/** Returns the name of the lesson that follows in the same lecture, if any. */
+function nextLesson(name) {
+  const index = lessons.findIndex(each => each.name === name);
+  return lessons.slice(index + 1).find(each => each.lecture === lessons[index]?.lecture)?.name;
+}
+
 $('leave').onclick = () => sendLessonLine('end');
-$('lessons').onclick = () => openMenu($('lessons'), lessons.map(({name, title}) => [title, name, () => {
+$('lessons').onclick = () => openMenu($('lessons'), lessons.map(({name, title, lecture}) => [title, name, () => {
   closeMenu();
   $('lessons').blur();
   sendLessonLine(`begin ${name}`);
-}]));
+}, lecture]));
 
 // --- menus ---
 
 onSelect((element, target) => {
+  if (target.message) {
+    openMessageMenu(element, target.message);
+    return;
+  }
   const commands = target.node ? nodeCommands(target.node) : linkCommands(target);
-  openMenu(element, isPaused() && !document.body.classList.contains('simulated') ? [['Go to now', 'this is the past', () => (closeMenu(), seek(-1))]] : commands.map(([label, line]) => [label, line, () => runCommand(line)]));
+  openMenu(element, isPaused() && !document.body.classList.contains('simulated') ? [['Go to now', 'this is the past', () => (closeMenu(), seek(-1))]] : commands.map(([label, line]) => [label, line, () => runCommand(line)]),
+    target.node && (scene => describeNode(scene, target.node.id)));
 });
 
-/** Opens a menu at the element. Each item is [label, hint, click handler]. */
-function openMenu(element, items) {
+/** Pauses the simulation, which is the only source of messages, and shows the message's fields. */
+function openMessageMenu(element, message) {
+  isPaused() || pauseAtLatest();
+  const drop = ['Drop', 'it never arrives', () => (closeMenu(), source.dispatchEvent(new MessageEvent('drop', {data: message.id})))];
+  openMenu(element, [...message.lost ? [] : [drop], ['Resume', 'time continues', () => (closeMenu(), seek(-1))]], scene => describeMessage(scene, message));
+}
+
+/** Updates the details in the open menu to the displayed frame. */
+function refreshDetails() {
+  if (!$('menu').hidden) {
+    $('details')?.replaceChildren(...describeTarget(displayedScene()));
+  }
+}
+onSeek(refreshDetails);
+
+/**
+ * Opens a menu at the element. Each item is [label, hint, click handler, column heading]; headings appear only if they differ.
+ * `describe(scene)` may supply details to show above the items.
+ */
+function openMenu(element, items, describe) {
   const menu = $('menu');
-  menu.replaceChildren(...items.map(([label, hint, onclick]) => {
+  const createItem = ([label, hint, onclick]) => {
     const item = Object.assign(document.createElement('button'), {role: 'menuitem', onclick});
     item.append(label, Object.assign(document.createElement('code'), {textContent: hint}));
     return item;
-  }));
+  };
+  const createColumn = heading => {
+    const column = document.createElement('section');
+    column.append(Object.assign(document.createElement('h2'), {textContent: heading}), ...items.filter(item => item[3] === heading).map(createItem));
+    return column;
+  };
+  const headings = [...new Set(items.map(item => item[3]))];
+  menu.className = headings.length > 1 ? 'columns' : '';
+  menu.replaceChildren(...headings.length > 1 ? headings.map(createColumn) : items.map(createItem));
   menu.hidden = false;
+  describeTarget = describe;
+  if (describe) {
+    menu.prepend(Object.assign(document.createElement('div'), {id: 'details'}));
+    refreshDetails();
+  }
   const box = element.getBoundingClientRect();
-  menu.style.left = `${Math.max(8, Math.min(innerWidth - menu.offsetWidth - 8, box.x + box.width / 2 - menu.offsetWidth / 2))}px`;
+  const left = describe ? box.right + 8 : box.x + box.width / 2 - menu.offsetWidth / 2; // Details must not cover what they describe.
+  menu.style.left = `${Math.max(8, Math.min(innerWidth - menu.offsetWidth - 8, left))}px`;
   menu.style.top = `${Math.max(0, Math.min(innerHeight - menu.offsetHeight - 8, box.y + box.height / 2 + 12))}px`;
-  menu.firstElementChild.focus();
+  menu.querySelector('button').focus();
   menu.opener = element;
 }
 
@@ -156,7 +201,7 @@ addEventListener('keydown', event => {
     closeMenu();
     $('line').blur();
   } else if (!menu.hidden && (event.key === 'ArrowDown' || event.key === 'ArrowUp')) {
-    const items = [...menu.children];
+    const items = [...menu.querySelectorAll('button')];
     const next = items.indexOf(document.activeElement) + (event.key === 'ArrowDown' ? 1 : -1);
     items.at(next % items.length).focus();
     event.preventDefault();
@@ -167,12 +212,45 @@ addEventListener('keydown', event => {
     event.preventDefault();
   } else if (document.body.classList.contains('teaching')) {
     return;
-  } else if (event.key === 'w' && !isPaused()) {
-    writeSample('put');
-    event.preventDefault();
   } else if (/^[a-z]$/i.test(event.key)) {
     closeMenu();
     seek(-1);
     $('line').focus();
   }
 });
+
+// --- details of a node or message, with the names of Figure 2 of the Raft paper ---
+
+function element(tag, ...children) {
+  const created = document.createElement(tag);
+  created.append(...children);
+  return created;
+}
+
+function table(rows, header = []) {
+  const row = (tag, cells) => element('tr', ...cells.map(cell => element(tag, String(cell))));
+  return element('table', row('th', header), ...rows.map(cells => row('td', cells)));
+}
+
+/** Returns the elements that show a node's state in the scene, or none if the node does not report its Raft state. */
+function describeNode(scene, id) {
+  const {name, state, replica} = scene.members.find(node => node.id === id) ?? {};
+  if (!replica || replica.role === 'untold') {
+    return [];
+  }
+  const isComplete = state !== 'older' && !scene.map.programs; // Older releases and external programs report only some of the fields.
+  const rows = [
+    ['currentTerm', replica.term],
+    (isComplete || replica.vote) && ['votedFor', replica.vote ? scene.name(replica.vote) : 'none'],
+    ['commitIndex', replica.commitIndex],
+    isComplete && ['lastApplied', replica.lastApplied],
+  ].filter(Boolean);
+  const peers = isComplete ? replica.peers.map(peer => [scene.name(peer.id), peer.next, peer.match]) : [];
+  const title = ['up', 'older'].includes(state) ? `${name}: ${replica.role}` : `${name}: ${state}, as last reported`;
+  return [element('h2', title), table(rows), ...peers.length ? [table(peers, ['', 'nextIndex', 'matchIndex'])] : []];
+}
+
+/** Returns the elements that show a message of the simulation. */
+function describeMessage(scene, {type, from, to, fields}) {
+  return [element('h2', `${type}: ${scene.name(from)} → ${scene.name(to)}`), table(Object.entries(fields))];
+}

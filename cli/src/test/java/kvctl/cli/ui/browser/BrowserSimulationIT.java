@@ -26,6 +26,7 @@ final class BrowserSimulationIT {
             BuildArtifacts.JAR.resolveSibling("raft.html").toUri().toString();
     private static final String LEADER_NAME_JS = "document.querySelector('.figure.leads text.in')?.textContent";
     private static final String STATE_TEXT_JS = "document.getElementById('state')?.textContent";
+    private static final String DETAILS_JS = "document.getElementById('details').textContent";
     private static final String NODES_AND_ENTRIES_JS =
             "[...document.querySelectorAll('.figure, .entry')].map(each => each.textContent).sort().join()";
 
@@ -64,17 +65,45 @@ final class BrowserSimulationIT {
     @Test
     void killedLeaderIsReplacedAndSharedLinkRestoresState() {
         String oldLeader = page.evaluate(LEADER_NAME_JS);
+        page.click("document.getElementById('faster')");
         page.click("document.getElementById('put')");
         page.awaitExpressionValue("document.getElementById('said').textContent", "done");
         page.click("document.querySelector('.figure.leads circle.body')");
         page.click(BrowserPage.buttonLookupScript("#menu", "Kill"));
         page.awaitExpressionValue(STATE_TEXT_JS, "g1 is available · survives 1 more failure");
         assertThat(page.evaluate(LEADER_NAME_JS)).isNotEqualTo(oldLeader);
+        assertThat(page.evaluate("document.getElementById('tour').textContent")).contains("Raft", "3 of 4");
         page.click("document.getElementById('pause')");
         String displayed = page.evaluate(NODES_AND_ENTRIES_JS);
         assertThat(displayed).contains("key1=1", "killed");
         page.navigateViaBlankPage(HTML_FILE_URL + page.evaluate("import('server.js').then(it => it.link())"));
         page.awaitExpressionValue(NODES_AND_ENTRIES_JS, displayed);
+    }
+
+    @Test
+    void nodeAndMessageCanBeInspectedWhilePaused() {
+        page.click("document.getElementById('put')");
+        page.awaitExpressionValue("!!document.querySelector('.message')", "true");
+        page.click("document.getElementById('pause')");
+        page.click("document.querySelector('.figure.leads circle.body')");
+        assertThat(page.evaluate(DETAILS_JS))
+                .contains("currentTerm1", "votedFor", "commitIndex", "nextIndex", "matchIndex");
+        page.evaluate(keyDownScript("document.body", "Escape"));
+        page.evaluate(keyDownScript("document.querySelector('.message')", "Enter"));
+        assertThat(page.evaluate(DETAILS_JS)).contains("AppendEntries", "term1");
+        page.click(BrowserPage.buttonLookupScript("#menu", "Drop"));
+        page.awaitExpressionValue("document.querySelectorAll('.past .message.lost').length", "1");
+    }
+
+    @Test
+    void letterWStartsCommandInsteadOfWriting() {
+        page.evaluate(keyDownScript("document.body", "w"));
+        assertThat(page.evaluate("document.activeElement.id")).isEqualTo("line");
+        assertThat(page.evaluate("document.getElementById('ran').textContent")).isEmpty();
+    }
+
+    private static String keyDownScript(String element, String key) {
+        return element + ".dispatchEvent(new KeyboardEvent('keydown', {key: '" + key + "', bubbles: true}))";
     }
 
     @Test
@@ -86,6 +115,7 @@ final class BrowserSimulationIT {
                 .toString());
         page.awaitExpressionValue("location.pathname.endsWith('/examples/raft.html')", "true");
         page.awaitExpressionValue(STATE_TEXT_JS, "g1 is available · survives 2 more failures");
+        page.click("document.getElementById('faster')");
         page.click("document.querySelector('.figure.leads circle.body')");
         page.click(BrowserPage.buttonLookupScript("#menu", "Kill"));
         page.awaitExpressionValue(STATE_TEXT_JS, "g1 is available · survives 1 more failure");

@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import kvctl.cli.core.monitor.SnapshotJsonEncoder;
 import kvctl.cli.ui.lesson.Lesson;
 import kvctl.cli.ui.lesson.LessonCluster;
@@ -178,6 +180,7 @@ final class ReplayableSimulationTest {
                 "cut n1-n2 n3-n4",
                 "get a --read stale:500ms",
                 "heal f99",
+                "drop-message 99",
                 "put a --ttl"
             })
     void rejectsUnsupportedOrInvalidArguments(String line) {
@@ -186,6 +189,25 @@ final class ReplayableSimulationTest {
         simulation.submitCommand(line, 2_000, result -> codes.add(result.exitCode()));
         assertThat(codes).containsExactly(2);
         assertThat(simulation.raftGroup().faults()).isEmpty();
+    }
+
+    @Test
+    void droppedMessageNeverArrivesEvenAfterRewind() {
+        ReplayableSimulation simulation = new ReplayableSimulation(1, List.of());
+        advanceTicks(simulation, 10);
+        simulation.submitCommand("slow", 2_000, result -> {});
+        simulation.submitCommand("put a 1", 2_000, result -> {});
+        simulation.tick();
+        Matcher message = Pattern.compile("\"id\":(\\d+),\"from\":\\d,\"to\":(\\d)[^}]*\\[a=1]")
+                .matcher(simulation.raftGroup().messages().toJson());
+        assertThat(message.find()).isTrue();
+        simulation.submitCommand("drop-message " + message.group(1), 2_000, result -> {});
+        advanceTicks(simulation, 7);
+        simulation.rewindTo(18);
+        assertThat(simulation.raftGroup().cluster().nodes())
+                .filteredOn(node -> node.status(SimulatedRaftGroup.GROUP_ID).lastLogIndex() < 2)
+                .extracting(node -> Integer.toString(node.nodeId()))
+                .containsExactly(message.group(2));
     }
 
     @Test

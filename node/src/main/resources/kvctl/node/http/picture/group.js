@@ -1,8 +1,11 @@
-import {Layer, formatCount, animateMessage, truncate, termClass, textWidth} from './drawing.js';
+import {Layer, formatCount, animateMessage, reducedMotion, truncate, termClass, textWidth} from './drawing.js';
 
 /** Draws one Raft group: its nodes and their roles, the links between them, and their logs. */
 const MIN_ENTRY_WIDTH = 56;
 const MAX_ENTRY_WIDTH = 136;
+const MAX_CONDITIONAL_ENTRY_WIDTH = 150;
+const REFUSED_SUFFIX = ' (refused: condition failed)';
+const FRAME_MS = 100;
 const MAX_ANIMATED_MESSAGES = 40;
 const INACTIVE_STATES = new Set(['killed', 'stopped', 'died', 'new', 'down', 'paused', 'silent', 'starting']);
 
@@ -11,15 +14,17 @@ export class GroupView {
     this.links = new Layer(svg);
     this.nodes = new Layer(svg);
     this.messageLayer = svg.appendChild(document.createElementNS('http://www.w3.org/2000/svg', 'g'));
+    this.reportedMessages = new Layer(svg);
     this.logs = new Layer(svg);
     this.onSelect = onSelect;
     this.first = 1;
     this.busyUntil = new Map();
     this.hasServices = false;
+    this.lostVotes = new Set(); // 'voter/term' of each vote that was lost on its way to the candidate
   }
 
   hide() {
-    for (const layer of [this.links, this.nodes, this.logs]) {
+    for (const layer of [this.links, this.nodes, this.reportedMessages, this.logs]) {
       layer.draw(() => {});
     }
     this.messageLayer.replaceChildren();
@@ -27,8 +32,10 @@ export class GroupView {
 
   draw(scene) {
     this.positions = ringPositions(scene.members.length, scene.layout);
+    scene.messages.filter(isVote).forEach(({from, fields, lost}) => this.lostVotes[lost ? 'add' : 'delete'](`${from}/${fields.term}`));
     this.links.draw(layer => this.#drawLinks(layer, scene));
     this.nodes.draw(layer => scene.members.forEach((node, i) => this.#drawNode(layer, scene, node, this.positions[i])));
+    this.reportedMessages.draw(layer => this.#drawReportedMessages(layer, scene));
     this.logs.draw(layer => {
       scene.hasNoRoles ? this.#drawMessageRates(layer, scene) : this.#drawLogs(layer, scene);
       Object.entries(externalPositions(scene.layout)).filter(([name]) => scene.traffic && (name === 'clients' || this.hasServices))
@@ -87,7 +94,7 @@ export class GroupView {
     const isRoleUnknown = replica?.role === 'untold';
     const isDetached = !isInactive && !isRoleUnknown && (isLeader ? !isCurrentLeader : !replica?.leader);
     const kind = isInactive ? 'gone' : isCurrentLeader ? 'leads' : isDetached ? 'apart' : '';
-    const [role, detail] = describeRole(scene, node, isInactive, isCurrentLeader);
+    const [role, detail] = describeRole(scene, node, isInactive, isCurrentLeader, this.lostVotes);
     const figure = layer.put(node.id, 'g', {class: `figure ${kind} ${termClass(replica?.term ?? 0, scene.term)}`, tabindex: 0,
       role: 'button', 'aria-label': `${node.name}: ${role}${detail && ', '}${detail}`});
     figure.onclick = () => this.onSelect(figure, {node});
@@ -109,12 +116,15 @@ export class GroupView {
       put('circle', {class: 'coming', cx: x, cy: y, r: r + 9});
       drawComingTag(put, x, y + (position.above || position.side ? r + 8 : -r - 8), `next: ${coming}`);
     }
-    const lines = scene.members.length > 5 ? [role] : [role, detail];
+    const lines = scene.members.length > 5 || scene.layout.isPhone ? [role] : [role, detail];
     lines.forEach((text, i) => {
       const offset = position.side ? (position.isLowest ? 22 : 6) + (i - (lines.length - 1) / 2) * 20 : position.above ? -r - 17 - (lines.length - 1 - i) * 21 : r + 32 + i * 21;
       const anchor = ['end', 'middle', ''][position.side + 1];
-      put('text', {id: `line${i}`, class: `${i ? 'soft' : 'strong'} ${anchor} over`, x: x + position.side * (r + 14), y: y + offset},
-        truncate(text, position.maxLabelWidth, i ? 16 : 17, i ? 400 : 700));
+      const font = i ? [16, 400] : [17, 700];
+      const label = truncate(text, position.maxLabelWidth, ...font);
+      const margin = textWidth(label, ...font) / 2 + 4;
+      const labelX = position.side ? x + position.side * (r + 14) : Math.max(margin, Math.min(scene.layout.width - margin, x));
+      put('text', {id: `line${i}`, class: `${i ? 'soft' : 'strong'} ${anchor} over`, x: labelX, y: y + offset}, label);
     });
   }
 
@@ -142,7 +152,7 @@ export class GroupView {
     const hasTexts = height >= 38 && !scene.isBusy;
     const textOf = (replica, index) => hasTexts && hasEntry(replica, index) ? scene.textOf(index, termAt(replica.terms, index)) : undefined;
     const columns = this.#layoutColumns(scene, logs.x + nameWidth, right, index =>
-      Math.min(MAX_ENTRY_WIDTH, Math.max(MIN_ENTRY_WIDTH, ...members.map(node => textWidth(textOf(node.replica, index) ?? '', 16) + 14))));
+      Math.max(MIN_ENTRY_WIDTH, ...members.map(node => entryWidth(parseEntry(textOf(node.replica, index))))));
     layer.put('title', 'text', {class: 'strong', x: logs.x, y: logs.y, style: 'font-size:18px'}, 'Logs');
     let nextFreeX = 0;
     columns.forEach((column, i) => {
@@ -161,7 +171,8 @@ export class GroupView {
       needsLegendHint = this.#drawLogRow(layer, node, {scene, y, height, columns, textOf}) || needsLegendHint;
     });
     if (logs.legend) {
-      this.#drawLegend(layer, logs, needsLegendHint);
+      const hasRefused = members.some(node => columns.some(({index}) => textOf(node.replica, index)?.endsWith(REFUSED_SUFFIX)));
+      this.#drawLegend(layer, logs, needsLegendHint ? '╱ will be overwritten' : hasRefused ? '✗ refused: its condition failed' : '');
     }
   }
 
@@ -213,15 +224,16 @@ export class GroupView {
       const isLost = replica.lost > 0 && index >= replica.lost;
       const term = termAt(replica.terms, index);
       const text = textOf(replica, index);
-      const kind = `${isLost ? 'lost' : index > replica.committed ? 'open' : ''} ${INACTIVE_STATES.has(node.state) ? 'past' : ''}`;
+      const {write, condition, isRefused} = parseEntry(text);
+      const kind = `${isLost ? 'lost' : index > replica.committed ? 'open' : isRefused ? 'refused' : ''} ${INACTIVE_STATES.has(node.state) ? 'past' : ''}`;
       const name = `entry${node.id}/${index}`;
       const box = layer.put(name, 'g', {class: `entry ${kind} ${termClass(term, scene.term)}`, 'data-index': index});
       const put = layer.childrenOf(box, name);
       const middle = {x: x + columnWidth / 2 - 1, y: y + height / 2};
       put('rect', {x: x + 1.5, y: y + 1.5, width: columnWidth - 5, height: height - 3, rx: 8});
-      put('text', {x: middle.x, y: middle.y + (text ? -3 : 6)}, truncate(String(term), columnWidth - 8, 17, 700));
+      put('text', {x: middle.x, y: middle.y + (text ? -3 : 6)}, truncate(`${term}${condition}`, columnWidth - 8, 17, 700));
       if (text) {
-        put('text', {class: 'holds', x: middle.x, y: middle.y + 14}, truncate(text, columnWidth - 12, 16));
+        put('text', {class: 'holds', x: middle.x, y: middle.y + 14}, shortenWrite(write, columnWidth - 12));
         put('title', {}, text);
       }
       if (isLost) { // If the entry has a text, strike out only the term so that the text stays readable.
@@ -248,16 +260,60 @@ export class GroupView {
     return lost;
   }
 
-  #drawLegend(layer, {x, legend: y}, lost) {
+  #drawLegend(layer, {x, legend: y}, warning) {
     const put = layer.childrenOf(layer.put('legend', 'g', {class: 'legend'}), 'legend');
     put('rect', {id: 'a', x: x + 2, y: y - 13, width: 15, height: 15, rx: 4});
     put('text', {id: 'a', class: 'soft', x: x + 26, y}, 'committed');
     put('rect', {id: 'b', class: 'open', x: x + 128, y: y - 13, width: 15, height: 15, rx: 4});
     put('text', {id: 'b', class: 'soft', x: x + 152, y}, 'not committed');
-    put('text', {id: 'c', class: lost ? 'badtext' : 'soft', x: x + 290, y}, lost ? '╱ will be overwritten' : 'number and colour: term');
+    put('text', {id: 'c', class: warning ? 'badtext' : 'soft', x: x + 290, y}, warning || 'number and colour: term');
   }
 
   // --- message animations ---
+
+  /** Draws the messages that the simulation reports, each at its current position. A key in the corner replaces labels, which would overlap. */
+  #drawReportedMessages(layer, scene) {
+    const key = new Map();
+    const drawDot = (put, symbol) => {
+      put('circle', {class: 'dot', r: symbol ? 11 : 7});
+      put('text', {class: 'strong middle', y: 6}, symbol);
+    };
+    for (const message of scene.messages) {
+      const isLost = message.lost > 0 && message.lost <= scene.at;
+      const [symbol, meaning] = isLost ? ['✗', 'lost'] : messageSymbol(message);
+      const kind = isLost ? 'lost' : `${message.type.endsWith('reply') ? 'reply' : ''} ${termClass(Number(message.fields.term), scene.term)}`;
+      const {from, to} = lineBetween(...[message.from, message.to].map(id => this.positions[scene.members.findIndex(node => node.id === id)]));
+      // A message reaches its receiver in the frame before its effect appears. The two directions of a link use separate lanes.
+      const travelledMs = (isLost ? message.lost : scene.at) - message.sent;
+      const progress = reducedMotion.matches ? 0.4 : Math.min(1, travelledMs / Math.max(1, message.arrives - message.sent - FRAME_MS));
+      const [dx, dy] = [to.x - from.x, to.y - from.y];
+      const lane = 10 / Math.hypot(dx, dy);
+      const name = `message${message.id}`;
+      const dot = layer.put(name, 'g', {class: `message ${kind}`, tabindex: 0, role: 'button',
+        style: `transform:translate(${from.x + dx * progress - dy * lane}px,${from.y + dy * progress + dx * lane}px)`,
+        'aria-label': `${message.type} from ${scene.name(message.from)} to ${scene.name(message.to)}${isLost ? ', lost' : ''}`});
+      dot.onclick = () => this.onSelect(dot, {message});
+      dot.onpointerdown = event => { // A moving dot is gone by the time the button is released.
+        event.preventDefault();
+        event.stopPropagation();
+        dot.onclick();
+      };
+      const put = layer.childrenOf(dot, name);
+      put('circle', {class: 'target', r: scene.layout.isPhone ? 24 : 18});
+      drawDot(put, symbol);
+      key.set(meaning, {symbol, kind});
+    }
+    if (scene.leader && key.size) { // These two alternate quickly, so list both.
+      key.delete('reply');
+      key.set('heartbeat', {symbol: '', kind: termClass(scene.term, scene.term)}).set('reply', {symbol: '', kind: `reply ${termClass(scene.term, scene.term)}`});
+    }
+    [...key].sort(([, one], [, other]) => other.symbol.length - one.symbol.length).slice(0, 2).forEach(([meaning, {symbol, kind}], i) => {
+      const row = layer.put(`key${i}`, 'g', {class: `key ${kind}`, transform: `translate(${scene.layout.messageKey.x} ${scene.layout.messageKey.y + i * 25})`});
+      const put = layer.childrenOf(row, `key${i}`);
+      drawDot(put, symbol);
+      put('text', {class: 'soft', x: 16, y: 6}, meaning);
+    });
+  }
 
   /** Animates a message between two nodes. Shows at most one message at a time per link and direction. */
   showMessage(scene, from, to, label, kind) {
@@ -313,7 +369,7 @@ function externalPositions({ring}) {
 }
 
 /** Returns the positions of the nodes on a ring, with space for a two-line label above, below or beside each. */
-function ringPositions(count, {ring, width: totalWidth}) {
+function ringPositions(count, {ring, width: totalWidth, isPhone}) {
   const r = ring.radius;
   const start = count % 2 ? 90 + 360 / count : 180;
   const angles = Array.from({length: count}, (_, i) => (start + i * 360 / count) * Math.PI / 180);
@@ -323,9 +379,46 @@ function ringPositions(count, {ring, width: totalWidth}) {
     const x = ring.x + Math.cos(angle) * ring.radiusX;
     const y = ring.top + (count < 3 ? ring.height / 2 : r + (heights[i] - top) * (ring.height - 2 * r) / (bottom - top));
     const side = !ring.hasSideLabels ? 0 : x < ring.x - 1 ? -1 : 1;
-    const maxLabelWidth = side ? Math.min(x, totalWidth - x) - r - 18 : Math.min(230, 2 * Math.min(x - 16, 2 * ring.x + 12 - x));
+    const maxLabelWidth = side ? Math.min(x, totalWidth - x) - r - 18 : isPhone ? 150 : Math.min(230, 2 * Math.min(x - 16, 2 * ring.x + 12 - x));
     return {x, y, r, above: heights[i] < -0.1, isLowest: heights[i] > 0.99, side, maxLabelWidth};
   });
+}
+
+/** Splits an entry's summary, such as `file=Ann if lock v3`, into the write and a short form of its version check. */
+function parseEntry(text = '') {
+  const isRefused = text.endsWith(REFUSED_SUFFIX);
+  const summary = isRefused ? text.slice(0, -REFUSED_SUFFIX.length) : text;
+  const [, write = summary, version] = summary.match(/^(.*) if (?:\S+ )?(v\d+)$/) ?? [];
+  return {write, isRefused, condition: (version ? ` · if ${version}` : '') + (isRefused ? ' ✗' : '')};
+}
+
+function entryWidth({write, condition}) {
+  const conditionWidth = condition ? textWidth(`00${condition}`, 17, 700) + 14 : 0;
+  return Math.max(Math.min(MAX_ENTRY_WIDTH, textWidth(write, 16) + 14), Math.min(MAX_CONDITIONAL_ENTRY_WIDTH, conditionWidth));
+}
+
+/** Fits a write into the width. The key's hash tag and the TTL are left out first, so that the value stays readable. */
+function shortenWrite(write, maxWidth) {
+  const withoutTag = write.replace(/\{[^}=]*}:?(?=[^=])/, '…');
+  return [write, withoutTag].find(each => textWidth(each, 16) <= maxWidth) ?? truncate(withoutTag.replace(/ for \d+ \w+( \d+ \w+)?$/, ''), maxWidth, 16);
+}
+
+/** Returns the symbol in a message's dot, and the explanation of that symbol. Heartbeats and acknowledgements have no symbol. */
+function messageSymbol({type, fields}) {
+  if (type === 'AppendEntries') {
+    return fields.entries === '[]' ? ['', 'heartbeat'] : ['+', 'new entries'];
+  }
+  if (fields.voteGranted) {
+    return fields.voteGranted === 'true' ? ['✓', type.startsWith('Pre') ? 'would vote' : 'vote'] : ['✗', 'no vote'];
+  }
+  if (type.endsWith('reply')) {
+    return fields.success === 'false' ? ['✗', 'rejected'] : ['', 'reply'];
+  }
+  return [type.endsWith('Vote') ? '?' : '!', type];
+}
+
+function isVote({type, fields}) {
+  return type === 'RequestVote reply' && fields.voteGranted === 'true';
 }
 
 function hasEntry(replica, index) {
@@ -347,7 +440,7 @@ function linkRules(scene, from, to) {
 }
 
 /** Returns a node's two-line label: its role or state, and a detail that explains it. */
-function describeRole(scene, node, isInactive, isCurrentLeader) {
+function describeRole(scene, node, isInactive, isCurrentLeader, lostVotes) {
   const {replica} = node;
   if (isInactive) {
     const reasons = {paused: 'its process is frozen', silent: 'does not respond', new: 'never started', starting: 'loading from disk'};
@@ -367,7 +460,8 @@ function describeRole(scene, node, isInactive, isCurrentLeader) {
     return [isCurrentLeader ? 'leader' : 'old leader', followerCount ? formatCount(followerCount, 'follower') : 'no followers'];
   }
   if (replica.role === 'candidate') {
-    const votes = scene.members.filter(other => other.replica?.term === replica.term && other.replica.vote === node.id).length;
+    const hasArrived = ({id}) => !lostVotes.has(`${id}/${replica.term}`) && !scene.messages.some(each => isVote(each) && each.from === id);
+    const votes = scene.members.filter(other => other.replica?.term === replica.term && other.replica.vote === node.id && hasArrived(other)).length;
     return ['candidate', scene.map.programs && !replica.vote ? '' : `${votes} of ${scene.members.length} votes`];
   }
   const voted = replica.vote && `voted for ${replica.vote === node.id ? 'itself' : scene.name(replica.vote)}`;

@@ -29,6 +29,7 @@ let extraTab = null;    // {id, name} of a tab that another script draws
 let isExtraTabActive = false;    // true while the extra tab replaces the drawing
 let latest = null;         // the newest frame
 let previous = null;      // the frame before the newest
+let displayed = null;     // the scene that was drawn last
 let startedAt = 0;
 let comingFaults = [];      // the commands passed to previewFaults
 let pausedIndex = -1;       // index in history of the paused frame, or -1 when live
@@ -87,6 +88,11 @@ export function current() {
   return latest && {moment: latest, map: maps.get(latest.rev), shown: activeTab};
 }
 
+/** Returns the scene on the screen, which is built from the newest frame or the paused one, or null before the first frame. */
+export function displayedScene() {
+  return displayed;
+}
+
 /** Returns whether the view is paused on a recorded frame rather than live. */
 export function isPaused() {
   return pausedIndex >= 0;
@@ -124,7 +130,7 @@ export function lastMinute() {
   return {maps: [...maps.values()], events: timeline.events, moments, shown: activeTab};
 }
 
-/** Sets the click handler for nodes and links. It receives the clicked element and the node or link that it represents. */
+/** Sets the click handler for nodes, links and messages. It receives the clicked element and what that element represents. */
 export function onSelect(callback) {
   selectHandler = callback;
 }
@@ -205,7 +211,7 @@ function buildScene(frame) {
   const layout = computeLayout(svg, members.length);
   const hasNoRoles = members.some(node => node.replica) && members.every(node => !node.replica || node.replica.role === 'untold');
   return {slow: frame.slow > 1, map, group: activeGroup, members, leader, rules, term, isBusy, layout, name, textOf, hasNoRoles, traffic: frame.traffic,
-    preview: parsePreview(comingFaults), faultText: id => faultTexts.get(id) ?? id};
+    at: frame.at, messages: frame.messages ?? [], preview: parsePreview(comingFaults), faultText: id => faultTexts.get(id) ?? id};
 }
 
 /** Parses a link fault rule such as `delay 1>2 80ms jitter 20ms`. Returns null if the rule is not about a link. */
@@ -246,6 +252,7 @@ function draw(frame) {
     activeTab = map.groups.find(each => each.id !== 0)?.id ?? 'shards';
   }
   const scene = buildScene(frame);
+  displayed = scene;
   drawTabs(map);
   if (scene.group) {
     shardsView.hide();
@@ -313,6 +320,11 @@ function groupStatus(scene, frame) {
   const {group: {id, name: fullName}, leader, members} = scene;
   const name = truncate(fullName, 90, 17, 700);
   const quorum = frame.groups?.find(each => each.id === id); // Missing on a node's home page, which has only a partial view.
+  const isBeingAnnounced = ({from, to, lost}) => from === leader?.id && !lost &&
+    members.some(({id: node, state, replica}) => node === to && state === 'up' && replica.term === leader.replica.term && !replica.leader);
+  if (quorum?.spare < 0 && scene.messages.some(isBeingAnnounced)) {
+    return [`${leader.name} has won the election`, false];
+  }
   if (quorum?.spare < 0) {
     return [`${leader ? truncate(leader.name, 90, 17, 700) + ' reaches' : name + ' has'} no majority: writes wait`, true];
   }
@@ -334,7 +346,7 @@ function shardsStatus({map: {shards}}, frame) {
   return [bad ? `${served} of ${shards.length} shards are available` : `all ${formatCount(served, 'shard')} are available`, bad];
 }
 
-// --- message animations ---
+// --- message animations, inferred from state changes unless the frame lists its messages, as the simulation's frames do ---
 
 function animateReplication(earlier, frame) {
   if (maps.get(frame.rev)?.programs) { // Messages of external programs are recorded, not inferred.
@@ -342,7 +354,7 @@ function animateReplication(earlier, frame) {
     return;
   }
   const replicaOf = (source, id) => source.nodes.find(node => node.id === id)?.replicas.find(each => each.group === activeTab);
-  const leader = earlier && typeof activeTab === 'number' ? leaderOf(frame, activeTab) : null;
+  const leader = earlier && !frame.messages && typeof activeTab === 'number' ? leaderOf(frame, activeTab) : null;
   const old = leader && replicaOf(earlier, leader.id);
   if (!old) {
     return;
@@ -360,7 +372,7 @@ function animateReplication(earlier, frame) {
 
 function animateVotes(event, frame) {
   const scene = buildScene(frame);
-  if (scene.map.programs) {
+  if (scene.map.programs || frame.messages) {
     return;
   }
   if (event.kind === 'votes') {

@@ -4,6 +4,8 @@
  */
 const TOP = 58;
 const MIN_WIDE_WIDTH = 1100;
+const MAX_PHONE_PIXELS = 500;
+const PHONE_WIDTH = 420;
 let zoom = 1;
 let last = {ratio: devicePixelRatio, pixels: innerWidth * devicePixelRatio};
 let scale = 1;
@@ -15,7 +17,9 @@ export function fitWindow() {
     zoom *= devicePixelRatio / last.ratio;
   }
   last = {ratio: devicePixelRatio, pixels};
-  scale = zoom * Math.min(innerWidth / (innerWidth < 1.2 * innerHeight ? 640 : 1280), innerHeight / 720);
+  const isPhone = innerWidth <= MAX_PHONE_PIXELS && innerWidth < innerHeight;
+  scale = isPhone ? innerWidth / PHONE_WIDTH : zoom * Math.min(innerWidth / (innerWidth < 1.2 * innerHeight ? 640 : 1280), innerHeight / 720);
+  document.body.classList.toggle('phone', isPhone);
   document.documentElement.style.fontSize = `${16 * scale}px`;
   document.body.classList.toggle('narrow', innerWidth / scale < MIN_WIDE_WIDTH);
 }
@@ -24,7 +28,8 @@ export function fitWindow() {
 export function computeLayout(svg, nodeCount) {
   const box = svg.getBoundingClientRect();
   const [width, height] = [Math.max(640, Math.min(1500, box.width / scale)), box.height / scale];
-  const layout = document.body.classList.contains('narrow') ? stackedLayout(width, height, nodeCount) : sideBySideLayout(Math.max(MIN_WIDE_WIDTH, width), height, nodeCount);
+  const layout = nodeCount && document.body.classList.contains('phone') ? phoneLayout(height, nodeCount) :
+    document.body.classList.contains('narrow') ? stackedLayout(width, height, nodeCount) : sideBySideLayout(Math.max(MIN_WIDE_WIDTH, width), height, nodeCount);
   svg.setAttribute('viewBox', `0 ${TOP} ${layout.width} ${layout.bottom - TOP}`);
   return layout;
 }
@@ -35,7 +40,25 @@ function sideBySideLayout(width, height, nodeCount) {
     width, right: width - 24, bottom: hasChart ? 676 : 528, hasChart,
     ring: {x: 280, top: 122, height: 346, radius: nodeCount < 5 ? 54 : nodeCount < 7 ? 46 : 40, radiusX: [0, 0, 150, 182][nodeCount] ?? 192},
     logs: {x: 590, y: 98, step: Math.min(78, 236 / nodeCount), legend: 373},
+    messageKey: {x: 34, y: 486},
     eventLog: {x: 590, y: 410, count: 4},
+  };
+}
+
+/** Gives the ring the height that the logs leave, and the event log what remains. Labels have one line, above or below their node. */
+function phoneLayout(height, nodeCount) {
+  const step = nodeCount < 7 ? 43 : 32;
+  const free = height - 108 - nodeCount * step;
+  const ringHeight = Math.max(220, Math.min(310, free));
+  const eventLines = Math.max(0, Math.min(4, Math.floor((free - ringHeight) / 28)));
+  const y = TOP + ringHeight + 92;
+  const end = y + 12 + nodeCount * step;
+  return {
+    width: PHONE_WIDTH, right: PHONE_WIDTH - 8, bottom: end + eventLines * 28 + 4, hasChart: false, isPhone: true,
+    ring: {x: PHONE_WIDTH / 2, top: TOP + 36, height: ringHeight, radius: 37, radiusX: nodeCount < 3 ? 130 : 168},
+    logs: {x: 10, y, step, legend: 0},
+    messageKey: {x: 20, y: y - 56},
+    eventLog: {x: 10, y: end + 22, count: eventLines},
   };
 }
 
@@ -54,6 +77,7 @@ function stackedLayout(width, height, nodeCount) {
     width, right: width - 12, bottom: end + legend + eventLines * 28 + 4, hasChart: false,
     ring: {x: width / 2, top: TOP + 12, height: ringHeight, radius: nodeCount < 5 ? 46 : ringHeight < 210 ? 33 : 37, radiusX: nodeCount < 5 ? 128 : ringHeight < 210 ? 172 : 150, hasSideLabels: true},
     logs: {x: 12, y, step, legend: legend && end + 20},
+    messageKey: {x: 24, y: y - 56},
     eventLog: {x: 12, y: end + legend + 22, count: eventLines},
   };
 }
