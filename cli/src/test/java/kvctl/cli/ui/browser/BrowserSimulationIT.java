@@ -72,7 +72,7 @@ final class BrowserSimulationIT {
         page.click(BrowserPage.buttonLookupScript("#menu", "Kill"));
         page.awaitExpressionValue(STATE_TEXT_JS, "g1 is available · survives 1 more failure");
         assertThat(page.evaluate(LEADER_NAME_JS)).isNotEqualTo(oldLeader);
-        assertThat(page.evaluate("document.getElementById('tour').textContent")).contains("Raft", "3 of 4");
+        assertThat(page.evaluate("document.getElementById('tour').textContent")).contains("Raft", "Click put");
         page.click("document.getElementById('pause')");
         String displayed = page.evaluate(NODES_AND_ENTRIES_JS);
         assertThat(displayed).contains("key1=1", "killed");

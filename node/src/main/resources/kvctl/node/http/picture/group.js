@@ -409,7 +409,7 @@ function messageSymbol({type, fields}) {
     return fields.entries === '[]' ? ['', 'heartbeat'] : ['+', 'new entries'];
   }
   if (fields.voteGranted) {
-    return fields.voteGranted === 'true' ? ['✓', type.startsWith('Pre') ? 'would vote' : 'vote'] : ['✗', 'no vote'];
+    return fields.voteGranted === 'true' ? ['✓', 'vote granted'] : ['✗', 'vote denied'];
   }
   if (type.endsWith('reply')) {
     return fields.success === 'false' ? ['✗', 'rejected'] : ['', 'reply'];
