@@ -12,6 +12,7 @@ import kvctl.protocol.Ack;
 import kvctl.protocol.Change;
 import kvctl.protocol.KeyEvent;
 import kvctl.protocol.Limits;
+import kvctl.protocol.MigrationStatus;
 import kvctl.protocol.NodeSight;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Op;
@@ -363,10 +364,24 @@ public final class KvClient implements AutoCloseable {
      *     negative to leave the limit unchanged
      */
     public CompletableFuture<Result> steerMovesAsync(@Nullable Boolean paused, long bytesPerS) {
-        Call.Builder builder = new Call.Builder("migrate", tag -> new Request.SteerMoves(paused, bytesPerS));
+        return updateMigrationSettingsAsync(new Request.SteerMoves(paused, bytesPerS));
+    }
+
+    /** Changes the migration settings, including the phase in which migrations pause and the delay of each phase. */
+    public CompletableFuture<Result> updateMigrationSettingsAsync(Request.SteerMoves settings) {
+        Call.Builder builder = new Call.Builder("migrate", tag -> settings);
         builder.groupId = ShardMap.CONTROLLER;
         builder.isConfigChange = true;
         return startCall(builder);
+    }
+
+    /**
+     * Fetches what a node knows about shard migrations; see {@link MigrationStatus#merge}. Fails immediately if the node
+     * is unreachable or runs an older release.
+     */
+    public CompletableFuture<List<MigrationStatus>> migrationsAsync(int nodeId, long timeoutMs) {
+        return sendToNode("migrations", nodeId, new Request.GetMigrations(), timeoutMs)
+                .thenApply(response -> ((Response.MigrationsReply) response).migrations());
     }
 
     /** Fetches the status of the shards that a node's replicas hold. Fails immediately if the node is unreachable. */

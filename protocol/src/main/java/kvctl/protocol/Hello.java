@@ -51,6 +51,9 @@ public record Hello(
      */
     public static final int SHOWS_ENTRIES = 4;
 
+    /** The first protocol version in which nodes report the phases of a migration and can pause in one of them. */
+    public static final int MIGRATION_PHASES_VERSION = 7;
+
     /** The first protocol version that supports transactions, keys with a TTL, and watches. */
     public static final int KEEPS_TIME = 5;
 

@@ -356,8 +356,31 @@ public sealed interface Request {
      *
      * @param paused whether migrations are paused, or null to keep the current setting
      * @param bytesPerS the bandwidth limit; 0 means unlimited, and a negative value keeps the current setting
+     * @param pauseAt the phase in which migrations pause; null removes that pause, unless {@code paused} is also null
+     * @param phaseDelayMs the time that is added to each phase; a negative value keeps the current setting
      */
-    record SteerMoves(@Nullable Boolean paused, long bytesPerS) implements Request {}
+    record SteerMoves(
+            @Nullable Boolean paused,
+            long bytesPerS,
+            @Nullable MigrationPhase pauseAt,
+            int phaseDelayMs) implements Request {
+        public SteerMoves(@Nullable Boolean paused, long bytesPerS) {
+            this(paused, bytesPerS, null, -1);
+        }
+
+        @Override
+        public int leastVersion() {
+            return pauseAt != null || phaseDelayMs >= 0 ? Hello.MIGRATION_PHASES_VERSION : Hello.OLDEST_VERSION;
+        }
+    }
+
+    /** Requests what a node knows about the progress of shard migrations. */
+    record GetMigrations() implements Request {
+        @Override
+        public int leastVersion() {
+            return Hello.MIGRATION_PHASES_VERSION;
+        }
+    }
 
     /**
      * A request that concerns the machine that a node runs on, such as its health report. A node that predates these

@@ -40,6 +40,8 @@ final class RequestCodec {
     private static final Freshness.Level[] LEVELS = Freshness.Level.values();
     private static final Ack[] ACKS = Ack.values();
 
+    private static final int CONTROL_MIGRATION_PHASES = 91;
+    private static final int GET_MIGRATIONS = 92;
     private static final int KEEP_PAUSE_STATE = 0;
     private static final int PAUSE = 1;
     private static final int RESUME = 2;
@@ -138,9 +140,9 @@ final class RequestCodec {
             out.u8(GET_CONFIGURATION);
             out.varint(get.number());
         } else if (request instanceof Request.SteerMoves steer) {
-            out.u8(CONTROL_MIGRATIONS);
-            out.u8(steer.paused() == null ? KEEP_PAUSE_STATE : steer.paused() ? PAUSE : RESUME);
-            out.varint(Math.max(-1, steer.bytesPerS()) + 1);
+            writeMigrationSettings(out, steer);
+        } else if (request instanceof Request.GetMigrations) {
+            out.u8(GET_MIGRATIONS);
         } else if (request instanceof Request.GetShards) {
             out.u8(GET_SHARDS);
         } else if (request instanceof Request.GetVersion) {
@@ -255,6 +257,8 @@ final class RequestCodec {
                         in.varint(), in.u64(), in.varint(), in.bool(), ConfigurationCodec.readChange(in));
             case GET_CONFIGURATION -> new Request.GetConfiguration(in.varint());
             case CONTROL_MIGRATIONS -> new Request.SteerMoves(readMigrationPauseSetting(in), in.varint() - 1);
+            case CONTROL_MIGRATION_PHASES -> readMigrationPhaseSettings(in);
+            case GET_MIGRATIONS -> new Request.GetMigrations();
             case GET_SHARDS -> new Request.GetShards();
             case GET_VERSION -> new Request.GetVersion();
             case GET_DIAGNOSTICS -> new Request.GetSight(in.varint());
@@ -306,6 +310,29 @@ final class RequestCodec {
             throw new ProtocolException("a request of kind " + kind + " cannot be traced");
         }
         return new Request.Explain(traceId, read(kind, in));
+    }
+
+    private static void writeMigrationSettings(BytesWriter out, Request.SteerMoves steer) {
+        boolean hasPhases = steer.leastVersion() == Hello.MIGRATION_PHASES_VERSION;
+        out.u8(hasPhases ? CONTROL_MIGRATION_PHASES : CONTROL_MIGRATIONS);
+        out.u8(steer.paused() == null ? KEEP_PAUSE_STATE : steer.paused() ? PAUSE : RESUME);
+        out.varint(Math.max(-1, steer.bytesPerS()) + 1);
+        if (hasPhases) {
+            out.u8(MigrationPhase.toCode(steer.pauseAt()));
+            out.varint(Math.max(-1, steer.phaseDelayMs()) + 1L);
+        }
+    }
+
+    private static Request readMigrationPhaseSettings(BytesReader in) throws ProtocolException {
+        Request request = new Request.SteerMoves(
+                readMigrationPauseSetting(in),
+                in.varint() - 1,
+                MigrationPhase.fromCode(in.u8()),
+                in.varint(ShardMap.Steering.MAX_PHASE_DELAY_MS + 1) - 1);
+        if (request.leastVersion() != Hello.MIGRATION_PHASES_VERSION) {
+            throw new ProtocolException("neither a pause phase nor a phase delay is set");
+        }
+        return request;
     }
 
     private static @Nullable Boolean readMigrationPauseSetting(BytesReader in) throws ProtocolException {

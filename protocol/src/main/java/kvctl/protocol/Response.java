@@ -210,6 +210,9 @@ public sealed interface Response {
     /** The status of the node's shards, in response to {@link Request.GetShards}. */
     record ShardsReply(List<ShardStatus> shards) implements Response {}
 
+    /** The node's view of shard migrations, in response to {@link Request.GetMigrations}. */
+    record MigrationsReply(List<MigrationStatus> migrations) implements Response {}
+
     /** The injected faults that are active on the node, in the order of their injection. */
     record FaultsReply(List<FaultStatus> faults) implements Response {}
 

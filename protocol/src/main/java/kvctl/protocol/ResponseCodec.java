@@ -43,6 +43,7 @@ final class ResponseCodec {
     private static final int ENTRY_SUMMARIES = 42;
     private static final int TRACE = 52;
     private static final int HOST_HEALTH = 71;
+    private static final int MIGRATIONS = 92;
 
     private static final Response.Code[] CODES = Response.Code.values();
     private static final Freshness.Level[] LEVELS = Freshness.Level.values();
@@ -149,6 +150,9 @@ final class ResponseCodec {
             reply.vitals().encode(out);
         } else if (response instanceof Response.ShardsReply reply) {
             writeShardStatuses(out, reply);
+        } else if (response instanceof Response.MigrationsReply reply) {
+            out.u8(MIGRATIONS);
+            out.writeList(reply.migrations(), MigrationStatus::write);
         } else if (response instanceof Response.FaultsReply reply) {
             out.u8(FAULTS);
             FaultCodec.writeFaultsReply(out, reply);
@@ -210,6 +214,7 @@ final class ResponseCodec {
             case CONFIGURATION ->
                 new Response.ConfigurationReply(ConfigurationCodec.read(in), in.varint(Limits.MAX_SHARDS));
             case SHARDS -> new Response.ShardsReply(in.readList(12, ResponseCodec::readShardStatus));
+            case MIGRATIONS -> new Response.MigrationsReply(in.readList(7, MigrationStatus::read));
             case HOST_HEALTH -> new Response.VitalsReply(Vitals.decode(in));
             case FAULTS -> FaultCodec.readFaultsReply(in);
             case PROBES -> FaultCodec.readConnectivityProbesReply(in);

@@ -61,9 +61,27 @@ public record ShardMap(
      *
      * @param paused whether migrations are paused, in which case no data is copied until they are resumed
      * @param bytesPerS the maximum number of bytes per second that one group receives, or 0 for no limit
+     * @param pauseAt the phase that migrations enter but do not leave, or null if there is none
+     * @param phaseDelayMs the time that is added to each phase so that it can be watched, or 0
      */
-    public record Steering(boolean paused, long bytesPerS) {
+    public record Steering(
+            boolean paused, long bytesPerS, @Nullable MigrationPhase pauseAt, int phaseDelayMs) {
         public static final Steering FREE = new Steering(false, 0);
+        public static final int MAX_PHASE_DELAY_MS = 60_000;
+
+        public Steering(boolean paused, long bytesPerS) {
+            this(paused, bytesPerS, null, 0);
+        }
+
+        /** Returns whether migrations cannot finish until they are resumed. */
+        public boolean needsResume() {
+            return paused || pauseAt != null;
+        }
+
+        /** Returns whether a pause phase or a phase delay is set. */
+        public boolean controlsPhases() {
+            return pauseAt != null || phaseDelayMs > 0;
+        }
     }
 
     /** Creates the map of a cluster with the balanced placement. */

@@ -35,8 +35,7 @@ public final class ShardMapCodec {
             out.string(node.host());
             out.varint(node.port());
         }
-        out.bool(map.steering().paused());
-        out.varint(map.steering().bytesPerS());
+        MigrationSettingsCodec.write(out, map.steering());
     }
 
     /**
@@ -71,7 +70,7 @@ public final class ShardMapCodec {
         for (int i = 0; i < nodeCount; i++) {
             nodes.add(new ShardMap.Node(in.varintAsInt(), in.string(), in.string(), in.varint(65535)));
         }
-        ShardMap.Steering steering = new ShardMap.Steering(in.bool(), in.varint());
+        ShardMap.Steering steering = MigrationSettingsCodec.read(in);
         return new ShardMap(revision, number, clusterId, shardGroups, movingTo, groups, nodes, steering, ring);
     }
 

@@ -88,6 +88,9 @@ final class SampleFrames {
                 new Request.SteerMoves(null, 1 + randomLong() / 2),
                 new Request.SteerMoves(true, 0),
                 new Request.SteerMoves(false, -1),
+                new Request.SteerMoves(false, -1, MigrationPhase.FREEZE, -1),
+                new Request.SteerMoves(null, -1, null, ShardMap.Steering.MAX_PHASE_DELAY_MS),
+                new Request.GetMigrations(),
                 new Request.GetShards(),
                 new Request.GetVersion(),
                 new Request.GetSight(randomLong()),
@@ -180,6 +183,9 @@ final class SampleFrames {
                         random.nextBoolean() ? new Tls.Ends(randomLong(), randomLong()) : null,
                         List.of(new Vitals.Link(randomText(), random.nextBoolean(), randomText())),
                         List.of(new FileFlaw(random.nextBoolean(), randomText(), randomText(), randomText())))),
+                new Response.MigrationsReply(List.of(
+                        new MigrationStatus(7, 3, 1, 2, MigrationPhase.CATCH_UP, -1, false),
+                        new MigrationStatus(8, 3, 1, 2, null, 12, true))),
                 new Response.ShardsReply(List.of(shardStatus(), shardStatus())),
                 new Response.FaultsReply(List.of(
                         new FaultStatus(
@@ -308,7 +314,7 @@ final class SampleFrames {
                 movingTo,
                 List.of(new ShardMap.Group(randomInt(), randomText(), List.of(randomInt(), randomInt()), randomInt())),
                 List.of(new ShardMap.Node(randomInt(), randomText(), randomText(), random.nextInt(65536))),
-                new ShardMap.Steering(random.nextBoolean(), randomLong()));
+                new ShardMap.Steering(random.nextBoolean(), randomLong() >>> 1));
     }
 
     private NodeStatus nodeStatus() {

@@ -105,8 +105,8 @@ public final class Controller implements StateMachine {
 
     /** Encodes the command that pauses, resumes or throttles shard migrations. */
     public static byte[] encodeMigrationSettings(Request.SteerMoves request) {
-        return ControllerCommand.encode(
-                new ControllerCommand.UpdateMigrationSettings(request.paused(), request.bytesPerS()));
+        return ControllerCommand.encode(new ControllerCommand.UpdateMigrationSettings(
+                request.paused(), request.bytesPerS(), request.pauseAt(), request.phaseDelayMs()));
     }
 
     /**

@@ -5,7 +5,9 @@ import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Change;
 import kvctl.protocol.ConfigurationCodec;
 import kvctl.protocol.Limits;
+import kvctl.protocol.MigrationPhase;
 import kvctl.protocol.ProtocolException;
+import kvctl.protocol.ShardMap;
 import org.jspecify.annotations.Nullable;
 
 /** A command in the controller's Raft log. It is encoded as a type byte followed by the fields in declaration order. */
@@ -24,8 +26,15 @@ sealed interface ControllerCommand {
      *
      * @param paused whether migrations are paused, or null to leave that unchanged
      * @param bytesPerS the rate limit; 0 means unlimited, and a negative value leaves the limit unchanged
+     * @param pauseAt the phase in which migrations pause; null removes that pause, unless {@code paused} is also null
+     * @param phaseDelayMs the time added to each phase; a negative value leaves it unchanged. This field and
+     *     {@code pauseAt} are encoded only if one of them is set, because older releases cannot decode them.
      */
-    record UpdateMigrationSettings(@Nullable Boolean paused, long bytesPerS) implements ControllerCommand {}
+    record UpdateMigrationSettings(
+            @Nullable Boolean paused,
+            long bytesPerS,
+            @Nullable MigrationPhase pauseAt,
+            int phaseDelayMs) implements ControllerCommand {}
 
     /** Records that a group has completed the membership change requested at log index {@code requestIndex}. */
     record MembershipChangeCompleted(int groupId, long requestIndex) implements ControllerCommand {}
@@ -59,6 +68,10 @@ sealed interface ControllerCommand {
             out.bool(control.paused() != null);
             out.bool(Boolean.TRUE.equals(control.paused()));
             out.u64(control.bytesPerS());
+            if (control.pauseAt() != null || control.phaseDelayMs() >= 0) {
+                out.u8(MigrationPhase.toCode(control.pauseAt()));
+                out.varint(Math.max(-1, control.phaseDelayMs()) + 1L);
+            }
         } else if (command instanceof MembershipChangeCompleted placed) {
             out.u8(TypeCode.REPLICAS_PLACED);
             out.varint(placed.groupId());
@@ -112,7 +125,13 @@ sealed interface ControllerCommand {
             case TypeCode.MIGRATION_CONTROL -> {
                 boolean changesPaused = in.bool();
                 boolean paused = in.bool();
-                return new UpdateMigrationSettings(changesPaused ? paused : null, in.u64());
+                long bytesPerS = in.u64();
+                boolean hasPhases = in.remaining() > 0;
+                return new UpdateMigrationSettings(
+                        changesPaused ? paused : null,
+                        bytesPerS,
+                        hasPhases ? MigrationPhase.fromCode(in.u8()) : null,
+                        hasPhases ? in.varint(ShardMap.Steering.MAX_PHASE_DELAY_MS + 1) - 1 : -1);
             }
             case TypeCode.REPLICAS_PLACED -> {
                 return new MembershipChangeCompleted(in.varint(Integer.MAX_VALUE), in.varint());

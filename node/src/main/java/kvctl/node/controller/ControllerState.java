@@ -9,6 +9,7 @@ import java.util.TreeSet;
 import kvctl.protocol.BytesReader;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Configuration;
+import kvctl.protocol.MigrationSettingsCodec;
 import kvctl.protocol.ProtocolException;
 import kvctl.protocol.ShardMap;
 import kvctl.storage.GroupTables;
@@ -58,7 +59,7 @@ final class ControllerState {
             state.previous = number == 1 ? null : configurations.get(number - 1).configuration();
             state.nextGroupId = row.varint(Integer.MAX_VALUE);
             state.revision = row.varint();
-            state.migrationSettings = new ShardMap.Steering(row.bool(), row.varint());
+            state.migrationSettings = MigrationSettingsCodec.read(row);
             for (int remaining = row.count(1); remaining > 0; remaining--) {
                 state.pendingShards.set(row.varint(state.latest.shardGroups().length - 1));
             }
@@ -75,8 +76,7 @@ final class ControllerState {
         row.varint(latest.number());
         row.varint(nextGroupId);
         row.varint(revision);
-        row.bool(migrationSettings.paused());
-        row.varint(migrationSettings.bytesPerS());
+        MigrationSettingsCodec.write(row, migrationSettings);
         row.varint(pendingShards.cardinality());
         pendingShards.stream().forEach(row::varint);
         desiredMembership.write(row);
@@ -154,11 +154,13 @@ final class ControllerState {
         }
     }
 
-    /** Updates the pause flag and rate limit for migrations. The revision advances only if one of them changes. */
+    /** Updates the migration settings. The revision advances only if one of them changes. */
     void updateMigrationSettings(ControllerCommand.UpdateMigrationSettings control, long index) {
         ShardMap.Steering updated = new ShardMap.Steering(
                 control.paused() == null ? migrationSettings.paused() : control.paused(),
-                control.bytesPerS() < 0 ? migrationSettings.bytesPerS() : control.bytesPerS());
+                control.bytesPerS() < 0 ? migrationSettings.bytesPerS() : control.bytesPerS(),
+                control.paused() == null && control.pauseAt() == null ? migrationSettings.pauseAt() : control.pauseAt(),
+                control.phaseDelayMs() < 0 ? migrationSettings.phaseDelayMs() : control.phaseDelayMs());
         if (!updated.equals(migrationSettings)) {
             migrationSettings = updated;
             revision = index;

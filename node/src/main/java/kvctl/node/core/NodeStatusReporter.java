@@ -9,6 +9,7 @@ import kvctl.node.kv.ShardState;
 import kvctl.node.kv.command.LogCommandFormatter;
 import kvctl.node.migration.ShardMigrator;
 import kvctl.protocol.EntryText;
+import kvctl.protocol.MigrationStatus;
 import kvctl.protocol.NodeSight;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Role;
@@ -91,13 +92,12 @@ final class NodeStatusReporter {
 
     private NodeSight.Replica replicaDiagnostics(RaftStatus status, long nowMs) {
         KvStateMachine machine = replicaManager.stateMachinesByGroup().get(status.groupId());
-        List<ShardState> shards = machine == null ? List.of() : machine.shardStates();
         return ReplicaDiagnostics.forReplica(
                 raft,
                 status,
                 nowMs,
-                shards.stream().mapToLong(ShardState::reads).sum(),
-                shards.stream().mapToLong(ShardState::writes).sum(),
+                machine == null ? 0 : machine.readCount(),
+                machine == null ? 0 : machine.writeCount(),
                 peer -> leaders.isFollowerResponsive(peer, nowMs));
     }
 
@@ -210,6 +210,10 @@ final class NodeStatusReporter {
      */
     private static NodeStatus.Replica placeholderReplicaStatus(ShardMap.Group group, Role role) {
         return new NodeStatus.Replica(group.groupId(), group.name(), role.word(), 0, 0, 0, 0, 0, 1, 0, 0, List.of());
+    }
+
+    List<MigrationStatus> migrationStatuses(long nowMs) {
+        return migrator.migrationStatuses(nowMs);
     }
 
     /** Returns the status of the shards of all local replicas, as of each replica's last applied entry. */

@@ -136,6 +136,8 @@ final class RequestRouter {
                             : new Response.EntryTextsReply(reporter.describeLastLogEntries(get.count())));
         } else if (request instanceof Request.GetShards) {
             pending.respond(new Response.ShardsReply(reporter.shardStatuses()));
+        } else if (request instanceof Request.GetMigrations) {
+            pending.respond(new Response.MigrationsReply(reporter.migrationStatuses(nowMs)));
         } else if (request instanceof Request.OfFaults) {
             pending.respond(NodeCore.faultsDisabledRejection(self.name()));
         } else if (request instanceof Request.OfPrograms) {
@@ -175,15 +177,24 @@ final class RequestRouter {
         if (controller == null) {
             pending.respond(noReplicaRejection(ShardMap.CONTROLLER));
         } else if (request instanceof Request.SteerMoves steer) {
-            raft.propose(
-                    ShardMap.CONTROLLER,
-                    Controller.encodeMigrationSettings(steer),
-                    newRequestCallback(pending, ShardMap.CONTROLLER));
+            handleMigrationSettings(pending, steer);
         } else if (request instanceof Request.Reconfigure change && !change.planOnly()) {
             handleReconfigure(pending, change);
         } else {
             raft.readLinearizableOnLeader(ShardMap.CONTROLLER, newRequestCallback(pending, ShardMap.CONTROLLER));
         }
+    }
+
+    private void handleMigrationSettings(PendingRequest pending, Request.SteerMoves steer) {
+        Refused versionRejection = checkNodeProtocolVersions(steer.leastVersion(), false);
+        if (versionRejection != null) {
+            pending.respond(versionRejection);
+            return;
+        }
+        raft.propose(
+                ShardMap.CONTROLLER,
+                Controller.encodeMigrationSettings(steer),
+                newRequestCallback(pending, ShardMap.CONTROLLER));
     }
 
     private void handleReconfigure(PendingRequest pending, Request.Reconfigure change) {

@@ -565,6 +565,18 @@ public final class KvStateMachine implements StateMachine {
                 .toList();
     }
 
+    /** Returns the number of client reads served. Shards that have left still count, so that a migration is no load. */
+    public long readCount() {
+        reloadIfTablesReplaced();
+        return shards.all().stream().mapToLong(shard -> shard.reads).sum();
+    }
+
+    /** Returns the number of client writes applied, including those to shards that have left the group since. */
+    public long writeCount() {
+        reloadIfTablesReplaced();
+        return shards.all().stream().mapToLong(shard -> shard.writes).sum();
+    }
+
     /**
      * Returns a counter that increases whenever the status of a shard may have changed. It restarts when the state
      * machine is opened.

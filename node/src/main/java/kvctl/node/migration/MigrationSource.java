@@ -11,6 +11,7 @@ import kvctl.node.kv.ShardClocks;
 import kvctl.node.kv.ShardState;
 import kvctl.node.kv.command.ShardChunk;
 import kvctl.node.migration.MigrationProposalTracker.StepId;
+import kvctl.protocol.MigrationPhase;
 import kvctl.protocol.ShardMap;
 import kvctl.raft.MultiRaft;
 import org.jspecify.annotations.Nullable;
@@ -27,6 +28,7 @@ final class MigrationSource {
     private final Supplier<ShardMap> map;
     private final ControlMessageSender sender;
     private final MigrationProposalTracker proposals;
+    private final MigrationPhaseGate gate;
     private final Map<StepId, CatchUpProgress> progress = new TreeMap<>();
 
     /** Tracks, on the source group's leader, how quickly a shard's backlog of uncopied changes shrinks. */
@@ -66,6 +68,7 @@ final class MigrationSource {
         this.map = map;
         this.sender = sender;
         this.proposals = proposals;
+        this.gate = new MigrationPhaseGate(map, proposals);
     }
 
     private boolean isLeaderOf(int groupId) {
@@ -139,7 +142,7 @@ final class MigrationSource {
                         () -> resendPullResponse(pull));
             }
         } else if (state.status() == ShardState.Status.COPYING && shouldFreeze(step, pull, chunk)) {
-            if (proposals.tryStartStep(step)) {
+            if (gate.mayLeave(step, MigrationPhase.CATCH_UP) && proposals.tryStartStep(step)) {
                 proposeClockTick(step);
                 proposals.propose(
                         step,
@@ -193,7 +196,7 @@ final class MigrationSource {
                     && current.number() >= state.configNumber()
                     && current.shardGroups()[state.shardId()] != groupId;
             StepId step = new StepId(groupId, state.shardId(), state.configNumber());
-            if (migrated && proposals.tryStartStep(step)) {
+            if (migrated && gate.mayLeave(step, MigrationPhase.DELETE) && proposals.tryStartStep(step)) {
                 proposals.propose(
                         step, KvStateMachine.encodeDropCommand(state.shardId(), state.configNumber()), () -> {});
             }
@@ -202,6 +205,7 @@ final class MigrationSource {
 
     /** Discards the progress records of finished migrations and of groups that this node no longer leads. */
     void discardObsoleteState(ShardMap current) {
+        gate.discardObsoleteState(current);
         progress.keySet().removeIf(step -> step.configNumber() != current.number() || !isLeaderOf(step.groupId()));
     }
 }

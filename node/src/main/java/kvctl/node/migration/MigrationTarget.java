@@ -11,6 +11,7 @@ import kvctl.node.kv.KvStateMachine;
 import kvctl.node.kv.ShardState;
 import kvctl.node.kv.command.ShardChunk;
 import kvctl.node.migration.MigrationProposalTracker.StepId;
+import kvctl.protocol.MigrationPhase;
 import kvctl.protocol.ShardMap;
 import kvctl.raft.CompletionCallback;
 import kvctl.raft.MultiRaft;
@@ -23,6 +24,7 @@ import org.jspecify.annotations.Nullable;
 final class MigrationTarget {
     private static final long RESPONSE_TIMEOUT_MS = 300;
     private static final long POLL_INTERVAL_MS = 5;
+    private static final long HELD_POLL_INTERVAL_MS = 50;
 
     /**
      * After this many consecutive responses without progress, the next pull request goes to another node of the source
@@ -34,6 +36,8 @@ final class MigrationTarget {
     private final MultiRaft raft;
     private final DiskSpaceTracker diskWatermarks;
     private final MigrationProposalTracker proposals;
+    private final MigrationPhaseGate gate;
+    private final MigrationReporter reporter;
     private final Map<StepId, IncomingTransfer> transfers = new TreeMap<>();
     private final Map<Integer, Long> throttledUntilMs = new TreeMap<>();
     private ShardMap.Steering steering = ShardMap.Steering.FREE;
@@ -48,10 +52,19 @@ final class MigrationTarget {
         int emptyResponses;
         boolean installing;
         long nextMs;
+        long requestSentMs;
         String waitReason = "";
     }
 
-    MigrationTarget(int nodeId, MultiRaft raft, DiskSpaceTracker diskWatermarks, MigrationProposalTracker proposals) {
+    MigrationTarget(
+            int nodeId,
+            MultiRaft raft,
+            DiskSpaceTracker diskWatermarks,
+            MigrationProposalTracker proposals,
+            MigrationPhaseGate gate,
+            MigrationReporter reporter) {
+        this.gate = gate;
+        this.reporter = reporter;
         this.nodeId = nodeId;
         this.raft = raft;
         this.diskWatermarks = diskWatermarks;
@@ -81,6 +94,7 @@ final class MigrationTarget {
 
     void finishTransfer(StepId step) {
         transfers.remove(step);
+        reporter.recordServedByTarget(step, proposals.nowMs());
     }
 
     private boolean isLeaderOf(int groupId) {
@@ -166,6 +180,7 @@ final class MigrationTarget {
             transfer.sourceNodeId = nextNodeRoundRobin(source.nodeIds(), transfer.sourceNodeId);
         }
         transfer.awaitingResponse = true;
+        transfer.requestSentMs = proposals.nowMs();
         transfer.nextMs = proposals.nowMs() + RESPONSE_TIMEOUT_MS;
         proposals.scheduleWakeUp(transfer.nextMs);
     }
@@ -178,13 +193,22 @@ final class MigrationTarget {
      * Handles the response to a pull request. The chunk is installed if it starts at the shard's cursor, and discarded
      * otherwise.
      */
-    void handleChunk(ControlMessage.ShardChunkResponse response, @Nullable KvStateMachine machine, ShardMap current) {
+    void handleChunk(
+            int fromNodeId,
+            ControlMessage.ShardChunkResponse response,
+            @Nullable KvStateMachine machine,
+            ShardMap current) {
         StepId step = new StepId(response.toGroupId(), response.shardId(), response.number());
         IncomingTransfer transfer = transfers.get(step);
         if (transfer == null || transfer.installing || machine == null || !isLeaderOf(step.groupId())) {
             return;
         }
         transfer.awaitingResponse = false;
+        if (response.frozen()) {
+            reporter.recordFrozen(step, current.shardGroups()[step.shardId()], proposals.nowMs());
+        } else if (fromNodeId == response.leaderId()) {
+            reporter.recordServedBySource(step, transfer.requestSentMs);
+        }
         ShardChunk chunk = response.chunk();
         if (MigrationSource.chunkMakesNoProgress(chunk)) {
             handleEmptyResponse(transfer, response);
@@ -197,11 +221,28 @@ final class MigrationTarget {
             proposals.scheduleWakeUp(transfer.nextMs);
             return;
         }
-        if (Arrays.equals(machine.shardState(step.shardId()).cursor(), chunk.startCursor())) {
-            transfer.emptyResponses = 0;
-            throttleNextPull(step.groupId(), chunk);
-            proposeInstallChunk(step, transfer, chunk, current.shardGroups()[step.shardId()]);
+        if (!Arrays.equals(machine.shardState(step.shardId()).cursor(), chunk.startCursor())) {
+            return;
         }
+        transfer.emptyResponses = 0;
+        if (isHeldBack(step, chunk)) {
+            transfer.waitReason = steering.phaseDelayMs() > 0 ? "the delay of migrate slow" : "migrate resume";
+            transfer.nextMs = proposals.nowMs() + HELD_POLL_INTERVAL_MS;
+            proposals.scheduleWakeUp(transfer.nextMs);
+            return;
+        }
+        throttleNextPull(step.groupId(), chunk);
+        proposeInstallChunk(step, transfer, chunk, current.shardGroups()[step.shardId()]);
+    }
+
+    /** Returns whether installing the chunk would end a phase that the migration must not leave yet. */
+    private boolean isHeldBack(StepId step, ShardChunk chunk) {
+        if (chunk.isLast()) {
+            return !gate.mayLeave(step, MigrationPhase.FREEZE);
+        }
+        return !KvStateMachine.isMigrationInCatchUpPhase(chunk.startCursor())
+                && KvStateMachine.isMigrationInCatchUpPhase(chunk.endCursor())
+                && !gate.mayLeave(step, MigrationPhase.COPY);
     }
 
     private void handleEmptyResponse(IncomingTransfer transfer, ControlMessage.ShardChunkResponse response) {

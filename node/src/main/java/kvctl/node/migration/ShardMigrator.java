@@ -1,5 +1,6 @@
 package kvctl.node.migration;
 
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.SortedMap;
@@ -13,6 +14,8 @@ import kvctl.node.controller.Controller;
 import kvctl.node.kv.KvStateMachine;
 import kvctl.node.kv.ShardState;
 import kvctl.node.migration.MigrationProposalTracker.StepId;
+import kvctl.protocol.MigrationPhase;
+import kvctl.protocol.MigrationStatus;
 import kvctl.protocol.ShardMap;
 import kvctl.raft.MultiRaft;
 import org.jspecify.annotations.Nullable;
@@ -58,6 +61,8 @@ public final class ShardMigrator {
     private final MigrationProposalTracker proposals;
     private final MigrationSource source;
     private final MigrationTarget target;
+    private final MigrationPhaseGate gate;
+    private final MigrationReporter reporter = new MigrationReporter();
     private Set<Integer> ledGroups = Set.of();
     private long seenRevision = -1;
     private long seenStepCount;
@@ -83,7 +88,8 @@ public final class ShardMigrator {
         this.sender = sender;
         proposals = new MigrationProposalTracker(raft, limits);
         source = new MigrationSource(nodeId, raft, machines, map, sender, proposals);
-        target = new MigrationTarget(nodeId, raft, localGroups.diskWatermarks(), proposals);
+        gate = new MigrationPhaseGate(map, proposals);
+        target = new MigrationTarget(nodeId, raft, localGroups.diskWatermarks(), proposals, gate, reporter);
     }
 
     private boolean isLeaderOf(int groupId) {
@@ -100,6 +106,11 @@ public final class ShardMigrator {
         }
         String reason = target.waitReason(new StepId(groupId, shardId, map.get().number()));
         return reason == null ? isLeaderOf(groupId) ? "its turn" : "" : reason;
+    }
+
+    /** Returns what this node knows about the migrations in which its replicas take part. */
+    public List<MigrationStatus> migrationStatuses(long nowMs) {
+        return reporter.statuses(machines, map.get(), nowMs);
     }
 
     /** Returns the time at which {@link #tick} must be called next. */
@@ -141,6 +152,8 @@ public final class ShardMigrator {
         proposals.expireRetryDelays();
         source.discardObsoleteState(current);
         target.discardObsoleteState(current);
+        gate.discardObsoleteState(current);
+        reporter.discardObsoleteState(current, ledGroups);
         for (int groupId : ledGroups) {
             pullIncomingShards(groupId, machines.get(groupId), current);
             source.dropMigratedShards(groupId, machines.get(groupId), current);
@@ -175,7 +188,7 @@ public final class ShardMigrator {
     private void reportMigrationCompleted(int groupId, int shardId, ShardMap current) {
         StepId step = new StepId(groupId, shardId, current.number());
         target.finishTransfer(step);
-        if (!proposals.tryStartStep(step)) {
+        if (!gate.mayLeave(step, MigrationPhase.HAND_OVER) || !proposals.tryStartStep(step)) {
             return;
         }
         ControlMessage.ShardMigrationReport arrived =
@@ -215,7 +228,7 @@ public final class ShardMigrator {
                 handleMessage(nodeId, localResponse, nowMs);
             }
         } else if (message instanceof ControlMessage.ShardChunkResponse response) {
-            target.handleChunk(response, machines.get(response.toGroupId()), map.get());
+            target.handleChunk(from, response, machines.get(response.toGroupId()), map.get());
         } else if (message instanceof ControlMessage.ShardMigrationReport arrived) {
             int leaderId = raft.leaderId(ShardMap.CONTROLLER);
             if (from == arrived.tellerId() && leaderId != 0 && leaderId != nodeId && leaderId != from) {

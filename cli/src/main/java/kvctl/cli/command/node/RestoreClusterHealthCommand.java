@@ -19,6 +19,8 @@ import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.NodeRun.State;
 import kvctl.cluster.process.NodeProcessManager;
 import kvctl.node.topology.Topology;
+import kvctl.protocol.Request;
+import kvctl.protocol.ShardMap;
 import kvctl.text.Durations;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
@@ -33,7 +35,8 @@ import picocli.CommandLine.Option;
 @Command(
         name = "mend",
         header = "Remove all faults, resume paused nodes and start stopped ones.",
-        description = "%nReturns when the cluster is healthy. Keys, groups and shards are not changed. Nodes on"
+        description = "%nReturns when the cluster is healthy. It also ends 'migrate pause --at' and 'migrate slow'."
+                + " Keys and groups are not changed. Nodes on"
                 + " other machines can't be resumed or started from here; only their faults are removed.",
         footer = {"  Repair the cluster after an experiment with faults:", "    kvctl mend"})
 public final class RestoreClusterHealthCommand implements Callable<Integer> {
@@ -68,6 +71,7 @@ public final class RestoreClusterHealthCommand implements Callable<Integer> {
                 return null;
             });
         }
+        releaseMigrations(repairs);
         try (RowWriter rows =
                 shell.openRowWriter("mend", Column.ofText("what"), Column.ofText("done"), Column.ofText("fault"))) {
             repairs.forEach(each -> rows.writeRow(each.target(), each.action(), each.fault()));
@@ -110,6 +114,23 @@ public final class RestoreClusterHealthCommand implements Callable<Integer> {
         }
         if (!down.isEmpty()) {
             new LocalNodeStarter(shell, dir, topology).start(down, waitMs);
+        }
+    }
+
+    /** Ends a pause in a migration phase and the delay of phases, because both can keep a shard frozen. */
+    private void releaseMigrations(List<CompletedRepair> repairs) {
+        ShardMap.Steering settings;
+        try {
+            settings = shell.connection().fetchShardMap().steering();
+        } catch (KvException | UserException e) {
+            return; // The health check that follows reports an unreachable cluster.
+        }
+        if (settings.controlsPhases()) {
+            shell.connection()
+                    .updateMigrationSettings(
+                            "mend",
+                            new Request.SteerMoves(settings.paused(), -1, null, settings.phaseDelayMs() > 0 ? 0 : -1));
+            repairs.add(new CompletedRepair("migrations", "resumed", null));
         }
     }
 

@@ -141,7 +141,7 @@ public final class WaitCommand implements Callable<Integer> {
             return "kvctl status";
         }
         try {
-            return shell.connection().fetchShardMap().steering().paused()
+            return shell.connection().fetchShardMap().steering().needsResume()
                     ? "moves are paused; kvctl migrate resume continues them"
                     : "kvctl migrations";
         } catch (KvException e) {

@@ -8,21 +8,28 @@ import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.protocol.ByteSizeFormat;
+import kvctl.protocol.MigrationStatus;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.ShardStatus;
+import kvctl.text.Durations;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
 
 /** The {@code migrations} command, which lists the shard migrations in progress with their phase and transfer rate. */
 @Command(
         name = "migrations",
         header = "Show the shards that are moving to another group.",
         description =
-                "%nPHASE: waiting (nothing copied yet), copying (the old group still serves the shard), frozen (the "
-                        + "last changes are being copied; no group serves the shard for a moment), installed (the "
-                        + "new group serves it). The command measures for a moment to show the rate.",
+                "%nPHASE: waiting (not started), copy and catch-up (the old group still serves the shard), freeze (the "
+                        + "last changes are being copied; no group serves the shard for a moment), hand-over (the "
+                        + "new group serves it), delete (the old group deletes its copy). Without --phases, piped and JSON "
+                        + "output names them waiting, copying, frozen and installed. The command measures for a moment "
+                        + "to show the rate.",
         footer = {
             "  Show all migrations:",
             "    kvctl migrations",
+            "  Show who serves each shard, and how long it was unavailable:",
+            "    kvctl migrations --phases",
             "  As JSON:",
             "    kvctl migrations -o json",
             "  Repeat it every second, in the interactive shell:",
@@ -33,6 +40,12 @@ public final class ListMigrationsCommand implements Callable<Integer> {
 
     private final Shell shell;
 
+    @Option(
+            names = "--phases",
+            description =
+                    "Show who serves each shard and how long it was unavailable, including the finished migrations of the latest change.")
+    private boolean phases;
+
     public ListMigrationsCommand(Shell shell) {
         this.shell = shell;
     }
@@ -40,6 +53,11 @@ public final class ListMigrationsCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         ShardStatusView view = shell.connection().sendAndAwait(ShardStatusView::fetch);
+        if (phases) {
+            MigrationPhaseTable.print(shell, view, fetchPhases(view));
+            printIdlePausedOrThrottledNotes(view.shardMap());
+            return 0;
+        }
         Map<Integer, Long> before = view.copiedBytesByShard();
         long startNs = shell.clock().nowNs();
         boolean measureRate = !before.isEmpty() && !view.shardMap().steering().paused();
@@ -49,9 +67,24 @@ public final class ListMigrationsCommand implements Callable<Integer> {
         }
         double seconds = (shell.clock().nowNs() - startNs) / 1e9;
         ShardMap map = view.shardMap();
+        Map<Integer, MigrationStatus> reported =
+                shell.isTableOutput() && shell.console().isStdoutTty() ? fetchPhases(view) : Map.of();
         try (RowWriter rows = openResultWriter()) {
             for (int shard = 0; shard < map.movingTo().length; shard++) {
+                MigrationStatus status = reported.get(shard);
                 if (map.movingTo()[shard] == ShardMap.NO_GROUP) {
+                    if (status != null && status.phase() != null) {
+                        rows.writeRow(
+                                shard,
+                                view.groupName(status.fromGroupId()),
+                                view.groupName(status.toGroupId()),
+                                status.phase().word(),
+                                100L,
+                                null,
+                                null,
+                                null,
+                                null);
+                    }
                     continue;
                 }
                 ShardStatus target = view.statusInTargetGroup(shard);
@@ -61,7 +94,9 @@ public final class ListMigrationsCommand implements Callable<Integer> {
                         shard,
                         view.groupName(map.shardGroups()[shard]),
                         view.groupName(map.movingTo()[shard]),
-                        migrationPhase(view, shard),
+                        status == null
+                                ? migrationPhase(view, shard)
+                                : status.phase().word(),
                         (long) (view.migrationProgress(shard) * 100),
                         target == null ? null : (Object) target.copiedBytes(),
                         target == null ? null : (Object) target.totalBytes(),
@@ -76,6 +111,10 @@ public final class ListMigrationsCommand implements Callable<Integer> {
         }
         printIdlePausedOrThrottledNotes(map);
         return 0;
+    }
+
+    private Map<Integer, MigrationStatus> fetchPhases(ShardStatusView view) {
+        return shell.connection().sendAndAwait(client -> MigrationPhaseTable.fetch(client, view.cluster()));
     }
 
     private RowWriter openResultWriter() {
@@ -117,7 +156,14 @@ public final class ListMigrationsCommand implements Callable<Integer> {
         if (map.moves() == 0) {
             shell.printInfo("No shard is moving; configuration " + map.number() + " is complete.");
         }
-        if (map.steering().paused()) {
+        if (map.steering().phaseDelayMs() > 0) {
+            shell.printInfo("Each phase takes "
+                    + Durations.format(map.steering().phaseDelayMs()) + " longer; kvctl migrate slow off ends that.");
+        }
+        if (map.steering().pauseAt() != null) {
+            shell.printInfo("Moves pause in the phase "
+                    + map.steering().pauseAt().word() + "; kvctl migrate resume continues them.");
+        } else if (map.steering().paused()) {
             shell.printInfo("Moves are paused; kvctl migrate resume continues them.");
         } else if (map.steering().bytesPerS() > 0) {
             shell.printInfo("Each group copies at most "

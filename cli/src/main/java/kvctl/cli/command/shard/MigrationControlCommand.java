@@ -8,14 +8,21 @@ import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.protocol.ByteSizeFormat;
+import kvctl.protocol.MigrationPhase;
+import kvctl.protocol.Request;
+import kvctl.protocol.ShardMap;
+import kvctl.text.Durations;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** The {@code migrate} command, whose subcommands pause, resume and throttle all shard migrations. */
+/** The {@code migrate} command, whose subcommands pause, resume, slow down and throttle all shard migrations. */
 @Command(
         name = "migrate",
-        header = "Pause, resume or throttle shard migrations.",
+        header = "Pause, resume, slow down or throttle shard migrations.",
         description = "%nThis applies to all migrations, including those of later changes, until you change it again."
                 + " It starts no migration; to move a shard, use 'move'.",
         footer = {
@@ -49,11 +56,24 @@ public final class MigrationControlCommand {
     @Command(
             name = "pause",
             header = "Pause all migrations until 'migrate resume'.",
-            description = "%nA shard that is in its final handover still completes it, because no group serves it at"
-                    + " that moment.",
-            footer = {"  Pause all migrations:", "    kvctl migrate pause"})
+            description =
+                    "%nA shard that is frozen still completes its migration, because no group serves it at that"
+                            + " moment. With --at, migrations instead run until they are in that phase, and stay there. A pause at"
+                            + " freeze blocks the clients of the frozen shards. 'migrate resume' and 'mend' end a pause with --at.",
+            footer = {
+                "  Pause all migrations:",
+                "    kvctl migrate pause",
+                "  Stop each migration just before its shard is frozen:",
+                "    kvctl migrate pause --at catch-up"
+            })
     static final class PauseMigrationsCommand implements Callable<Integer> {
         private final Shell shell;
+
+        @Option(
+                names = "--at",
+                paramLabel = "PHASE",
+                description = "Pause in this phase: copy, catch-up, freeze, hand-over or delete.")
+        private @Nullable String at;
 
         PauseMigrationsCommand(Shell shell) {
             this.shell = shell;
@@ -61,8 +81,29 @@ public final class MigrationControlCommand {
 
         @Override
         public Integer call() {
-            shell.connection().setMigrationPauseAndRate("migrate pause", true, -1);
-            return printConfirmation(shell, true, null, "moves are paused");
+            if (at == null) {
+                shell.connection().setMigrationPauseAndRate("migrate pause", true, -1);
+                return printConfirmation(shell, true, null, "moves are paused");
+            }
+            MigrationPhase phase = parsePhase(at);
+            shell.connection().updateMigrationSettings("migrate pause", new Request.SteerMoves(false, -1, phase, -1));
+            if (phase == MigrationPhase.FREEZE) {
+                shell.printInfo("No group serves a frozen shard, so its clients wait until kvctl migrate resume.");
+            }
+            return printConfirmation(shell, true, null, "moves pause in the phase " + phase.word());
+        }
+
+        private static MigrationPhase parsePhase(String text) {
+            for (MigrationPhase phase : MigrationPhase.values()) {
+                if (phase.word().replace("-", "").equalsIgnoreCase(text.replaceAll("[-_ ]", ""))) {
+                    return phase;
+                }
+            }
+            throw new UserException(
+                    ExitCode.USAGE,
+                    "A migration has no phase '" + text
+                            + "'; its phases are copy, catch-up, freeze, hand-over and delete.",
+                    "kvctl migrate pause --at catch-up");
         }
     }
 
@@ -81,6 +122,51 @@ public final class MigrationControlCommand {
         public Integer call() {
             shell.connection().setMigrationPauseAndRate("migrate resume", false, -1);
             return printConfirmation(shell, false, null, "moves continue");
+        }
+    }
+
+    @Command(
+            name = "slow",
+            header = "Make each phase of a migration last longer, so that it can be watched.",
+            description =
+                    "%nThis includes the freeze, during which the shard's clients wait. To protect a busy cluster,"
+                            + " use 'migrate throttle' instead. 'mend' also removes the delay.",
+            footer = {
+                "  Add two seconds to each phase:",
+                "    kvctl migrate slow 2s",
+                "  Full speed again:",
+                "    kvctl migrate slow off"
+            })
+    static final class SlowMigrationsCommand implements Callable<Integer> {
+        private final Shell shell;
+
+        @Parameters(
+                paramLabel = "TIME",
+                arity = "0..1",
+                description = "The time added to each phase, up to 1m (default 2s); or off.")
+        private String time = "2s";
+
+        SlowMigrationsCommand(Shell shell) {
+            this.shell = shell;
+        }
+
+        @Override
+        public Integer call() {
+            long delayMs = time.equals("off") ? 0 : Durations.parseMs(time);
+            if (delayMs > ShardMap.Steering.MAX_PHASE_DELAY_MS) {
+                throw new UserException(
+                        ExitCode.USAGE, "A phase can be delayed by at most 1m.", "kvctl migrate pause --at catch-up");
+            }
+            shell.connection()
+                    .updateMigrationSettings("migrate slow", new Request.SteerMoves(null, -1, null, (int) delayMs));
+            return printConfirmation(
+                    shell,
+                    null,
+                    null,
+                    delayMs == 0
+                            ? "phases are not delayed"
+                            : "each phase takes " + Durations.format(delayMs)
+                                    + " longer, including the freeze, in which clients wait");
         }
     }
 

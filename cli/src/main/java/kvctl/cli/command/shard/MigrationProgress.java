@@ -122,7 +122,7 @@ final class MigrationProgress {
             String reason = view.migrationWaitReason(move.shardId());
             if (waitsFor.isEmpty() && reason != null) {
                 waitsFor = "  shard " + move.shardId() + ": "
-                        + (view.shardMap().steering().paused() ? "" : "waiting for ") + reason;
+                        + (view.shardMap().steering().needsResume() ? "" : "waiting for ") + reason;
             }
         }
         updateTransferRate(view);
@@ -161,7 +161,7 @@ final class MigrationProgress {
                 .findFirst()
                 .ifPresent(reason -> {
                     stallReported = true;
-                    boolean isPaused = view.shardMap().steering().paused();
+                    boolean isPaused = view.shardMap().steering().needsResume();
                     shell.printInfo(formatStallMessage(view, reason)
                             + (isPaused ? "; kvctl migrate resume continues them" : "; kvctl status " + "shows more"));
                 });
@@ -169,7 +169,8 @@ final class MigrationProgress {
 
     /** Returns a sentence for a reason from {@link ShardStatusView#migrationWaitReason}. */
     static String formatStallMessage(ShardStatusView view, String reason) {
-        return (view.shardMap().steering().paused() ? "The shards are waiting: " : "A shard is waiting for ") + reason;
+        return (view.shardMap().steering().needsResume() ? "The shards are waiting: " : "A shard is waiting for ")
+                + reason;
     }
 
     /**

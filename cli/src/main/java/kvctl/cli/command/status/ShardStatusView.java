@@ -137,6 +137,9 @@ public record ShardStatusView(ClusterView cluster, Map<Integer, Map<Integer, Sha
         if (shardMap().steering().paused()) {
             return "moves are paused";
         }
+        if (shardMap().steering().pauseAt() != null) {
+            return "moves pause in the phase " + shardMap().steering().pauseAt().word();
+        }
         ShardStatus target = statusInTargetGroup(shardId);
         ShardStatus owner = statusInOwningGroup(shardId);
         int owningGroup = shardMap().shardGroups()[shardId];

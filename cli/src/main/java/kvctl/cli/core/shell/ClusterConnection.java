@@ -343,8 +343,15 @@ public final class ClusterConnection implements AutoCloseable {
      * @param bytesPerS the rate limit; 0 removes the limit, and a negative value leaves it unchanged
      */
     public void setMigrationPauseAndRate(String description, @Nullable Boolean paused, long bytesPerS) {
+        updateMigrationSettings(description, new Request.SteerMoves(paused, bytesPerS));
+    }
+
+    /** Changes the migration settings in the controller. */
+    public void updateMigrationSettings(String description, Request.SteerMoves settings) {
         runTrackingInFlightWrite(
-                description, "kvctl migrations", () -> await(client().steerMovesAsync(paused, bytesPerS), CONTROLLER));
+                description,
+                "kvctl migrations",
+                () -> await(client().updateMigrationSettingsAsync(settings), CONTROLLER));
     }
 
     /** Fetches the latest shard map and caches it. */

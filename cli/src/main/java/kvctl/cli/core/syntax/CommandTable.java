@@ -177,6 +177,7 @@ public final class CommandTable {
             migrate       moves    command.shard.MigrationControlCommand*
               pause       moves    command.shard.MigrationControlCommand$PauseMigrationsCommand plain
               resume      moves    command.shard.MigrationControlCommand$ResumeMigrationsCommand plain
+              slow        moves    command.shard.MigrationControlCommand$SlowMigrationsCommand plain
               throttle    moves    command.shard.MigrationControlCommand$ThrottleMigrationsCommand plain
             migrations    reads    command.shard.ListMigrationsCommand*
             = care : backups, checkpoints and deployment to other machines

@@ -391,7 +391,7 @@ public final class TestContext {
                 .toList();
         RaftGroupFixture fixture;
         if (candidates.isEmpty()) {
-            if (fetchShardMap().steering().paused()) {
+            if (fetchShardMap().steering().needsResume()) {
                 throw new CaseSkippedException(ClusterRequirements.MIGRATIONS_PAUSED_REASON);
             }
             String groupName = GROUP_NAME_PREFIX + size;

@@ -219,7 +219,7 @@ public final class VerifyCommand implements Callable<Integer> {
         if (cluster.isLocal()) {
             capabilities.add(ClusterRequirements.Capability.KILLS);
         }
-        if (!cluster.shardMap().steering().paused()) {
+        if (!cluster.shardMap().steering().needsResume()) {
             capabilities.add(ClusterRequirements.Capability.MOVES);
         }
         return new ClusterRequirements.ClusterCapabilities(nodes.size(), capabilities);

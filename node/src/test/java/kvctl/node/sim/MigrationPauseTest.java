@@ -1,0 +1,135 @@
+package kvctl.node.sim;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
+import kvctl.client.KvClient;
+import kvctl.node.kv.ShardState;
+import kvctl.node.topology.Topology;
+import kvctl.protocol.Change;
+import kvctl.protocol.MigrationPhase;
+import kvctl.protocol.MigrationStatus;
+import kvctl.protocol.Request;
+import kvctl.protocol.ShardMap;
+import kvctl.sim.Simulation;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.Arguments;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/** Tests pausing and slowing a migration in each phase, and what nodes report about it. */
+class MigrationPauseTest {
+    private static final long TIMEOUT_MS = 20_000;
+    private static final int SOURCE = 1;
+    private static final int TARGET = 2;
+    private static final int NO_FAILURE = -1;
+
+    private SimKvCluster cluster;
+    private SimWorkload load;
+    private KvClient admin;
+
+    private void startMigration(long seed, @Nullable MigrationPhase pauseAt, int phaseDelayMs) {
+        List<Topology.Group> groups = List.of(
+                new Topology.Group(SOURCE, "g1", List.of(2, 3, 4)), new Topology.Group(TARGET, "g2", List.of(4, 5, 6)));
+        cluster = new SimKvCluster(
+                        new Simulation(seed), ClusterRunParameters.topology(1, 6, 5_000, 16 << 20, groups), false)
+                .startAllNodes();
+        load = new SimWorkload(cluster, new SimWorkload.Options(2, 6, 60, 0.3, 0.2))
+                .preloadKeys(seed % 2 == 0 ? 2 : 12, 20_000);
+        cluster.runFor(500);
+        load.start();
+        admin = cluster.newClient().kv();
+        cluster.await(
+                admin.updateMigrationSettingsAsync(new Request.SteerMoves(false, -1, pauseAt, phaseDelayMs)),
+                TIMEOUT_MS);
+        cluster.reconfigure(new Change.Move(0, "g2"), TIMEOUT_MS);
+    }
+
+    private @Nullable MigrationStatus reportedStatus() {
+        List<MigrationStatus> reports = new ArrayList<>();
+        for (int nodeId : cluster.nodeIds()) {
+            CompletableFuture<List<MigrationStatus>> report =
+                    admin.migrationsAsync(nodeId, 500).exceptionally(error -> List.of());
+            reports.addAll(cluster.await(report, TIMEOUT_MS));
+        }
+        return MigrationStatus.merge(cluster.shardMap(), reports).get(0);
+    }
+
+    private void resumeAndVerify() {
+        cluster.await(admin.steerMovesAsync(false, -1), TIMEOUT_MS);
+        cluster.awaitMigrations(TIMEOUT_MS);
+        cluster.await(
+                "drop",
+                () -> cluster.invariantChecker().observedGroupState(SOURCE).status(0) == ShardState.Status.GONE,
+                TIMEOUT_MS);
+        load.stop();
+        cluster.awaitQuiescenceAndVerify(TIMEOUT_MS);
+        load.runFinalChecks();
+    }
+
+    static Stream<Arguments> phasesAndFailingGroups() {
+        return Arrays.stream(MigrationPhase.values())
+                .flatMap(phase -> Stream.of(NO_FAILURE, ShardMap.CONTROLLER, SOURCE, TARGET)
+                        .map(group -> Arguments.of(phase, group)));
+    }
+
+    @ParameterizedTest(name = "{0}, leader of group {1} crashes")
+    @MethodSource("phasesAndFailingGroups")
+    void migrationStaysInPhaseUntilResumed(MigrationPhase phase, int failingGroup) {
+        startMigration(phase.ordinal() * 11L + failingGroup + 1, phase, -1);
+        cluster.runFor(1_000);
+        assertThat(reportedStatus().phase()).isEqualTo(phase);
+        if (failingGroup != NO_FAILURE) {
+            cluster.crashNode(cluster.leaderId(failingGroup));
+            cluster.runFor(2_000);
+        }
+        long completedBefore = load.completedCount();
+        cluster.runFor(1_500);
+
+        MigrationStatus status = reportedStatus();
+        assertThat(status.phase()).isEqualTo(phase);
+        for (int groupId : List.of(SOURCE, TARGET)) {
+            assertThat(cluster.invariantChecker().observedGroupState(groupId).servesShard(0))
+                    .isEqualTo(status.servingGroupId() == groupId);
+        }
+        if (phase == MigrationPhase.FREEZE) {
+            assertThat(status.unavailableMs()).isGreaterThan(2_000);
+            assertThat(status.isLowerBound() || failingGroup != TARGET).isTrue();
+        } else {
+            assertThat((long) load.completedCount()).isGreaterThan(completedBefore + 10);
+        }
+        cluster.startAllNodes();
+        resumeAndVerify();
+    }
+
+    @Test
+    void slowMigrationSpendsTheDelayInEachPhaseAndReportsTheFreezeAsUnavailable() {
+        startMigration(2, null, 1_000);
+        Map<MigrationPhase, Long> firstSeenMs = new EnumMap<>(MigrationPhase.class);
+        for (int i = 0; i < 120; i++) {
+            cluster.runFor(50);
+            MigrationStatus status = reportedStatus();
+            if (status != null && status.phase() != null) {
+                firstSeenMs.putIfAbsent(status.phase(), cluster.simulation().nowUs() / 1000);
+            }
+        }
+
+        assertThat(firstSeenMs).containsOnlyKeys(MigrationPhase.values());
+        List<Long> times = List.copyOf(firstSeenMs.values());
+        for (int i = 1; i < times.size(); i++) {
+            assertThat(times.get(i) - times.get(i - 1)).isBetween(850L, 1_300L);
+        }
+        MigrationStatus finished = reportedStatus();
+        assertThat(finished.phase()).isNull();
+        assertThat(finished.unavailableMs()).isBetween(1_000L, 1_200L);
+        assertThat(finished.isLowerBound()).isFalse();
+        resumeAndVerify();
+    }
+}

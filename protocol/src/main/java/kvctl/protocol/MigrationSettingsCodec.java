@@ -1,0 +1,42 @@
+package kvctl.protocol;
+
+/**
+ * Encodes and decodes the migration settings, which are part of the shard map and of the controller's state.
+ *
+ * <p>Releases before protocol version 7 know only a flag and a rate limit, and must still be able to decode every shard
+ * map. While a pause phase or a phase delay is set, these are therefore packed into the rate's field, and its sign bit
+ * is set. An older client takes the negative number to mean "no limit".
+ */
+public final class MigrationSettingsCodec {
+    private static final int DELAY_SHIFT = 44;
+    private static final int PHASE_SHIFT = 60;
+    private static final long MAX_PACKED_RATE = (1L << DELAY_SHIFT) - 1;
+
+    private MigrationSettingsCodec() {}
+
+    public static void write(BytesWriter out, ShardMap.Steering settings) {
+        out.bool(settings.paused());
+        if (!settings.controlsPhases()) {
+            out.varint(settings.bytesPerS());
+            return;
+        }
+        out.varint(Long.MIN_VALUE
+                | (long) MigrationPhase.toCode(settings.pauseAt()) << PHASE_SHIFT
+                | (long) settings.phaseDelayMs() << DELAY_SHIFT
+                | Math.min(settings.bytesPerS(), MAX_PACKED_RATE));
+    }
+
+    public static ShardMap.Steering read(BytesReader in) throws ProtocolException {
+        boolean paused = in.bool();
+        long field = in.varint();
+        if (field >= 0) {
+            return new ShardMap.Steering(paused, field);
+        }
+        MigrationPhase pauseAt = MigrationPhase.fromCode((int) (field >>> PHASE_SHIFT) & 7);
+        int phaseDelayMs = (int) (field >>> DELAY_SHIFT) & 0xffff;
+        if (pauseAt == null && phaseDelayMs == 0) {
+            throw new ProtocolException("the rate limit of migrations is negative");
+        }
+        return new ShardMap.Steering(paused, field & MAX_PACKED_RATE, pauseAt, phaseDelayMs);
+    }
+}

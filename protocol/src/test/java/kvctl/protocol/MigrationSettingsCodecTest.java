@@ -1,0 +1,23 @@
+package kvctl.protocol;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/** Tests the encoding of the migration settings. */
+class MigrationSettingsCodecTest {
+    @ParameterizedTest
+    @EnumSource(MigrationPhase.class)
+    void phaseSettingsRoundTripAndFitTheFieldsOfOlderReleases(MigrationPhase phase) throws ProtocolException {
+        ShardMap.Steering settings = new ShardMap.Steering(false, 4 << 20, phase, ShardMap.Steering.MAX_PHASE_DELAY_MS);
+        BytesWriter out = new BytesWriter();
+        MigrationSettingsCodec.write(out, settings);
+
+        assertThat(MigrationSettingsCodec.read(new BytesReader(out.toBytes()))).isEqualTo(settings);
+        BytesReader olderRelease = new BytesReader(out.toBytes());
+        assertThat(olderRelease.bool()).isFalse();
+        assertThat(olderRelease.varint()).isNegative();
+        olderRelease.end();
+    }
+}
