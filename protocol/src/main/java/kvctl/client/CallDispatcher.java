@@ -313,6 +313,13 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener {
         // The leader hint may name a node of a different group, which the responding node believes to own the shard.
         boolean hintIsMember = call.groupId == Call.NO_GROUP || connections.isNodeInGroup(call.groupId, hint);
         if (hint != 0 && !hintIsMember) {
+            ShardMap.Group target =
+                    call.shardId < 0 ? null : connections.shardMap().taker(call.shardId);
+            if (target != null && target.nodeIds().contains(hint)) {
+                // The node has replicas of both groups and knows that the migration's target already serves the shard.
+                onWrongGroup(call, node, nowMs);
+                return;
+            }
             refreshShardMap(nowMs);
         }
         NodeLink hinted = hint == node.nodeId || !hintIsMember ? null : connections.linkById(hint);

@@ -47,7 +47,9 @@ final class WebUiServer implements AutoCloseable {
             "ui.js",
             "feed.js",
             "server.js",
+            "inspector.js",
             "lesson.js",
+            "lesson.css",
             "past.js",
             "save.js",
             "replay.js",
@@ -61,8 +63,9 @@ final class WebUiServer implements AutoCloseable {
      * Selects the log entries whose contents spectators may see. Spectators are not allowed to read keys, so they see
      * only entries that contain no key and entries written by lessons.
      */
-    private static final Predicate<String> SPECTATOR_VISIBLE_ENTRIES = text ->
-            text.matches("no-op|members|map|time passes|(delete KEY|KEY\\+?=((?!, | if ).)*)( if KEY …| if v\\d+)?"
+    private static final Predicate<String> SPECTATOR_VISIBLE_ENTRIES =
+            text -> text.matches("no-op|members|map|time passes|(delete KEY|KEY\\+?=((?!, | if ).)*)"
+                    .concat("( if KEY …| if (KEY )?v\\d+)?( \\(refused: condition failed\\))?")
                     .replace("KEY", "(lesson|\\{lesson}:lock)"));
 
     private final HttpServer server;
