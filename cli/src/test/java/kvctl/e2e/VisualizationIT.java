@@ -62,10 +62,7 @@ final class VisualizationIT {
         Path profile = Files.createDirectories(temp.resolve("profile"));
         try (BrowserPage page = BrowserPage.open(profile, address)) {
             String old = awaitDisplayedLeader(page);
-            page.click(jsNodeCircle(old));
-            assertThat(page.evaluate("document.getElementById('details').textContent"))
-                    .contains("votedFor" + old, "commitIndex", "nextIndex", "matchIndex")
-                    .doesNotContain("undefined");
+            assertClickShowsLeaderState(page, old);
             clickMenuItem(page, jsNodeCircle(old), "Kill");
             awaitCommandDone(page, "kill");
             page.awaitExpressionValue("!['undefined', '" + old + "'].includes(String(" + LEADER_NAME + "))", "true");
@@ -180,6 +177,13 @@ final class VisualizationIT {
 
     private static String jsNodeCircle(String node) {
         return jsNodeElement(node) + ".querySelector('circle.body')";
+    }
+
+    private static void assertClickShowsLeaderState(BrowserPage page, String leader) {
+        page.click(jsNodeCircle(leader));
+        assertThat(page.evaluate("document.getElementById('details').textContent"))
+                .contains("votedFor" + leader, "commitIndex", "nextIndex", "matchIndex")
+                .doesNotContain("undefined");
     }
 
     private static void clickMenuItem(BrowserPage page, String element, String label) {
