@@ -4,7 +4,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
 import kvctl.protocol.Configuration;
+import kvctl.protocol.HashRing;
 import kvctl.protocol.NodeStatus;
+import kvctl.protocol.Placement;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
@@ -23,6 +25,7 @@ public final class FakeShardedCluster {
     public int[] movingTo = new int[4];
     public ShardMap.Steering steering = ShardMap.Steering.FREE;
     public long configNumber = 3;
+    public Placement placement = Placement.BALANCED;
 
     /** Produces the controller's response to a reconfiguration request, including one that only asks for the plan. */
     public Function<Request.Reconfigure, Response> controller;
@@ -99,7 +102,8 @@ public final class FakeShardedCluster {
                     new Configuration(
                             query.number() == 0 ? configNumber : query.number(),
                             owners.clone(),
-                            List.of(createGroup(1), createGroup(2))),
+                            List.of(createGroup(1), createGroup(2)),
+                            placement),
                     remaining);
         }
         if (request instanceof Request.TransferLeadership) {
@@ -140,7 +144,8 @@ public final class FakeShardedCluster {
                 List.of(
                         new ShardMap.Node(1, "solo", "127.0.0.1", port),
                         new ShardMap.Node(2, secondName, "127.0.0.1", secondPort)),
-                steering);
+                steering,
+                placement.isRing() ? HashRing.of(placement.vnodes(), List.of(createGroup(1), createGroup(2))) : null);
     }
 
     NodeStatus status() {

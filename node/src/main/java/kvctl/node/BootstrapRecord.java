@@ -8,8 +8,8 @@ import kvctl.node.topology.Topology;
 import kvctl.text.AtomicFile;
 
 /**
- * A small file that records the cluster layout that a node's data was created for: the shard count, the members of
- * every group, and the storage mode. {@link #resolveMetadataFile} determines its location.
+ * A small file that records the cluster layout that a node's data was created for: the shard count and placement, the
+ * members of every group, and the storage mode. {@link #resolveMetadataFile} determines its location.
  *
  * <p>The record is checked at startup. Without that check, editing the topology's groups or shards could cause split
  * brain or make keys unreachable (HAZARDS M11), and a node with an emptied data directory would rejoin without its
@@ -17,6 +17,9 @@ import kvctl.text.AtomicFile;
  */
 final class BootstrapRecord {
     private static final String HARD_STATE_FILE = "promises";
+
+    /** Begins the line for a ring. The balanced placement has no line, as in the records of older releases. */
+    private static final String PLACEMENT_PREFIX = "placement ";
 
     private final Path dataDirectory;
     private final Path file;
@@ -48,6 +51,11 @@ final class BootstrapRecord {
 
     private static String formatClusterLayout(Topology topology) {
         StringBuilder text = new StringBuilder("shards " + topology.shards() + "\n");
+        if (topology.placement().isRing()) {
+            text.append(PLACEMENT_PREFIX)
+                    .append(topology.placement().describe())
+                    .append('\n');
+        }
         topology.nodes().stream()
                 .filter(node -> !node.added())
                 .forEach(node -> text.append("node ")
@@ -119,7 +127,10 @@ final class BootstrapRecord {
                 .lines()
                 .filter(line -> !storedText.lines().toList().contains(line))
                 .findFirst()
-                .orElse("something is missing");
+                .orElse(
+                        storedText.contains("\n" + PLACEMENT_PREFIX) && !expectedText.contains("\n" + PLACEMENT_PREFIX)
+                                ? "placement balanced"
+                                : "something is missing");
     }
 
     /**

@@ -74,7 +74,8 @@ public record NodeArguments(
                 nodes,
                 loaded.controller(),
                 loaded.groups(),
-                applySecretDirectories(loaded.service()));
+                applySecretDirectories(loaded.service()),
+                loaded.placement());
     }
 
     private Topology.Service applySecretDirectories(Topology.Service service) {

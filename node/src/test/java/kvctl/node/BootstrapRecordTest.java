@@ -10,6 +10,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import kvctl.node.topology.Topology;
+import kvctl.protocol.Placement;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -56,6 +57,16 @@ final class BootstrapRecordTest {
                 .isEqualTo(Path.of("/kvctl/log"));
         assertThat(BootstrapRecord.resolveMetadataFile(Path.of("/kvctl"), "log"))
                 .isEqualTo(Path.of("/kvctl/log"));
+    }
+
+    @Test
+    void M11_changedPlacementIsRejected() throws IOException {
+        BootstrapRecord ring = new BootstrapRecord(data, TOPOLOGY.withPlacement(new Placement(8)));
+        assertThatThrownBy(() -> ring.verifyDataMatchesTopology("n1"))
+                .hasMessageContaining("now: placement ring with 8 vnodes");
+        ring.persist();
+        assertThatThrownBy(() -> new BootstrapRecord(data, TOPOLOGY).verifyDataMatchesTopology("n1"))
+                .hasMessageContaining("now: placement balanced");
     }
 
     @Test

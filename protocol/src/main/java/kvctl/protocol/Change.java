@@ -30,7 +30,10 @@ public sealed interface Change {
         }
     }
 
-    /** Migrates one shard to the given group. The shard stays there until a join or leave rebalances the shards. */
+    /**
+     * Migrates one shard to the given group. With the balanced placement, a later join or leave may move it again. On a
+     * ring, the shard is pinned to the group; see {@link Configuration#pinnedShards}.
+     */
     record Move(int shardId, String group) implements Change {}
 
     /**

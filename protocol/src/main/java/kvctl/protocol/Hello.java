@@ -112,6 +112,11 @@ public record Hello(
         return new Hello(role, clusterId, nodeId, name, incarnation, minVersion, maxVersion, colocatedNodeId, token);
     }
 
+    /** Returns a copy of this handshake message that a node accepts only if it supports the given protocol version. */
+    public Hello withMinVersion(int version) {
+        return new Hello(role, clusterId, nodeId, name, incarnation, version, maxVersion, at, token);
+    }
+
     /** Returns a copy of this handshake message with the given access token. An empty string means no token. */
     public Hello withToken(String secret) {
         return new Hello(role, clusterId, nodeId, name, incarnation, minVersion, maxVersion, at, secret);

@@ -30,6 +30,11 @@ public record Placement(int vnodes) {
         return isRing() ? "ring" : "balanced";
     }
 
+    /** Returns the name and the number of virtual nodes, as in {@code ring with 128 vnodes}. */
+    public String describe() {
+        return isRing() ? "ring with " + vnodes + (vnodes == 1 ? " vnode" : " vnodes") : name();
+    }
+
     /** Returns the oldest protocol version that nodes and clients of a cluster with this placement must support. */
     public int minProtocolVersion() {
         return isRing() ? Hello.RING_VERSION : Hello.OLDEST_VERSION;

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Generates test data for the codecs: at least one frame of every type, with random field values derived from a seed.
@@ -272,7 +273,16 @@ final class SampleFrames {
                 randomLong(),
                 shardGroups,
                 List.of(new Configuration.Group(
-                        randomInt(), randomText(), List.of(randomInt(), randomInt()), randomInt())));
+                        randomInt(), randomText(), List.of(randomInt(), randomInt()), randomInt())),
+                random.nextBoolean() ? Placement.BALANCED : new Placement(1 + random.nextInt(Placement.MAX_VNODES)));
+    }
+
+    private @Nullable HashRing ringOrNull() {
+        return random.nextBoolean()
+                ? null
+                : new HashRing(
+                        1 + random.nextInt(Placement.MAX_VNODES),
+                        List.of(new HashRing.Member(randomInt(), randomText(), randomInt())));
     }
 
     private ShardStatus shardStatus() {
@@ -314,7 +324,8 @@ final class SampleFrames {
                 movingTo,
                 List.of(new ShardMap.Group(randomInt(), randomText(), List.of(randomInt(), randomInt()), randomInt())),
                 List.of(new ShardMap.Node(randomInt(), randomText(), randomText(), random.nextInt(65536))),
-                new ShardMap.Steering(random.nextBoolean(), randomLong() >>> 1));
+                new ShardMap.Steering(random.nextBoolean(), randomLong() >>> 1),
+                ringOrNull());
     }
 
     private NodeStatus nodeStatus() {

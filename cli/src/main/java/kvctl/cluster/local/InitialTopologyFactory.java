@@ -68,7 +68,8 @@ public final class InitialTopologyFactory {
                 nodes,
                 replaceRemovedMembers(controller, new int[nodes.size() + 1]),
                 placed,
-                original.service());
+                original.service(),
+                original.placement());
     }
 
     private List<Integer> remainingMembers(List<Integer> members) {

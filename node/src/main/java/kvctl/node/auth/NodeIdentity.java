@@ -4,6 +4,7 @@ import kvctl.node.topology.Topology;
 import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
 import kvctl.protocol.ListeningSocket;
+import kvctl.protocol.Placement;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Tls;
 import org.jspecify.annotations.Nullable;
@@ -43,7 +44,8 @@ public record NodeIdentity(
      * loopback port that is not held by this user or root, because the token could leak to another user.
      */
     public Hello createHello(Topology.Node peer) {
-        Hello hello = Hello.ofPeer(clusterId, node.id(), node.name(), incarnation);
+        Hello hello = Hello.ofPeer(clusterId, node.id(), node.name(), incarnation)
+                .withMinVersion(topology.placement().minProtocolVersion());
         boolean safe = tls != null || ListeningSocket.isTrustedEndpoint(peer.host(), peer.port());
         return access.peerToken().isEmpty() || !safe ? hello : hello.withToken(access.peerToken());
     }
@@ -78,6 +80,10 @@ public record NodeIdentity(
                     "%s belongs to cluster '%s', not '%s'"
                             .formatted(node.name(), clusterId, sanitizeName(hello.clusterId())));
         }
+        String placementProblem = findPlacementProblem(hello);
+        if (placementProblem != null) {
+            return createHelloRejection(HelloReply.Code.WRONG_VERSION, placementProblem);
+        }
         if (isPeer && (role != AccessPolicy.Role.ADMIN || !hasNodeCertificate)) {
             String missing = hasNodeCertificate ? "the administrator's token" : "a node's certificate";
             return createHelloRejection(
@@ -94,6 +100,24 @@ public record NodeIdentity(
         }
         if (isPeer && !knownPeers.verifyOrRecordIncarnation(hello.nodeId(), hello.incarnation())) {
             return createHelloRejection(HelloReply.Code.WRONG_IDENTITY, peerLostDiskMessage(hello.name()));
+        }
+        return null;
+    }
+
+    /**
+     * Returns why the sender cannot take part in a cluster with this placement, or null if it can. An older release
+     * cannot decode the shard map of a ring. A node whose topology has another placement would assign the shards
+     * differently; the nodes of a ring are recognized by the minimum version in their hello.
+     */
+    private @Nullable String findPlacementProblem(Hello hello) {
+        Placement placement = topology.placement();
+        if (hello.maxVersion() < placement.minProtocolVersion()) {
+            return "cluster '%s' uses 'placement: ring', which needs a newer kvctl (protocol version %d, not %d)"
+                    .formatted(topology.cluster(), placement.minProtocolVersion(), hello.maxVersion());
+        }
+        if (hello.role() == Hello.Role.PEER && (hello.minVersion() >= Hello.RING_VERSION) != placement.isRing()) {
+            return "the topology of %s has 'placement: %s', but that of %s does not"
+                    .formatted(node.name(), placement.name(), sanitizeName(hello.name()));
         }
         return null;
     }
@@ -135,7 +159,7 @@ public record NodeIdentity(
         if (accepted.clusterId().equals(clusterId)
                 && accepted.nodeId() == expected.id()
                 && accepted.name().equals(expected.name())
-                && accepted.version() >= Hello.OLDEST_VERSION
+                && accepted.version() >= topology.placement().minProtocolVersion()
                 && accepted.version() <= Hello.VERSION) {
             return knownPeers.verifyOrRecordIncarnation(expected.id(), accepted.incarnation())
                     ? null

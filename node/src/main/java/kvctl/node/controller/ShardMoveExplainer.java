@@ -7,8 +7,8 @@ import kvctl.protocol.Configuration;
 import kvctl.protocol.ShardMap;
 
 /**
- * Builds the one-line explanation of why a configuration change cannot be made with fewer shard moves. The controller
- * stores this text in its replicated state, so it must be identical in all releases.
+ * Builds the one-line explanation of why a configuration change needs its shard moves. The controller stores this text
+ * in its replicated state, so it must be identical in all releases.
  */
 final class ShardMoveExplainer {
     private static final int MAX_LISTED_NAMES = 3;
@@ -30,6 +30,9 @@ final class ShardMoveExplainer {
             return "";
         }
         int size = moves.size();
+        if (after.placement().isRing()) {
+            return explainRingChange(before, after, size);
+        }
         String suffix = ": " + formatCountWithNoun(size, "move") + (size == 1 ? " is" : " are") + " the fewest.";
         if (moves.stream().allMatch(move -> move.fromGroupId() == ShardMap.NO_GROUP)) {
             return formatCountWithNoun(size, "shard") + (size == 1 ? " has" : " have") + " no group yet" + suffix;
@@ -47,6 +50,18 @@ final class ShardMoveExplainer {
         int shards = before.shardGroups().length;
         return "In a balanced configuration " + (shards - size) + " of " + formatCountWithNoun(shards, "shard")
                 + " can stay where they are, not more" + suffix;
+    }
+
+    private static String explainRingChange(Configuration before, Configuration after, int moves) {
+        List<Configuration.Group> joining = groupsMissingFrom(before, after.groups());
+        String shards = formatCountWithNoun(moves, "shard");
+        int pins = after.pinnedShards().size();
+        String pinned =
+                pins == 0 ? "" : " " + formatCountWithNoun(pins, "pinned shard") + (pins == 1 ? " stays." : " stay.");
+        return joining.isEmpty()
+                ? "The ring gives " + shards + " of " + formatGroupNames(groupsMissingFrom(after, before.groups()))
+                        + " to the next groups clockwise; no others move." + pinned
+                : "The ring gives " + shards + " to " + formatGroupNames(joining) + "; no others move." + pinned;
     }
 
     /**

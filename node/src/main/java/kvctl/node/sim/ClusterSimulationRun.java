@@ -89,7 +89,8 @@ public final class ClusterSimulationRun {
         this.options = options;
         this.simulation = new Simulation(options.seed());
         this.swarm = ClusterRunParameters.generate(simulation.newRandom("swarm"), options.size());
-        this.cluster = new SimKvCluster(simulation, swarm.topology(), swarm.pace(), true);
+        this.cluster = new SimKvCluster(
+                simulation, swarm.topology().withPlacement(options.size().placement()), swarm.pace(), true);
         cluster.withClientTimeout(swarm.patienceMs());
         this.load = new SimWorkload(cluster, swarm.load())
                 .withDirectReads(swarm.faults().areLeasesSafe());

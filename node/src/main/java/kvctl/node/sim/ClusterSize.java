@@ -1,13 +1,16 @@
 package kvctl.node.sim;
 
+import kvctl.protocol.Placement;
+
 /**
- * The requested initial size of a simulated cluster. A value of 0 means that the seed chooses it.
+ * The requested initial size and placement of a simulated cluster. A size of 0 means that the seed chooses it.
  *
  * @param nodes number of nodes, from {@value #MIN_NODES} to {@value #MAX_NODES}
  * @param groups initial number of groups, from {@value #MIN_GROUPS} to {@value #MAX_GROUPS}; groups join and leave
  *     during the run
+ * @param placement the strategy that assigns shards to groups, which the seed never chooses
  */
-public record ClusterSize(int nodes, int groups) {
+public record ClusterSize(int nodes, int groups, Placement placement) {
     /** The smallest number of nodes. Each group needs three replicas. */
     public static final int MIN_NODES = 3;
 
@@ -18,8 +21,14 @@ public record ClusterSize(int nodes, int groups) {
     /** Lets the seed choose both the number of nodes and the number of groups. */
     public static final ClusterSize RANDOM = new ClusterSize(0, 0);
 
+    public ClusterSize(int nodes, int groups) {
+        this(nodes, groups, Placement.BALANCED);
+    }
+
     /** Returns the {@code kvctl simulate} options that request this size, each followed by a space. */
     public String toCommandLineOptions() {
-        return (nodes == 0 ? "" : "--nodes " + nodes + " ") + (groups == 0 ? "" : "--groups " + groups + " ");
+        return (nodes == 0 ? "" : "--nodes " + nodes + " ")
+                + (groups == 0 ? "" : "--groups " + groups + " ")
+                + (placement.isRing() ? "--placement ring " : "");
     }
 }

@@ -9,6 +9,8 @@ import java.util.List;
 import java.util.stream.IntStream;
 import kvctl.protocol.Ack;
 import kvctl.protocol.Freshness;
+import kvctl.protocol.HashRing;
+import kvctl.protocol.Placement;
 import kvctl.protocol.ShardMap;
 import kvctl.text.FileErrorMessages;
 import kvctl.text.TextDecoder;
@@ -24,12 +26,23 @@ import org.jspecify.annotations.Nullable;
  * @param controller the ids of the nodes that initially host the shard controller
  * @param groups the Raft groups; the first has id 1
  * @param service the client-facing settings, which are the same on all nodes
+ * @param placement the strategy that assigns shards to groups; fixed when the cluster is created
  */
 public record Topology(
-        String cluster, int shards, List<Node> nodes, List<Integer> controller, List<Group> groups, Service service) {
+        String cluster,
+        int shards,
+        List<Node> nodes,
+        List<Integer> controller,
+        List<Group> groups,
+        Service service,
+        Placement placement) {
     public static final int MIN_SHARDS = 1;
     public static final int MAX_SHARDS = 4096;
     public static final int DEFAULT_SHARDS = 16;
+
+    /** The default with {@code placement: ring}, which is even only if there are many more shards than groups. */
+    public static final int DEFAULT_RING_SHARDS = 256;
+
     public static final int MAX_NODES = 128;
     public static final int MAX_GROUPS = 256;
     public static final int DEFAULT_GROUPS = 2;
@@ -272,6 +285,17 @@ public record Topology(
         groups = List.copyOf(groups);
     }
 
+    /** Creates a topology with the balanced placement. To copy a topology, pass its placement as well. */
+    public Topology(
+            String cluster,
+            int shards,
+            List<Node> nodes,
+            List<Integer> controller,
+            List<Group> groups,
+            Service service) {
+        this(cluster, shards, nodes, controller, groups, service, Placement.BALANCED);
+    }
+
     /**
      * Reads and validates a topology file.
      *
@@ -398,11 +422,16 @@ public record Topology(
      */
     public Topology withCluster(String name) {
         throwUnless(isName(name), "'" + name + "' is not a valid cluster name: " + TopologyValueCodec.NAME_RULE);
-        return new Topology(name, shards, nodes, controller, groups, service);
+        return new Topology(name, shards, nodes, controller, groups, service, placement);
     }
 
     private Topology withServiceSettings(Service newService) {
-        return new Topology(cluster, shards, nodes, controller, groups, newService);
+        return new Topology(cluster, shards, nodes, controller, groups, newService, placement);
+    }
+
+    /** Returns a copy with a different placement and the same number of shards. */
+    public Topology withPlacement(Placement newPlacement) {
+        return new Topology(cluster, shards, nodes, controller, groups, service, newPlacement);
     }
 
     /**
@@ -450,7 +479,7 @@ public record Topology(
                 "Node '" + name + "' has the id " + id + ", but " + all.size() + " nodes are known here.");
         all.replaceAll(node -> node.renameIfRemovedAndNameReused(name));
         all.add(new Node(id, name, host, port, nodes.get(0).settings(), true, false));
-        return new Topology(cluster, shards, all, controller, groups, service);
+        return new Topology(cluster, shards, all, controller, groups, service, placement);
     }
 
     /** Returns a copy in which the given node is marked as removed. The node stays in the list with its id and name. */
@@ -460,7 +489,7 @@ public record Topology(
         all.set(
                 id - 1,
                 new Node(id, target.name(), target.host(), target.port(), target.settings(), target.added(), true));
-        return new Topology(cluster, shards, all, controller, groups, service);
+        return new Topology(cluster, shards, all, controller, groups, service, placement);
     }
 
     /** Returns true if all current nodes have the same host, and so share its CPUs. */
@@ -479,14 +508,9 @@ public record Topology(
     }
 
     /**
-     * Returns the initial shard map (configuration 1), including the controller group. The shards are divided among the
-     * groups in order, so that their shard counts differ by at most one. No leaders are set.
+     * Returns the initial shard map (configuration 1), including the controller group. No leaders are set.
      */
     public ShardMap shardMap() {
-        int[] shardGroups = new int[shards];
-        for (int shard = 0; shard < shards && !groups.isEmpty(); shard++) {
-            shardGroups[shard] = groups.get(shard * groups.size() / shards).id();
-        }
         List<ShardMap.Group> all = new ArrayList<>();
         if (program() == null) {
             all.add(new ShardMap.Group(ShardMap.CONTROLLER, CONTROLLER, controller, 0));
@@ -496,14 +520,38 @@ public record Topology(
                 0,
                 program() == null ? 1 : 0,
                 cluster,
-                shardGroups,
+                initialShardGroups(),
                 new int[shards],
                 all,
                 nodes.stream()
                         .filter(n -> !n.added())
                         .map(n -> new ShardMap.Node(n.id(), n.firstName(), n.host(), n.port()))
                         .toList(),
-                ShardMap.Steering.FREE);
+                ShardMap.Steering.FREE,
+                placement.isRing() ? initialRing() : null);
+    }
+
+    private HashRing initialRing() {
+        return new HashRing(
+                placement.vnodes(),
+                groups.stream()
+                        .map(group -> new HashRing.Member(group.id(), group.name(), 1))
+                        .toList());
+    }
+
+    /**
+     * Returns the id of each shard's group in configuration 1. The balanced placement divides the shards among the
+     * groups in order, so that their shard counts differ by at most one.
+     */
+    private int[] initialShardGroups() {
+        if (placement.isRing()) {
+            return initialRing().owners(shards);
+        }
+        int[] shardGroups = new int[shards];
+        for (int shard = 0; shard < shards && !groups.isEmpty(); shard++) {
+            shardGroups[shard] = groups.get(shard * groups.size() / shards).id();
+        }
+        return shardGroups;
     }
 
     /** Returns one-line warnings about settings that are valid but probably unintended. */
@@ -526,7 +574,14 @@ public record Topology(
                 }
             }
         }
-        if (groups.size() > shards) {
+        if (placement.isRing()) {
+            long idle = groups.size()
+                    - IntStream.of(initialShardGroups()).distinct().count();
+            if (idle > 0) {
+                warnings.add(idle + " of " + groups.size() + " groups will have no shards, because the ring gives"
+                        + " them none; more 'shards' or 'vnodes' make it more even.");
+            }
+        } else if (groups.size() > shards) {
             warnings.add(groups.size() - shards + " of " + groups.size() + " groups will have no shards, because "
                     + "there are only "
                     + shards + ".");

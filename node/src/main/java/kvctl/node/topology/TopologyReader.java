@@ -29,6 +29,8 @@ import kvctl.node.topology.YamlTree.Sequence;
 import kvctl.node.topology.YamlTree.YamlValue;
 import kvctl.protocol.Ack;
 import kvctl.protocol.Freshness;
+import kvctl.protocol.HashRing;
+import kvctl.protocol.Placement;
 import kvctl.text.Confusables;
 import org.jspecify.annotations.Nullable;
 
@@ -37,6 +39,8 @@ final class TopologyReader {
     private static final String[] TOP_LEVEL_FIELDS = {
         "cluster",
         "shards",
+        "placement",
+        "vnodes",
         "base_port",
         "nodes",
         "controller",
@@ -101,10 +105,11 @@ final class TopologyReader {
         if (top.containsKey("program")) {
             return parseExternalProgramTopology(cluster, top);
         }
+        Placement placement = parsePlacement(top);
         int shards = parseScalarField(
                 top,
                 "shards",
-                Topology.DEFAULT_SHARDS,
+                placement.isRing() ? Topology.DEFAULT_RING_SHARDS : Topology.DEFAULT_SHARDS,
                 text -> TopologyValueCodec.parseInt(text, Topology.MIN_SHARDS, Topology.MAX_SHARDS));
         Map<String, Field> commonFields = parseOptionalSection(top, "node", "'node'", SETTINGS_FIELDS);
         List<Node> nodes = parseNodes(
@@ -117,11 +122,43 @@ final class TopologyReader {
                 ? parseReplicaList(top.get("controller"), "'controller'")
                 : Topology.firstNodes(nodes.size());
         List<Group> groups = parseGroups(top, nodes);
+        if (groups.size() * placement.vnodes() > HashRing.MAX_VIRTUAL_NODES) {
+            reportProblem(
+                    top.getOrDefault("vnodes", top.get("placement")).value().position(),
+                    "with " + groups.size() + " groups, 'vnodes' can be at most "
+                            + HashRing.MAX_VIRTUAL_NODES / groups.size() + ".");
+        }
         Service service = parseServiceSettings(top);
         if (!problems.isEmpty()) {
             throw buildExceptionFromProblems();
         }
-        return new Topology(cluster, shards, nodes, controller, groups, service);
+        return new Topology(cluster, shards, nodes, controller, groups, service, placement);
+    }
+
+    /** The values of the field {@code placement}. */
+    private enum PlacementKind {
+        BALANCED,
+        RING
+    }
+
+    private Placement parsePlacement(Map<String, Field> top) {
+        int problemsBefore = problems.size();
+        PlacementKind kind = parseScalarField(
+                top,
+                "placement",
+                PlacementKind.BALANCED,
+                text -> TopologyValueCodec.parseEnum(text, PlacementKind.values()));
+        if (kind == PlacementKind.RING) {
+            return new Placement(parseScalarField(
+                    top,
+                    "vnodes",
+                    Placement.DEFAULT_VNODES,
+                    text -> TopologyValueCodec.parseInt(text, 1, Placement.MAX_VNODES)));
+        }
+        if (top.containsKey("vnodes") && problems.size() == problemsBefore) {
+            reportProblem(top.get("vnodes").position(), "'vnodes' needs 'placement: ring'.");
+        }
+        return Placement.BALANCED;
     }
 
     private String parseClusterName(Map<String, Field> top) {

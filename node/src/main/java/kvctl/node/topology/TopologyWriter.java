@@ -64,6 +64,10 @@ final class TopologyWriter {
         Map<String, Object> top = new LinkedHashMap<>();
         top.put("cluster", topology.cluster());
         top.put("shards", topology.shards());
+        if (topology.placement().isRing()) { // Older releases reject these fields, so the default is not written.
+            top.put("placement", topology.placement().name());
+            top.put("vnodes", topology.placement().vnodes());
+        }
         Map<String, Object> nodes = new LinkedHashMap<>();
         for (Node node : topology.nodes()) {
             Map<String, Object> nodeFields = new LinkedHashMap<>();

@@ -9,6 +9,8 @@ import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Change;
 import kvctl.protocol.Configuration;
 import kvctl.protocol.ConfigurationCodec;
+import kvctl.protocol.HashRing;
+import kvctl.protocol.Placement;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
@@ -42,10 +44,28 @@ public final class ControllerFixture {
      * {@code shards / groups} shards, or one more.
      */
     ControllerFixture(int shards, int groups) {
+        this(shards, groups, Placement.BALANCED);
+    }
+
+    /** Creates a controller with the groups g1, g2, ... and the given placement. */
+    ControllerFixture(int shards, int groups, Placement placement) {
         initialGroups = IntStream.rangeClosed(1, groups)
                 .mapToObj(id -> new Configuration.Group(id, "g" + id, List.of(1, 2, 3), 1))
                 .toList();
-        initialMap = createInitialMap(shards, initialGroups);
+        ShardMap map = createInitialMap(shards, initialGroups);
+        HashRing ring = HashRing.of(placement.vnodes(), initialGroups);
+        initialMap = placement.isRing()
+                ? new ShardMap(
+                        0,
+                        1,
+                        "id",
+                        ring.owners(shards),
+                        map.movingTo(),
+                        map.groups(),
+                        map.nodes(),
+                        map.steering(),
+                        ring)
+                : map;
         open();
     }
 

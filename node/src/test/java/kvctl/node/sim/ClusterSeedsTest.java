@@ -6,6 +6,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
+import kvctl.protocol.Placement;
 import kvctl.sim.Fault;
 import kvctl.sim.FaultSchedule;
 import kvctl.sim.SeedRange;
@@ -43,6 +44,19 @@ class ClusterSeedsTest {
         if (range.count() >= SEEDS) {
             assertAllOperationsAndFaultsCovered(coverage);
         }
+    }
+
+    @Test
+    void shardsMigrateUnderFaultsOnRing() {
+        ClusterSize ring = new ClusterSize(0, 0, new Placement(Placement.DEFAULT_VNODES));
+        List<SeedResult> outcomes = LongStream.rangeClosed(1, 15)
+                .mapToObj(seed ->
+                        ClusterSimulationRun.run(ClusterSimulationRun.RunOptions.of(seed, ring), new FaultCoverage()))
+                .toList();
+        assertThat(SeedResult.formatFailures(outcomes)).isEmpty();
+        assertThat(outcomes.get(0).formatReport()).contains("kvctl simulate --trace --placement ring --seed 1");
+        assertThat(outcomes.get(0).traceHash())
+                .isNotEqualTo(ClusterSimulationRun.run(1).traceHash());
     }
 
     @Test

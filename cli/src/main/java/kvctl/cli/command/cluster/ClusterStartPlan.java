@@ -159,12 +159,13 @@ public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existi
     }
 
     /**
-     * Returns whether two topologies have the same shard count, storage type, groups, controller nodes and initial
-     * nodes. Ports, heap sizes and similar settings may change between starts, but the assignment of data to nodes may
-     * not.
+     * Returns whether two topologies have the same shard count, placement, storage type, groups, controller nodes and
+     * initial nodes. Ports, heap sizes and similar settings may change between starts, but the assignment of data to
+     * nodes may not.
      */
     static boolean hasSameDataLayout(Topology a, Topology b) {
         return a.shards() == b.shards()
+                && a.placement().equals(b.placement())
                 && a.service().storage() == b.service().storage()
                 && a.groups().equals(b.groups())
                 && a.controller().equals(b.controller())
@@ -201,7 +202,13 @@ public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existi
                     node.removed()));
         }
         return new Topology(
-                requested.cluster(), stored.shards(), nodes, stored.controller(), stored.groups(), requested.service());
+                requested.cluster(),
+                stored.shards(),
+                nodes,
+                stored.controller(),
+                stored.groups(),
+                requested.service(),
+                stored.placement());
     }
 
     boolean matchesStoredTopology() {

@@ -63,7 +63,7 @@ record TopologyDiff(ClusterDir dir, Path file, Topology desired, List<List<Strin
             }
             Topology stored = StoredTopology.read(dir);
             boolean isUnchanged = ClusterStartPlan.hasSameDataLayout(desired, stored) || isAlreadyApplied(dir, desired);
-            if (!hasSameShardCountAndStorage(desired, stored) || !force && isUnchanged) {
+            if (!hasSameFixedSettings(desired, stored) || !force && isUnchanged) {
                 return null;
             }
             List<List<String>> commands = planCommands(dir, desired);
@@ -94,11 +94,12 @@ record TopologyDiff(ClusterDir dir, Path file, Topology desired, List<List<Strin
     }
 
     /**
-     * Returns whether the desired topology keeps the shard count and storage type. These are fixed when a cluster is
-     * created; only its members can change.
+     * Returns whether the desired topology keeps the shard count, placement and storage type. These are fixed when a
+     * cluster is created; only its members can change.
      */
-    private static boolean hasSameShardCountAndStorage(Topology desired, Topology stored) {
+    private static boolean hasSameFixedSettings(Topology desired, Topology stored) {
         return desired.shards() == stored.shards()
+                && desired.placement().equals(stored.placement())
                 && desired.service().storage() == stored.service().storage();
     }
 

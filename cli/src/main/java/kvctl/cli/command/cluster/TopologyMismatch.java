@@ -14,7 +14,7 @@ import kvctl.text.UserException;
  */
 record TopologyMismatch(Path home, ClusterDir dir, Topology stored, Topology desired) {
     private static final List<String> IMMUTABLE_PROPERTIES =
-            List.of("nodes", "shards", "storage", "nodes of the controller", "groups");
+            List.of("nodes", "placement", "shards", "storage", "nodes of the controller", "groups");
 
     UserException toException(ClusterStartPlan.ClusterUpOptions request) {
         String name = dir.name();
@@ -41,8 +41,8 @@ record TopologyMismatch(Path home, ClusterDir dir, Topology stored, Topology des
      */
     private String hintForApplyOption(ClusterStartPlan.ClusterUpOptions request) {
         boolean onlyMembers = immutablePropertyValues(stored)
-                .subList(1, 3)
-                .equals(immutablePropertyValues(desired).subList(1, 3));
+                .subList(1, 4)
+                .equals(immutablePropertyValues(desired).subList(1, 4));
         return request.file() == null || !onlyMembers || desired.program() != null
                 ? ""
                 : "; then kvctl cluster up -f "
@@ -69,6 +69,7 @@ record TopologyMismatch(Path home, ClusterDir dir, Topology stored, Topology des
     private static List<String> immutablePropertyValues(Topology topology) {
         return List.of(
                 topology.nodes().stream().map(Topology.Node::name).collect(Collectors.joining(", ")),
+                topology.placement().describe(),
                 Integer.toString(topology.shards()),
                 topology.isInMemory() ? "memory" : "disk",
                 nodeNames(topology, topology.controller()),

@@ -65,7 +65,8 @@ record DeploymentBundle(Map<String, String> files, boolean hasImage, List<String
                         .toList(),
                 topology.controller(),
                 topology.groups(),
-                topology.service().guardedBy("", ""));
+                topology.service().guardedBy("", ""),
+                topology.placement());
     }
 
     /** Returns the name in lower case if that is a valid DNS label for a host or service, or else {@code fallback}. */

@@ -29,7 +29,7 @@ import picocli.CommandLine.Parameters;
         header = "Add a group of nodes; it takes over its share of the shards.",
         description = "%nThe first argument is the new group's name, the following ones are its nodes; any"
                 + " argument that is not a node of the cluster starts another group. Only as many shards"
-                + " move as balance requires, and the old groups serve them while they are copied. Prints"
+                + " move as the placement requires, and the old groups serve them while they are copied. Prints"
                 + " the number of the new configuration. On a terminal it then shows the progress; Ctrl-C"
                 + " stops only the display.",
         footer = {
@@ -37,6 +37,8 @@ import picocli.CommandLine.Parameters;
             "    kvctl join g3 n1 n2 n3",
             "  Only show what would move:",
             "    kvctl join g3 n1 n2 n3 --plan",
+            "  Compare hash mod N, the balanced table and rings with few and many virtual nodes:",
+            "    kvctl join g3 n1 n2 n3 --plan --vnodes 1",
             "  Add two groups that take twice the default share of shards:",
             "    kvctl join g3 n1 n2 n3 g4 n3 n4 n5 --weight 2",
             "  Join only if nobody else has changed configuration 1, and wait for the moves:",
@@ -61,7 +63,10 @@ public final class JoinGroupCommand implements Callable<Integer> {
     private final SkipQuorumCheckOption skipQuorumCheck = new SkipQuorumCheckOption();
 
     @Mixin
-    private final ReconfigurationRunner runner = new ReconfigurationRunner();
+    private final VnodesOption vnodes = new VnodesOption();
+
+    @Mixin
+    private final ReconfigurationRunner runner = new ReconfigurationRunner(vnodes);
 
     public JoinGroupCommand(Shell shell) {
         this.shell = shell;

@@ -43,7 +43,10 @@ public final class LeaveGroupCommand implements Callable<Integer> {
     private final SkipQuorumCheckOption skipQuorumCheck = new SkipQuorumCheckOption();
 
     @Mixin
-    private final ReconfigurationRunner runner = new ReconfigurationRunner();
+    private final VnodesOption vnodes = new VnodesOption();
+
+    @Mixin
+    private final ReconfigurationRunner runner = new ReconfigurationRunner(vnodes);
 
     public LeaveGroupCommand(Shell shell) {
         this.shell = shell;

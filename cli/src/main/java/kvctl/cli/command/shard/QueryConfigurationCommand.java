@@ -2,6 +2,7 @@ package kvctl.cli.command.shard;
 
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.stream.Collectors;
 import kvctl.cli.command.status.LocateCommand;
 import kvctl.cli.command.status.ShardRanges;
 import kvctl.cli.core.output.Column;
@@ -53,11 +54,18 @@ public final class QueryConfigurationCommand implements Callable<Integer> {
         Response.ConfigurationReply reply = connection.fetchShardConfiguration(number == null ? 0 : number);
         Configuration configuration = reply.configuration();
         ShardMap map = connection.fetchShardMapOrCached();
+        List<Integer> pinnedShards = configuration.pinnedShards();
         if (shell.console().isStderrTty()) {
             String pendingSuffix = reply.movesLeft() == 0
                     ? ""
                     : ", " + ReconfigurationRunner.formatShardCount(reply.movesLeft()) + " still moving";
             shell.printInfo("configuration " + configuration.number() + pendingSuffix);
+            if (configuration.placement().isRing()) {
+                shell.printInfo("placement: " + configuration.placement().describe() + "; pinned shards: "
+                        + (pinnedShards.isEmpty()
+                                ? "none"
+                                : pinnedShards.stream().map(String::valueOf).collect(Collectors.joining(", "))));
+            }
         }
         try (RowWriter rows = shell.openRowWriter(
                 "query",
@@ -81,6 +89,10 @@ public final class QueryConfigurationCommand implements Callable<Integer> {
             }
             rows.writeTrailingField("configuration", configuration.number());
             rows.writeTrailingField("moves_left", reply.movesLeft());
+            rows.writeTrailingField("placement", configuration.placement().name());
+            rows.writeTrailingField("vnodes", configuration.placement().vnodes());
+            rows.writeTrailingArray(
+                    "pinned_shards", pinnedShards, (json, shard) -> json.writeNumber(shard.longValue()));
         }
         return 0;
     }

@@ -45,6 +45,17 @@ final class ReconfigurationRunner {
     @Option(names = "--no-wait", description = "Return as soon as the change is committed, even on a terminal.")
     private boolean noWait;
 
+    /** The {@code --vnodes} option of a command whose plan compares the placements, or null for other commands. */
+    private final @Nullable VnodesOption vnodes;
+
+    ReconfigurationRunner() {
+        this(null);
+    }
+
+    ReconfigurationRunner(@Nullable VnodesOption vnodes) {
+        this.vnodes = vnodes;
+    }
+
     boolean isPlanOnly() {
         return plan;
     }
@@ -58,8 +69,16 @@ final class ReconfigurationRunner {
      * @param skipQuorumCheck whether to proceed even if the source or target group of a migration has lost its quorum
      */
     int submit(Shell shell, String commandName, String args, Change change, boolean skipQuorumCheck) {
+        return submit(shell, commandName, args, change, skipQuorumCheck, 0);
+    }
+
+    /**
+     * Submits a change that was computed from the configuration {@code baseNumber}, and is rejected if there is a newer
+     * one. A number of 0 means that the change does not depend on a configuration.
+     */
+    int submit(Shell shell, String commandName, String args, Change change, boolean skipQuorumCheck, long baseNumber) {
         validateOptions();
-        long number = expectedNumber == null ? 0 : expectedNumber;
+        long number = expectedNumber == null ? baseNumber : expectedNumber;
         if (!skipQuorumCheck && !plan) {
             QuorumPrecheck.requireQuorums(shell, change, number);
         }
@@ -120,6 +139,9 @@ final class ReconfigurationRunner {
     }
 
     private void validateOptions() {
+        if (vnodes != null) {
+            vnodes.validate(plan);
+        }
         if (expectedNumber != null && expectedNumber < 1) {
             throw UserException.usage("Configurations are numbered from 1, not " + expectedNumber + ".", "kvctl query");
         }
@@ -220,9 +242,12 @@ final class ReconfigurationRunner {
     }
 
     /** Prints the plan for a shard change, with one row per migration followed by the totals. */
-    private static int printMigrationPlan(Shell shell, Response.Reconfigured plan) {
+    private int printMigrationPlan(Shell shell, Response.Reconfigured plan) {
         List<Configuration.Move> moves = plan.before().movesTo(plan.after());
-        ShardStatusView view = moves.isEmpty() ? null : shell.connection().sendAndAwait(ShardStatusView::fetch);
+        ShardStatusView view =
+                moves.isEmpty() && vnodes == null ? null : shell.connection().sendAndAwait(ShardStatusView::fetch);
+        PlanComparisonPrinter comparison =
+                vnodes == null ? null : new PlanComparisonPrinter(plan, view, vnodes.value());
         List<ShardStatus> statuses = new ArrayList<>();
         try (RowWriter rows = shell.openRowWriter(
                 "plan",
@@ -251,8 +276,14 @@ final class ReconfigurationRunner {
                     "total_bytes",
                     statuses.stream().mapToLong(ShardStatus::bytes).sum());
             rows.writeTrailingField("why", plan.why());
+            if (comparison != null) {
+                comparison.writeJsonFields(rows);
+            }
         }
         printPlanSummary(shell, plan, moves.size(), statuses);
+        if (comparison != null) {
+            comparison.printTable(shell);
+        }
         return 0;
     }
 

@@ -5,6 +5,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
+import java.util.function.BiConsumer;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.text.Bytes;
 import kvctl.text.UserException;
@@ -297,6 +298,17 @@ public final class RowWriter implements AutoCloseable {
         } else {
             json.writeFieldName(name).writeString(value == null ? null : value.toString());
         }
+    }
+
+    /** Adds an array after the rows of a JSON document. Other formats ignore it. */
+    public <T> void writeTrailingArray(String name, List<T> items, BiConsumer<JsonWriter, T> itemWriter) {
+        if (format != OutputFormat.JSON) {
+            return;
+        }
+        finishRows();
+        json.writeFieldName(name).beginContainer('[');
+        items.forEach(item -> itemWriter.accept(json, item));
+        json.endContainer(']');
     }
 
     private void finishRows() {

@@ -10,6 +10,7 @@ import kvctl.cli.core.shell.StopSignalHandler;
 import kvctl.node.sim.ClusterSimulationRun;
 import kvctl.node.sim.ClusterSize;
 import kvctl.node.sim.ScheduleShrinker;
+import kvctl.protocol.Placement;
 import kvctl.sim.SeedResult;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
@@ -68,6 +69,12 @@ public final class SimulateCommand implements Callable<Integer> {
             paramLabel = "N",
             description = "The initial number of groups, 1 to 8 (default: each seed has 1 to 3).")
     private Integer groups;
+
+    @Option(
+            names = "--placement",
+            paramLabel = "NAME",
+            description = "How shards are assigned to groups: balanced (the default) or ring.")
+    private @Nullable String placement;
 
     @Option(
             names = "--txn",
@@ -165,7 +172,17 @@ public final class SimulateCommand implements Callable<Integer> {
     private ClusterSize clusterSize() {
         return new ClusterSize(
                 requireInRange("--nodes", nodes, ClusterSize.MIN_NODES, ClusterSize.MAX_NODES),
-                requireInRange("--groups", groups, ClusterSize.MIN_GROUPS, ClusterSize.MAX_GROUPS));
+                requireInRange("--groups", groups, ClusterSize.MIN_GROUPS, ClusterSize.MAX_GROUPS),
+                parsePlacement());
+    }
+
+    private Placement parsePlacement() {
+        return switch (placement == null ? "balanced" : placement) {
+            case "balanced" -> Placement.BALANCED;
+            case "ring" -> new Placement(Placement.DEFAULT_VNODES);
+            default ->
+                throw UserException.usage("--placement must be balanced or ring, not '" + placement + "'.", null);
+        };
     }
 
     private static int requireInRange(String option, @Nullable Integer number, int min, int max) {

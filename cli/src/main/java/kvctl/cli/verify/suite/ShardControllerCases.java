@@ -161,7 +161,8 @@ public final class ShardControllerCases {
         int sum = shardCounts.stream().mapToInt(each -> each).sum();
         context.assertSafety(sum == updated.shardGroups().length, "every shard in an existing group", sum + " of them");
         int imbalance = Collections.max(shardCounts) - Collections.min(shardCounts);
-        if (equalWeights) { // Shard counts are only expected to be even if all groups have the same weight.
+        // Only the balanced placement guarantees even shard counts, and only if all groups have the same weight.
+        if (equalWeights && !updated.placement().isRing()) {
             context.recordMetric("most shares apart", imbalance);
             context.assertCondition(
                     imbalance <= 1, "groups whose numbers of shards differ by one at most", shardCounts.toString());

@@ -16,6 +16,7 @@ import kvctl.cli.FakeShardedCluster;
 import kvctl.cli.command.status.ShardGrid;
 import kvctl.cli.core.options.RateParser;
 import kvctl.protocol.Change;
+import kvctl.protocol.Placement;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
@@ -53,6 +54,50 @@ final class ShardCommandsTest extends FakeNodeTestBase {
                         new Change.NewGroup("g3", List.of(1, 2), 2), new Change.NewGroup("g4", List.of(2), 2))));
         assertThat(change.planOnly()).isFalse();
         assertThat(change.expectedNumber()).isZero();
+    }
+
+    @Test
+    void planComparesPlacementsOnTerminalAndInJsonButNotInPipedOutput() {
+        assertThat(kv.run("join", "g3", "solo", "--plan")).isZero();
+        assertThat(kv.out() + kv.err()).doesNotContain("mod N");
+        assertThat(kv.run("join", "g3", "solo", "--plan", "-o", "json")).isZero();
+        assertThat(kv.out())
+                .contains("\"total_keys\":46,\"uncounted_shards\":0")
+                .contains("{\"strategy\":\"mod_n\",\"vnodes\":0,\"actual\":false,\"moves\":2,\"keys\":25,");
+        kv.simulateTerminal();
+        assertThat(kv.run("join", "g3", "solo", "--plan", "--vnodes", "1")).isZero();
+        assertThat(kv.out())
+                .containsPattern("hash mod N +25 \\(54%\\) +\\+50% +g1 23, g2 11, g3 12")
+                .contains("ring, 1 vnode ", "ring, 128 vnodes", "balanced (in use)");
+    }
+
+    @Test
+    void planSaysWhichKeysItCouldNotCount() {
+        cluster.groupWithoutLeader = 2;
+        assertThat(kv.run("leave", "g1", "--plan", "--vnodes", "1")).isZero();
+        assertThat(kv.err()).contains("The keys of 2 shards are not counted");
+    }
+
+    @Test
+    void vnodesOptionNeedsPlanAndValidNumber() {
+        assertError(
+                2, "--vnodes needs --plan, because it only affects the comparison.", "leave", "g2", "--vnodes", "4");
+        assertError(2, "--vnodes must be from 1 to 1024, not 0.", "leave", "g2", "--plan", "--vnodes", "0");
+        assertThat(lastReconfigureRequest()).isNull();
+    }
+
+    @Test
+    void unpinMovesShardToItsRingOwnerUnlessConfigurationHasChanged() {
+        assertError(2, "Only a cluster with 'placement: ring' has pinned shards.", "move", "1", "--unpin");
+        assertError(2, "Give either GROUP or --unpin, not both.", "move", "1", "g1", "--unpin");
+        cluster.placement = new Placement(1);
+        cluster.owners = new int[] {1, 2, 2, 2};
+        cluster.configNumber++;
+        assertThat(kv.run("query", "-o", "json")).isZero();
+        assertThat(kv.out()).contains("\"placement\":\"ring\",\"vnodes\":1,\"pinned_shards\":[1]");
+        assertThat(kv.run("move", "1", "--unpin", "--yes")).isZero();
+        assertThat(lastReconfigureRequest().change()).isEqualTo(new Change.Move(1, "g1"));
+        assertThat(lastReconfigureRequest().expectedNumber()).isEqualTo(4);
     }
 
     @Test

@@ -1,0 +1,129 @@
+package kvctl.cli.command.shard;
+
+import java.util.Arrays;
+import java.util.List;
+import java.util.Locale;
+import kvctl.cli.command.status.ShardStatusView;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.JsonWriter;
+import kvctl.cli.core.output.OutputFormat;
+import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.CliText;
+import kvctl.node.controller.PlacementComparison;
+import kvctl.node.controller.PlacementComparison.GroupLoad;
+import kvctl.node.controller.PlacementComparison.Outcome;
+import kvctl.protocol.Response;
+import kvctl.protocol.ShardMap;
+import kvctl.protocol.ShardStatus;
+
+/** Prints the {@link PlacementComparison} of a planned join or leave, based on the key counts that leaders report. */
+final class PlanComparisonPrinter {
+    private final List<Outcome> outcomes;
+    private final int shardCount;
+    private final long totalKeys;
+    private final boolean hasExtraRing;
+
+    /** The number of shards whose leader did not report a key count. They are counted as empty. */
+    private int uncountedShards;
+
+    /** Computes the comparison. {@code extraVnodes} is the value of {@code --vnodes}, or 0 if it was not given. */
+    PlanComparisonPrinter(Response.Reconfigured plan, ShardStatusView view, int extraVnodes) {
+        int[] owners = plan.before().shardGroups();
+        long[] keysPerShard = new long[owners.length];
+        for (int shard = 0; shard < owners.length; shard++) {
+            ShardStatus status = view.statusInGroup(shard, owners[shard]);
+            if (status != null) {
+                keysPerShard[shard] = status.keys();
+            } else if (owners[shard] != ShardMap.NO_GROUP) {
+                uncountedShards++;
+            }
+        }
+        outcomes = PlacementComparison.compare(plan.before(), plan.after(), keysPerShard, extraVnodes);
+        shardCount = owners.length;
+        totalKeys = Arrays.stream(keysPerShard).sum();
+        hasExtraRing = extraVnodes != 0;
+    }
+
+    /** Adds the comparison to a JSON document. Other formats ignore it. */
+    void writeJsonFields(RowWriter rows) {
+        rows.writeTrailingField("total_keys", totalKeys);
+        rows.writeTrailingField("uncounted_shards", uncountedShards);
+        rows.writeTrailingArray("comparison", outcomes, PlanComparisonPrinter::writeOutcome);
+    }
+
+    private static void writeOutcome(JsonWriter json, Outcome outcome) {
+        json.beginContainer('{');
+        json.writeFieldName("strategy").writeString(outcome.strategy().name().toLowerCase(Locale.ROOT));
+        json.writeFieldName("vnodes").writeNumber(outcome.vnodes());
+        json.writeFieldName("actual").writeBoolean(outcome.isActual());
+        json.writeFieldName("moves").writeNumber(outcome.movedShards());
+        json.writeFieldName("keys").writeNumber(outcome.movedKeys());
+        json.writeFieldName("max_load").writeNumber(outcome.maxLoad());
+        json.writeFieldName("groups").beginContainer('[');
+        for (GroupLoad load : outcome.groups()) {
+            json.beginContainer('{');
+            json.writeFieldName("group").writeString(load.group().name());
+            json.writeFieldName("shards").writeNumber(load.shards());
+            json.writeFieldName("keys").writeNumber(load.keys());
+            json.endContainer('}');
+        }
+        json.endContainer(']').endContainer('}');
+    }
+
+    /**
+     * Prints the comparison as a second table. Scripts expect piped output to have only the moves, so they get the
+     * table only if they pass {@code --vnodes}.
+     */
+    void printTable(Shell shell) {
+        boolean isOnTerminal = shell.isTableOutput() && shell.console().isStdoutTty();
+        if (shell.settings().outputFormat() == OutputFormat.JSON || !(isOnTerminal || hasExtraRing)) {
+            return;
+        }
+        String unit = totalKeys > 0 ? "KEYS" : "SHARDS";
+        shell.console().println("");
+        try (RowWriter rows = shell.openRowWriter(
+                "plan",
+                Column.ofText("placement"),
+                Column.ofText("moved").withHeading(unit + " MOVED"),
+                Column.ofText("fullest").withHeading("FULLEST"),
+                Column.ofText("groups").withHeading(unit + " AFTERWARDS"))) {
+            for (Outcome outcome : outcomes) {
+                rows.writeRow(
+                        formatStrategy(outcome),
+                        formatMoved(outcome),
+                        "+" + Math.round(100 * (outcome.maxLoad() - 1)) + "%",
+                        formatGroups(outcome));
+            }
+        }
+        shell.printInfo("Each row assigns the same " + CliText.formatCount(shardCount, "shard") + " with their "
+                + totalKeys + (totalKeys == 1 ? " key" : " keys") + "; a key moves with its shard.");
+        shell.printInfo("FULLEST is how far the fullest group is above its fair share.");
+        if (uncountedShards > 0) {
+            shell.printInfo("The keys of " + CliText.formatCount(uncountedShards, "shard")
+                    + " are not counted, because no leader reported them.");
+        }
+    }
+
+    private static String formatStrategy(Outcome outcome) {
+        String name = switch (outcome.strategy()) {
+            case MOD_N -> "hash mod N";
+            case RING -> "ring, " + CliText.formatCount(outcome.vnodes(), "vnode");
+            case BALANCED -> "balanced";
+        };
+        return outcome.isActual() ? name + " (in use)" : name;
+    }
+
+    private String formatMoved(Outcome outcome) {
+        long moved = totalKeys > 0 ? outcome.movedKeys() : outcome.movedShards();
+        return moved + " (" + Math.round(100.0 * moved / (totalKeys > 0 ? totalKeys : shardCount)) + "%)";
+    }
+
+    private String formatGroups(Outcome outcome) {
+        return String.join(
+                ", ",
+                outcome.groups().stream()
+                        .map(load -> load.group().name() + " " + (totalKeys > 0 ? load.keys() : load.shards()))
+                        .toList());
+    }
+}
