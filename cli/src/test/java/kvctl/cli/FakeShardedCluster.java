@@ -131,6 +131,8 @@ public final class FakeShardedCluster {
      * port.
      */
     synchronized ShardMap shardMap() {
+        HashRing ring =
+                placement.isRing() ? HashRing.of(placement.vnodes(), List.of(createGroup(1), createGroup(2))) : null;
         return new ShardMap(
                 1 + configNumber + extraRevision,
                 configNumber,
@@ -140,12 +142,11 @@ public final class FakeShardedCluster {
                 List.of(
                         new ShardMap.Group(1, "g1", List.of(1), 1),
                         new ShardMap.Group(2, "g2", List.of(1), 1),
-                        new ShardMap.Group(0, "controller", List.of(1), 1)),
+                        new ShardMap.Group(0, "controller", List.of(1), 1, ring)),
                 List.of(
                         new ShardMap.Node(1, "solo", "127.0.0.1", port),
                         new ShardMap.Node(2, secondName, "127.0.0.1", secondPort)),
-                steering,
-                placement.isRing() ? HashRing.of(placement.vnodes(), List.of(createGroup(1), createGroup(2))) : null);
+                steering);
     }
 
     NodeStatus status() {

@@ -20,8 +20,6 @@ import org.jspecify.annotations.Nullable;
  * @param groups all groups, including the controller
  * @param nodes all nodes of the cluster
  * @param steering the pause and throttle settings for shard migrations
- * @param ring the hash ring of the latest configuration, or null if the placement is balanced. Requests are routed by
- *     {@code shardGroups} alone, because a shard may be pinned or still migrating
  */
 public record ShardMap(
         long revision,
@@ -31,8 +29,7 @@ public record ShardMap(
         int[] movingTo,
         List<Group> groups,
         List<Node> nodes,
-        Steering steering,
-        @Nullable HashRing ring) {
+        Steering steering) {
     /** The id of the controller group, the Raft group that stores the cluster's configurations and owns no shards. */
     public static final int CONTROLLER = 0;
 
@@ -42,8 +39,23 @@ public record ShardMap(
      */
     public static final int NO_GROUP = 0;
 
-    /** A replica group and its member nodes. {@code leaderId} is only a hint, and is 0 if the leader is unknown. */
-    public record Group(int groupId, String name, List<Integer> nodeIds, int leaderId) {
+    /**
+     * A replica group and its member nodes.
+     *
+     * @param leaderId a hint, which is 0 if the leader is unknown
+     * @param ring the hash ring by which this group assigns shards, which only the controller of a cluster with
+     *     {@code placement: ring} has
+     */
+    public record Group(
+            int groupId,
+            String name,
+            List<Integer> nodeIds,
+            int leaderId,
+            @Nullable HashRing ring) {
+        public Group(int groupId, String name, List<Integer> nodeIds, int leaderId) {
+            this(groupId, name, nodeIds, leaderId, null);
+        }
+
         /**
          * Returns the quorum size: the number of members that must be able to communicate for the group to make
          * progress.
@@ -84,21 +96,18 @@ public record ShardMap(
         }
     }
 
-    /** Creates the map of a cluster with the balanced placement. */
-    public ShardMap(
-            long revision,
-            long number,
-            String clusterId,
-            int[] shardGroups,
-            int[] movingTo,
-            List<Group> groups,
-            List<Node> nodes,
-            Steering steering) {
-        this(revision, number, clusterId, shardGroups, movingTo, groups, nodes, steering, null);
+    /**
+     * Returns the hash ring of the latest configuration, or null if the placement is balanced. Requests are routed by
+     * {@code shardGroups} alone, because a shard may be pinned or still migrating.
+     */
+    public @Nullable HashRing ring() {
+        Group controller = group(CONTROLLER);
+        return controller == null ? null : controller.ring();
     }
 
     /** Returns the strategy that assigns shards to groups. */
     public Placement placement() {
+        HashRing ring = ring();
         return ring == null ? Placement.BALANCED : new Placement(ring.vnodes());
     }
 
@@ -182,7 +191,7 @@ public record ShardMap(
 
     /** Returns a copy of this map with the given nodes and their addresses. */
     public ShardMap withNodes(List<Node> newNodes) {
-        return new ShardMap(revision, number, clusterId, shardGroups, movingTo, groups, newNodes, steering, ring);
+        return new ShardMap(revision, number, clusterId, shardGroups, movingTo, groups, newNodes, steering);
     }
 
     /**
@@ -193,9 +202,8 @@ public record ShardMap(
         List<Group> groupsWithLeaders = new ArrayList<>();
         for (Group group : groups) {
             int leaderId = leaders.getOrDefault(group.groupId(), 0);
-            groupsWithLeaders.add(new Group(group.groupId(), group.name(), group.nodeIds(), leaderId));
+            groupsWithLeaders.add(new Group(group.groupId(), group.name(), group.nodeIds(), leaderId, group.ring()));
         }
-        return new ShardMap(
-                revision, number, clusterId, shardGroups, movingTo, groupsWithLeaders, nodes, steering, ring);
+        return new ShardMap(revision, number, clusterId, shardGroups, movingTo, groupsWithLeaders, nodes, steering);
     }
 }

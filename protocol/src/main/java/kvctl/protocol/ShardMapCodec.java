@@ -2,6 +2,7 @@ package kvctl.protocol;
 
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Encodes and decodes shard maps. Nodes use the same binary format to send a map to peers and clients, and to store it.
@@ -59,19 +60,35 @@ public final class ShardMapCodec {
             shardGroups[i] = in.varintAsInt();
             movingTo[i] = in.varintAsInt();
         }
-        int groupCount = in.count(4);
-        List<ShardMap.Group> groups = new ArrayList<>(groupCount);
-        for (int i = 0; i < groupCount; i++) {
-            groups.add(new ShardMap.Group(
-                    in.varintAsInt(), in.string(), ConfigurationCodec.readNodeIds(in), in.varintAsInt()));
-        }
+        List<ShardMap.Group> groups = readGroups(in, ring);
         int nodeCount = in.count(4);
         List<ShardMap.Node> nodes = new ArrayList<>(nodeCount);
         for (int i = 0; i < nodeCount; i++) {
             nodes.add(new ShardMap.Node(in.varintAsInt(), in.string(), in.string(), in.varint(65535)));
         }
         ShardMap.Steering steering = MigrationSettingsCodec.read(in);
-        return new ShardMap(revision, number, clusterId, shardGroups, movingTo, groups, nodes, steering, ring);
+        return new ShardMap(revision, number, clusterId, shardGroups, movingTo, groups, nodes, steering);
+    }
+
+    /** Reads the groups and gives the ring, if there is one, to the controller. */
+    private static List<ShardMap.Group> readGroups(BytesReader in, @Nullable HashRing ring) throws ProtocolException {
+        List<ShardMap.Group> groups = new ArrayList<>();
+        HashRing unclaimedRing = ring;
+        for (int remaining = in.count(4); remaining > 0; remaining--) {
+            int groupId = in.varintAsInt();
+            boolean isController = groupId == ShardMap.CONTROLLER;
+            groups.add(new ShardMap.Group(
+                    groupId,
+                    in.string(),
+                    ConfigurationCodec.readNodeIds(in),
+                    in.varintAsInt(),
+                    isController ? unclaimedRing : null));
+            unclaimedRing = isController ? null : unclaimedRing;
+        }
+        if (unclaimedRing != null) {
+            throw new ProtocolException("a ring without a controller");
+        }
+        return groups;
     }
 
     private static void writeRing(BytesWriter out, ShardMap map) {

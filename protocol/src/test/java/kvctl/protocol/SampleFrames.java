@@ -322,10 +322,12 @@ final class SampleFrames {
                 randomText(),
                 shardGroups,
                 movingTo,
-                List.of(new ShardMap.Group(randomInt(), randomText(), List.of(randomInt(), randomInt()), randomInt())),
+                List.of(
+                        new ShardMap.Group(
+                                ShardMap.CONTROLLER, randomText(), List.of(randomInt()), randomInt(), ringOrNull()),
+                        new ShardMap.Group(randomInt(), randomText(), List.of(randomInt(), randomInt()), randomInt())),
                 List.of(new ShardMap.Node(randomInt(), randomText(), randomText(), random.nextInt(65536))),
-                new ShardMap.Steering(random.nextBoolean(), randomLong() >>> 1),
-                ringOrNull());
+                new ShardMap.Steering(random.nextBoolean(), randomLong() >>> 1));
     }
 
     private NodeStatus nodeStatus() {

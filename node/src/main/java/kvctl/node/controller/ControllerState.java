@@ -184,7 +184,8 @@ final class ControllerState {
         List<Integer> controllerNodeIds =
                 desiredMembership.assignmentOf(controller).nodeIds();
         groups.put(
-                ShardMap.CONTROLLER, new ShardMap.Group(ShardMap.CONTROLLER, controller.name(), controllerNodeIds, 0));
+                ShardMap.CONTROLLER,
+                new ShardMap.Group(ShardMap.CONTROLLER, controller.name(), controllerNodeIds, 0, latest.ring()));
         latest.groups().forEach(group -> groups.put(group.groupId(), toShardMapGroup(group)));
         if (!pendingShards.isEmpty()) { // A leaving group keeps running until all shards have migrated (HAZARDS G11).
             previous.groups().forEach(group -> groups.put(group.groupId(), toShardMapGroup(group)));
@@ -197,8 +198,7 @@ final class ControllerState {
                 movingTo,
                 List.copyOf(groups.values()),
                 desiredMembership.currentNodes(initialMap.nodes()),
-                migrationSettings,
-                latest.ring());
+                migrationSettings);
     }
 
     private static ShardMap.Group toShardMapGroup(Configuration.Group group) {

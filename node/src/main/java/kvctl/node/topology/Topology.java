@@ -513,7 +513,8 @@ public record Topology(
     public ShardMap shardMap() {
         List<ShardMap.Group> all = new ArrayList<>();
         if (program() == null) {
-            all.add(new ShardMap.Group(ShardMap.CONTROLLER, CONTROLLER, controller, 0));
+            all.add(new ShardMap.Group(
+                    ShardMap.CONTROLLER, CONTROLLER, controller, 0, placement.isRing() ? initialRing() : null));
         }
         groups.forEach(g -> all.add(new ShardMap.Group(g.id(), g.name(), g.nodeIds(), 0)));
         return new ShardMap(
@@ -527,8 +528,7 @@ public record Topology(
                         .filter(n -> !n.added())
                         .map(n -> new ShardMap.Node(n.id(), n.firstName(), n.host(), n.port()))
                         .toList(),
-                ShardMap.Steering.FREE,
-                placement.isRing() ? initialRing() : null);
+                ShardMap.Steering.FREE);
     }
 
     private HashRing initialRing() {

@@ -52,29 +52,23 @@ public final class ControllerFixture {
         initialGroups = IntStream.rangeClosed(1, groups)
                 .mapToObj(id -> new Configuration.Group(id, "g" + id, List.of(1, 2, 3), 1))
                 .toList();
-        ShardMap map = createInitialMap(shards, initialGroups);
-        HashRing ring = HashRing.of(placement.vnodes(), initialGroups);
-        initialMap = placement.isRing()
-                ? new ShardMap(
-                        0,
-                        1,
-                        "id",
-                        ring.owners(shards),
-                        map.movingTo(),
-                        map.groups(),
-                        map.nodes(),
-                        map.steering(),
-                        ring)
-                : map;
+        initialMap = createInitialMap(shards, initialGroups, placement);
         open();
     }
 
     public static ShardMap createInitialMap(int shards, List<Configuration.Group> groups) {
-        int[] shardGroups = IntStream.range(0, shards)
-                .map(shard -> groups.isEmpty() ? 0 : shard * groups.size() / shards + 1)
-                .toArray();
+        return createInitialMap(shards, groups, Placement.BALANCED);
+    }
+
+    private static ShardMap createInitialMap(int shards, List<Configuration.Group> groups, Placement placement) {
+        HashRing ring = placement.isRing() ? HashRing.of(placement.vnodes(), groups) : null;
+        int[] shardGroups = ring != null
+                ? ring.owners(shards)
+                : IntStream.range(0, shards)
+                        .map(shard -> groups.isEmpty() ? 0 : shard * groups.size() / shards + 1)
+                        .toArray();
         List<ShardMap.Group> all = new ArrayList<>();
-        all.add(new ShardMap.Group(ShardMap.CONTROLLER, "controller", List.of(1, 2, 3), 0));
+        all.add(new ShardMap.Group(ShardMap.CONTROLLER, "controller", List.of(1, 2, 3), 0, ring));
         groups.forEach(group -> all.add(new ShardMap.Group(group.groupId(), group.name(), group.nodeIds(), 0)));
         List<ShardMap.Node> nodes = IntStream.rangeClosed(1, NODE_COUNT)
                 .mapToObj(id -> new ShardMap.Node(id, "n" + id, "127.0.0.1", 7100 + id))

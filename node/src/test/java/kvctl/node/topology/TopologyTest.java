@@ -202,6 +202,7 @@ class TopologyTest {
                                 + " digit, not '-demo'.",
                         "topology.yaml:2:9: 'shards' must be a whole number from 1 to 4096, not 5000.",
                         "topology.yaml:3:1: unknown field 'copies'. Fields allowed here: cluster, shards, "
+                                + "placement, vnodes, "
                                 + "base_port, nodes, controller, groups, replicas, node, read, ack, storage, redis, "
                                 + "answer_within, tls, tokens, names, program.",
                         "topology.yaml:5:24: unknown field 'hots'. Did you mean 'host'?",
