@@ -10,6 +10,7 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
@@ -109,17 +110,21 @@ final class LessonIT {
     }
 
     @Test
-    void lectureScriptListsAllLessonsInOrder() throws Exception {
+    void lectureScriptsListAllLessonsInOrder() throws Exception {
         assertThat(kvctl.run("lesson", "--no-header")
                         .assertSuccess()
                         .out()
                         .lines()
                         .map(line -> line.split("\t")[0]))
-                .containsExactlyElementsOf(readLessonNamesFromLecture());
+                .containsExactlyElementsOf(readLessonNames(LECTURE, LECTURE.resolveSibling("sharding.kv")));
     }
 
-    private static List<String> readLessonNamesFromLecture() throws Exception {
-        return Files.readAllLines(LECTURE).stream()
+    private static List<String> readLessonNames(Path... scripts) throws Exception {
+        List<String> lines = new ArrayList<>();
+        for (Path script : scripts) {
+            lines.addAll(Files.readAllLines(script));
+        }
+        return lines.stream()
                 .filter(line -> line.startsWith("lesson "))
                 .map(line -> line.substring("lesson ".length()))
                 .toList();
@@ -127,20 +132,36 @@ final class LessonIT {
 
     /**
      * Ordinary builds run only three lessons on real processes in this test. {@code -Dkvctl.rounds=long} runs all
-     * lessons, adding those that {@code ReplayableSimulationTest} runs in virtual time, those that other tests in this
+     * lessons that work on any cluster, adding those that {@code ReplayableSimulationTest} runs in virtual time, those that other tests in this
      * class use, and the lesson "behind", which makes 13,000 writes.
      */
     @Test
     void lessonsCompleteOnThreeNodesWithTwoGroups() throws Exception {
         kvctl.run("join", "g2", "n1", "n2", "n3", "--wait").assertSuccess();
-        for (String lesson : LONG ? readLessonNamesFromLecture() : List.of("two-nodes", "move", "lock")) {
+        List<String> lessons = new ArrayList<>(LONG ? readLessonNames(LECTURE) : List.of("two-nodes", "lock"));
+        lessons.addAll(LONG ? List.of("locate", "move", "handover", "hot-key") : List.of("move"));
+        for (String lesson : lessons) {
             assertThat(kvctl.run("lesson", lesson, "--auto").assertSuccess().out())
                     .doesNotContainPattern(UNRESOLVED_PLACEHOLDER)
-                    .contains("\nThe answer is ");
+                    .contains("\nThe answer is ", "\nTakeaway: ");
         }
         kvctl.run("leave", "g2", "--wait").assertSuccess();
-        assertThat(kvctl.run("keys").assertSuccess().out().lines()).allMatch(key -> key.startsWith("check:"));
+        assertThat(kvctl.run("keys").assertSuccess().out()).isEmpty();
         assertThat(kvctl.run("faults", "--no-header").assertSuccess().out()).isEmpty();
+    }
+
+    @Test
+    void lessonSaysWhatItNeedsIfClusterCannotShowIt() throws Exception {
+        Map<String, String> requirements = Map.of(
+                "join", "'placement: ring'",
+                "redirect", "no node in common",
+                "group-down", "no node in common",
+                "controller-down", "a controller that can lose its majority");
+        for (Map.Entry<String, String> each : requirements.entrySet()) {
+            KvctlRunner.CommandResult result = kvctl.run("lesson", each.getKey(), "--auto");
+            assertThat(result.assertExitCode(7).err()).contains(each.getValue(), "examples/sharding.yaml");
+            assertThat(result.out()).isEmpty();
+        }
     }
 
     @Tag("long")
@@ -167,7 +188,7 @@ final class LessonIT {
                             .matcher(output)
                             .results())
                     .as("one answer per question")
-                    .hasSize(24);
+                    .hasSize(27);
             assertThat(countReceivedSnapshots(teacher.clusterDir("class")))
                     .as("snapshots sent in lesson 'behind'")
                     .isPositive();

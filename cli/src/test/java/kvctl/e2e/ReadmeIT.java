@@ -48,6 +48,8 @@ final class ReadmeIT {
             entry("kvctl -f examples/tour.kv", "ExamplesIT does it"),
             entry("kvctl cluster up -f examples/class.yaml", "LessonIT does it"),
             entry("kvctl -f examples/lecture.kv", "waits for input; LessonIT covers it"),
+            entry("kvctl cluster up -f examples/sharding.yaml", "LectureIT does it"),
+            entry("kvctl -f examples/sharding.kv", "waits for input; LectureIT covers it"),
             entry("kvctl -c db1:7101", "db1 is another machine"),
             entry("docker", "ComposeIT does it"),
             entry("kvctl -c localhost:7101 --tls compose/certs", "ComposeIT does it"),

@@ -14,9 +14,12 @@ import kvctl.text.UserException;
  * An interactive lesson, consisting of a sequence of steps. Names in braces within its text are variables whose values
  * come from the cluster, see {@link LessonVariables}.
  *
+ * @param lecture the name of the lecture that the lesson belongs to
+ * @param takeaway the main point, shown when the lesson is complete
  * @param cleanupCommands the commands that undo the lesson's changes, however the lesson ended
  */
-public record Lesson(String name, String title, List<Step> steps, List<String> cleanupCommands) {
+public record Lesson(
+        String lecture, String name, String title, List<Step> steps, String takeaway, List<String> cleanupCommands) {
     /**
      * One step of a lesson. It shows some text or asks the students to predict an outcome, and then performs its
      * actions on the cluster.
@@ -54,11 +57,18 @@ public record Lesson(String name, String title, List<Step> steps, List<String> c
                     lines.stream().filter(line -> line.matches("[$!*] .*")).toList(),
                     String.join("\n", linesWithPrefix(lines, "= ")));
         }
+
+        /** Returns the step's commands that inject a fault, without expanding their variables. */
+        List<String> faultCommands() {
+            return linesWithPrefix(actions, "$ ").stream()
+                    .filter(command -> command.matches("(kill|pause|isolate|partition|cut) .*"))
+                    .toList();
+        }
     }
 
-    /** Loads the lessons of {@code lessons.txt}, in teaching order. In that file, a blank line ends a step. */
+    /** Loads the lessons of the lectures on Raft and on sharding, in teaching order. */
     public static List<Lesson> loadStandardLessons() {
-        return parse(readResource("lessons.txt"));
+        return parse(readResource("lessons.txt") + "\n" + readResource("sharding-lessons.txt"));
     }
 
     /**
@@ -74,13 +84,18 @@ public record Lesson(String name, String title, List<Step> steps, List<String> c
      */
     public static List<Lesson> parse(String text) {
         List<Lesson> lessons = new ArrayList<>();
+        String lecture = "";
         for (String block : text.split("\n\n+")) {
             List<String> lines = Stream.of(block.split("\n"))
                     .filter(line -> !line.startsWith("#"))
                     .toList();
-            if (block.startsWith("== ")) {
-                String[] nameAndTitle = block.substring("== ".length()).strip().split(": ", 2);
-                lessons.add(new Lesson(nameAndTitle[0], nameAndTitle[1], new ArrayList<>(), new ArrayList<>()));
+            if (block.startsWith("=== ")) {
+                lecture = block.substring("=== ".length()).strip();
+            } else if (block.startsWith("== ")) {
+                String[] nameAndTitle = lines.get(0).substring("== ".length()).split(": ", 2);
+                String takeaway = String.join("\n", linesWithPrefix(lines, "> "));
+                lessons.add(new Lesson(
+                        lecture, nameAndTitle[0], nameAndTitle[1], new ArrayList<>(), takeaway, new ArrayList<>()));
             } else if (block.startsWith("~ ")) {
                 lessons.get(lessons.size() - 1).cleanupCommands().addAll(linesWithPrefix(lines, "~ "));
             } else if (!lines.isEmpty()) {
@@ -112,9 +127,14 @@ public record Lesson(String name, String title, List<Step> steps, List<String> c
                 .toList();
     }
 
-    /** Returns whether the lesson needs a second group because it migrates a shard. */
-    boolean needsTwoGroups() {
-        return commands().stream().anyMatch(line -> line.contains("{other}"));
+    /** Returns whether a command of this lesson refers to the given variable. */
+    boolean usesVariable(String variable) {
+        return commands().stream().anyMatch(line -> line.contains("{" + variable + "}"));
+    }
+
+    /** Returns whether the lesson changes the assignment of shards to groups. */
+    boolean movesShards() {
+        return commands().stream().anyMatch(line -> line.startsWith("move ") || line.startsWith("join "));
     }
 
     private static String readResource(String resource) {

@@ -57,6 +57,13 @@ final class LessonAssertion {
                             replica -> state.logs.lastCommittedIndex(replica)
                                     == replica.lastIndex() - Long.parseLong(match.group(2)))),
             Map.entry("(\\S+) needs a snapshot", (state, match) -> state.needsInstallSnapshot(match.group(1))),
+            Map.entry(
+                    "(\\S+) began its term with a no-op",
+                    (state, match) -> state.allReplicasMatch(match.group(1), state::beganTermWithNoOp)),
+            Map.entry(
+                    "(\\d+) is more than (\\d+)",
+                    (state, match) -> Long.parseLong(match.group(1)) > Long.parseLong(match.group(2))),
+            Map.entry("(\\S+) is (\\S+)", (state, match) -> match.group(1).equals(match.group(2))),
             Map.entry("kvctl finds no problem", (state, match) -> !state.hasProgramWarnings),
             Map.entry("all logs are equal", (state, match) -> state.areAllLogsEqualAndCommitted()),
             Map.entry(
@@ -122,6 +129,13 @@ final class LessonAssertion {
         String name = Voice.leader(replicas);
         Replica leader = replicas.get(name);
         return leader != null && !name.equals(node) && leader.termAt(leader.commitIndex()) == leader.term();
+    }
+
+    private boolean beganTermWithNoOp(Replica replica) {
+        return replica.is(Role.LEADER)
+                && replica.stretches().stream()
+                        .anyMatch(range -> range.term() == replica.term()
+                                && "no-op".equals(texts.textAt(replica, range.firstIndex())));
     }
 
     private boolean needsInstallSnapshot(String node) {

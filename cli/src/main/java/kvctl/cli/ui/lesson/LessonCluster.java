@@ -21,8 +21,8 @@ public interface LessonCluster extends AutoCloseable {
         /** The command is shown to the students, and Ctrl-C cancels it. */
         VISIBLE,
         /**
-         * Like {@link #VISIBLE}, but the command is run by a separate client, which shares no session state with the
-         * lesson's own client.
+         * Like {@link #VISIBLE}, but the command is run by a second client, which has its own session and its own copy of
+         * the shard map. That client connects for its first command and lasts until the lesson ends.
          */
         OTHER_CLIENT,
         /** The command is hidden from the students, and its error is not printed. */
@@ -55,6 +55,16 @@ public interface LessonCluster extends AutoCloseable {
     ClusterSnapshot captureState();
 
     List<FaultStatus> faults();
+
+    /** Returns the check for an assertion about shards, or null if the sentence is not one. */
+    default @Nullable BooleanSupplier findShardAssertion(String sentence) {
+        return null;
+    }
+
+    /** Returns how many times the second client had to send its last request. */
+    default int otherClientAttempts() {
+        return 0;
+    }
 
     /** Describes the first health check that the cluster fails, or returns null if the cluster is healthy. */
     @Nullable

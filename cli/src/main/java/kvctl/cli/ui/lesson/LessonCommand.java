@@ -4,6 +4,7 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.stream.Stream;
+import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.CommandRunner;
@@ -19,10 +20,10 @@ import picocli.CommandLine.Parameters;
 /** The {@code lesson} command, which lists the lessons or runs one in the terminal. */
 @Command(
         name = "lesson",
-        header = "Learn Raft on your cluster: guess what happens next, then watch it.",
+        header = "Learn Raft and sharding: guess what happens next, then watch it.",
         description = "%nA lesson takes a few minutes. It breaks the cluster on purpose and repairs it"
-                + " afterwards, even after Ctrl-C. It writes and deletes keys that begin with 'lesson' or"
-                + " '{lesson}'. Without a name, the lessons are listed. Exits with 10 if the cluster did"
+                + " afterwards, even after Ctrl-C. It writes and deletes keys that begin with 'lesson',"
+                + " '{lesson}' or 'check:'. Without a name, the lessons are listed by lecture. Exits with 10 if the cluster did"
                 + " not behave as the lesson expects; a script continues with its next line. The web UI"
                 + " ('kvctl ui') has the same lessons. The lesson 'mistake' is for a cluster that runs"
                 + " examples/programs/mistakes.py.",
@@ -63,9 +64,7 @@ public final class LessonCommand implements Callable<Integer> {
         boolean isProgramCluster = shell.targetsExternalProgram();
         List<Lesson> lessons = isProgramCluster ? Lesson.loadExternalProgramLessons() : Lesson.loadStandardLessons();
         if (name == null) {
-            try (RowWriter rows = shell.openRowWriter("lesson-list", Column.ofText("name"), Column.ofText("title"))) {
-                lessons.forEach(lesson -> rows.writeRow(lesson.name(), lesson.title()));
-            }
+            listByLecture(lessons);
             return 0;
         }
         if (lessonNames(isProgramCluster ? Lesson.loadStandardLessons() : Lesson.loadExternalProgramLessons())
@@ -96,6 +95,28 @@ public final class LessonCommand implements Callable<Integer> {
                 shell.clearCancellation();
             }
             return code;
+        }
+    }
+
+    /** Prints one table per lecture on a terminal, and a single list in all other formats. */
+    private void listByLecture(List<Lesson> lessons) {
+        List<String> lectures = lessons.stream().map(Lesson::lecture).distinct().toList();
+        if (!shell.isTableOutput() || lectures.size() == 1) {
+            list(lessons);
+            return;
+        }
+        for (String lecture : lectures) {
+            String heading = shell.console().colorize(Color.BOLD, "Lecture: " + lecture);
+            shell.console().println(lecture.equals(lectures.get(0)) ? heading : "\n" + heading);
+            list(lessons.stream()
+                    .filter(lesson -> lesson.lecture().equals(lecture))
+                    .toList());
+        }
+    }
+
+    private void list(List<Lesson> lessons) {
+        try (RowWriter rows = shell.openRowWriter("lesson-list", Column.ofText("name"), Column.ofText("title"))) {
+            lessons.forEach(lesson -> rows.writeRow(lesson.name(), lesson.title()));
         }
     }
 

@@ -124,12 +124,13 @@ final class LessonEnvironment {
         currentSlowFactor = factor;
     }
 
-    /** Runs a command without showing it to the students, and throws its error if it fails. */
-    void runCommandOrThrow(String command) {
+    /** Runs a command without showing it to the students. Returns its output, or throws its error if it fails. */
+    String runCommandOrThrow(String command) {
         LessonCluster.CommandResult result = cluster.runCommand(command, CommandRunMode.QUIET);
         if (result.error() != null) {
             throw result.error();
         }
+        return result.output();
     }
 
     /**

@@ -22,8 +22,7 @@ public final class LessonRunner {
     static final String WRONG_GUESS_VERDICT = "Not quite.";
 
     private static final Pattern COMMAND_PATTERN =
-            Pattern.compile("(other client: )?(.*?)(?: => (?:exit (\\d+)|version (\\w+)|(.*)))?");
-    private static final Pattern VERSION_PATTERN = Pattern.compile("\"version\":(\\d+)");
+            Pattern.compile("(other client: )?(.*?)(?: => (?:exit (\\d+)|save (.*)|(.*)))?");
 
     private final LessonCluster cluster;
     private final Lesson lesson;
@@ -31,6 +30,7 @@ public final class LessonRunner {
     private final BooleanSupplier isStopped;
     private final LessonEnvironment fixture;
     private LessonVariables variables;
+    private String lastCommand = "";
     private int guessCount;
     private int correctCount;
 
@@ -82,8 +82,8 @@ public final class LessonRunner {
     }
 
     private void requireMigrationsEnabled() {
-        ShardMap map = lesson.needsTwoGroups() ? cluster.shardMap() : null;
-        if (map != null && map.steering().paused()) {
+        ShardMap map = lesson.movesShards() ? cluster.shardMap() : null;
+        if (map != null && map.steering().needsResume()) {
             throw new UserException(
                     ExitCode.CONFLICT, "This lesson moves a shard, but migrations are paused.", "kvctl migrate resume");
         }
@@ -93,7 +93,7 @@ public final class LessonRunner {
         List<String> cleanupCommands = new ArrayList<>(List.of("delete " + LessonVariables.LESSON_KEY));
         try {
             addTemporaryGroupIfNeeded(cleanupCommands);
-            variables = new LessonVariables(cluster, fixture);
+            variables = new LessonVariables(lesson, cluster, fixture);
             cleanupCommands.addAll(
                     0,
                     lesson.cleanupCommands().stream()
@@ -107,6 +107,9 @@ public final class LessonRunner {
                 view.onStepStarted(i + 1, lesson.steps().size());
                 navigation = runStep(lesson.steps().get(i));
             }
+            if (navigation == NavigationChoice.CONTINUE) {
+                view.showTakeaway(lesson.takeaway());
+            }
             return navigation;
         } finally {
             fixture.cleanUp(cleanupCommands);
@@ -115,7 +118,7 @@ public final class LessonRunner {
 
     private void addTemporaryGroupIfNeeded(List<String> cleanupCommands) {
         ShardMap map = cluster.shardMap();
-        if (lesson.needsTwoGroups() && map.dataGroups().size() == 1) {
+        if (lesson.usesVariable("other") && map.dataGroups().size() == 1) {
             String nodes = map.dataGroups().get(0).nodeIds().stream()
                     .map(map::nodeName)
                     .collect(Collectors.joining(" "));
@@ -133,6 +136,9 @@ public final class LessonRunner {
         List<String> choices =
                 step.choices().stream().map(variables::expandInText).toList();
         if (!step.question().isEmpty()) {
+            view.previewFaults(step.faultCommands().stream()
+                    .map(variables::expandInCommand)
+                    .toList());
             LessonView.QuestionReply reply = view.askQuestion(variables.expandInText(step.question()), choices);
             if (reply.navigation() != NavigationChoice.CONTINUE) {
                 return reply.navigation();
@@ -178,8 +184,11 @@ public final class LessonRunner {
         } else {
             view.showWaitingFor(variables.expandInText(line));
             String assertion = variables.expandInCommand(line);
-            if (!cluster.awaitCondition(() -> isStopped.getAsBoolean()
-                    || LessonAssertion.evaluate(assertion, cluster.captureState(), variables.groupId()))) {
+            BooleanSupplier shardAssertion = cluster.findShardAssertion(assertion);
+            BooleanSupplier holds = shardAssertion != null
+                    ? shardAssertion
+                    : () -> LessonAssertion.evaluate(assertion, cluster.captureState(), variables.groupId());
+            if (!cluster.awaitCondition(() -> isStopped.getAsBoolean() || holds.getAsBoolean())) {
                 throw unexpectedBehaviorError("the nodes do not confirm that " + variables.expandInText(line) + ".");
             }
             view.showWaitingFor(null);
@@ -206,6 +215,10 @@ public final class LessonRunner {
             case "still" -> fixture.setSlowMotionFactor(SlowMotion.FACTOR_MOST);
             case "hold" -> view.freezeVisualization();
             case "shards" -> view.showShards();
+            case "controller" -> view.showController();
+            case "compare" ->
+                ShardingVariables.parseComparison(fixture.runCommandOrThrow(lastCommand + " -o json"))
+                        .forEach((name, value) -> variables.set(name, value.toString()));
             default -> throw new IllegalArgumentException("unknown directive: " + directive);
         }
     }
@@ -214,12 +227,17 @@ public final class LessonRunner {
         Matcher parts = COMMAND_PATTERN.matcher(line);
         parts.matches();
         String command = parts.group(2);
+        lastCommand = command;
         view.showCommand(command);
-        String name = parts.group(4);
+        String fields = parts.group(4);
         CommandRunMode mode = parts.group(1) == null ? CommandRunMode.VISIBLE : CommandRunMode.OTHER_CLIENT;
-        LessonCluster.CommandResult result = cluster.runCommand(name == null ? command : command + " -o json", mode);
-        view.showCommandResult(
-                name == null ? result.output() : storeVersionInVariable(name, result.output()), result.errorSummary());
+        LessonCluster.CommandResult result = cluster.runCommand(fields == null ? command : command + " -o json", mode);
+        if (fields == null || result.exitCode() != 0) {
+            view.showCommandResult(result.output(), result.errorSummary());
+        } else {
+            String attempts = mode == CommandRunMode.OTHER_CLIENT ? ", attempts " + cluster.otherClientAttempts() : "";
+            view.showResultFields(saveFields(fields, result.output()) + attempts);
+        }
         int expectedCode = parts.group(3) == null ? 0 : Integer.parseInt(parts.group(3));
         String expectedOutput = parts.group(5);
         if (isStopped.getAsBoolean()) {
@@ -236,17 +254,24 @@ public final class LessonRunner {
     }
 
     /**
-     * Stores the version from a write's JSON output in the named lesson variable.
+     * Stores fields of a command's JSON output in lesson variables.
      *
-     * @return the line that the write would print in a terminal, or an empty string if the output has no version
+     * @param fields space-separated pairs of the form {@code VARIABLE=FIELD}
+     * @return a line that shows the fields and their values
      */
-    private String storeVersionInVariable(String name, String json) {
-        Matcher version = VERSION_PATTERN.matcher(json);
-        if (!version.find()) {
-            return "";
+    private String saveFields(String fields, String json) {
+        List<String> shown = new ArrayList<>();
+        for (String pair : fields.split(" ")) {
+            String[] variableAndField = pair.split("=");
+            String field = variableAndField[1];
+            Matcher value = Pattern.compile("\"" + field + "\":\"?([^\",}]*)").matcher(json);
+            if (!value.find()) {
+                throw unexpectedBehaviorError("the result has no field '" + field + "'.");
+            }
+            variables.set(variableAndField[0], value.group(1));
+            shown.add(field + " " + value.group(1));
         }
-        variables.set(name, version.group(1));
-        return "ok  version " + version.group(1);
+        return (fields.endsWith("=version") ? "ok  " : "") + String.join(", ", shown);
     }
 
     /**

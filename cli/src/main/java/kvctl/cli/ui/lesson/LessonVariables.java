@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The variables of a lesson, such as the leader's name. Most are bound when the lesson starts. The header of
- * {@code lessons.txt} lists them all.
+ * {@code lessons.txt} lists them; {@link ShardingVariables} adds those of the lecture on sharding.
  */
 final class LessonVariables {
     static final String LESSON_KEY = "lesson";
@@ -41,9 +41,10 @@ final class LessonVariables {
     /**
      * Binds the lesson variables from the current state of the cluster.
      *
-     * @throws UserException if the group that stores the lesson key is too small or has no leader
+     * @throws UserException if the group that stores the lesson key is too small or has no leader, or if the cluster
+     *     cannot show the lesson
      */
-    LessonVariables(LessonCluster cluster, LessonEnvironment fixture) {
+    LessonVariables(Lesson lesson, LessonCluster cluster, LessonEnvironment fixture) {
         this.cluster = cluster;
         this.fixture = fixture;
         ShardMap map = cluster.shardMap();
@@ -72,10 +73,7 @@ final class LessonVariables {
                                 ThreadLocalRandom.current().nextLong(),
                                 1)
                         .toString());
-        map.dataGroups().stream()
-                .filter(each -> each.groupId() != group.groupId())
-                .findFirst()
-                .ifPresent(each -> set("other", each.name()));
+        bindings.putAll(new ShardingVariables(map, group).bind(lesson));
     }
 
     private void bindNodeRoles(String leader, List<String> followers) {
@@ -137,6 +135,7 @@ final class LessonVariables {
     private List<String> resolve(String name) {
         return switch (name) {
             case "now" -> List.of(Objects.requireNonNullElse(awaitLeader(), "nobody"));
+            case "attempts" -> List.of(Integer.toString(cluster.otherClientAttempts()));
             case "faults" -> fixture.activeFaultIds();
             default -> bindings.get(name);
         };

@@ -49,6 +49,13 @@ public interface LessonView {
 
     void showText(String text);
 
+    /**
+     * Announces the faults that the step will inject once its question is answered.
+     *
+     * @param commands the fault commands, such as {@code isolate n1}
+     */
+    default void previewFaults(List<String> commands) {}
+
     /** Shows a multiple-choice question and waits for the user's guess. */
     QuestionReply askQuestion(String question, List<String> choices);
 
@@ -62,6 +69,11 @@ public interface LessonView {
      */
     void showCommandResult(String output, @Nullable String error);
 
+    /** Shows selected fields of the last command's result, on one line. */
+    default void showResultFields(String fields) {
+        showCommandResult(fields, null);
+    }
+
     /**
      * Reveals the correct answer to the last question.
      *
@@ -71,6 +83,11 @@ public interface LessonView {
 
     /** Waits until the user has finished the current step, and returns what to do next. */
     NavigationChoice awaitNextStep();
+
+    /** Shows the main point of a lesson that has run to its end. */
+    default void showTakeaway(String takeaway) {
+        showText("Takeaway: " + takeaway);
+    }
 
     /** Returns whether this view shows the cluster visualization, in which case elections run in slow motion. */
     default boolean hasVisualization() {
@@ -89,4 +106,7 @@ public interface LessonView {
 
     /** Switches the web UI's visualization from showing the Raft group to showing the shards. */
     default void showShards() {}
+
+    /** Switches the web UI's visualization to the controller's Raft group. */
+    default void showController() {}
 }

@@ -35,6 +35,11 @@ public final class ShellLessonCluster implements LessonCluster {
     private final Shell shell;
     private final CommandRunner commands;
     private boolean isCleaningUp;
+    private @Nullable Shell otherClient;
+    private int otherClientAttempts;
+
+    /** The shard map when the lesson first asked for it, before the lesson changed anything. */
+    private @Nullable ShardMap initialMap;
 
     /**
      * Creates a lesson cluster that is controlled through the given shell. Closing this object closes the shell.
@@ -61,10 +66,10 @@ public final class ShellLessonCluster implements LessonCluster {
         // Do not install a SIGINT handler in the REPL, which handles Ctrl-C itself.
         boolean handlesSigint = !shell.isRepl() && shell.console().ownsProcessStreams();
         Object previousHandler = handlesSigint ? Signals.register("INT", shell::cancel) : null;
-        try (Shell other = mode == CommandRunMode.OTHER_CLIENT ? new Shell(shell.console(), shell.settings()) : null) {
-            CommandResult result = other == null
-                    ? runCapturingOutput(shell, commands, command)
-                    : runCapturingOutput(other, commands.withShell(other), command);
+        try {
+            CommandResult result = mode == CommandRunMode.OTHER_CLIENT
+                    ? runAsOtherClient(command)
+                    : runCapturingOutput(shell, commands, command);
             if (result.exitCode() == ExitCode.INTERRUPTED.code()) {
                 shell.cancel(); // Some commands handle SIGINT themselves, so propagate the cancellation to the shell.
             }
@@ -74,6 +79,26 @@ public final class ShellLessonCluster implements LessonCluster {
                 Signals.unregister("INT", previousHandler);
             }
         }
+    }
+
+    private CommandResult runAsOtherClient(String command) {
+        if (otherClient == null) {
+            otherClient = new Shell(shell.console(), shell.settings());
+        }
+        CommandResult result = runCapturingOutput(otherClient, commands.withShell(otherClient), command);
+        Shell.ResultWithLatency response = otherClient.takeLastResult();
+        otherClientAttempts = response == null ? 0 : response.result().attempts();
+        return result;
+    }
+
+    @Override
+    public int otherClientAttempts() {
+        return otherClientAttempts;
+    }
+
+    @Override
+    public @Nullable BooleanSupplier findShardAssertion(String sentence) {
+        return new ShardAssertion(this, shell.connection(), initialMap).findCheck(sentence);
     }
 
     private static CommandResult runCapturingOutput(Shell shell, CommandRunner runner, String command) {
@@ -103,7 +128,9 @@ public final class ShellLessonCluster implements LessonCluster {
     @Override
     public @Nullable ShardMap shardMap() {
         try {
-            return shell.connection().fetchShardMapOrCached();
+            ShardMap map = shell.connection().fetchShardMapOrCached();
+            initialMap = initialMap == null ? map : initialMap;
+            return map;
         } catch (KvException e) {
             return null;
         }
@@ -190,6 +217,11 @@ public final class ShellLessonCluster implements LessonCluster {
             // Ignored: the next lesson repairs whatever is left, and this error must not hide the reason why the lesson
             // ended.
         } finally {
+            if (otherClient != null) {
+                otherClient.close();
+                otherClient = null;
+            }
+            initialMap = null;
             setCleaningUp(false);
             if (isCancelled) {
                 shell.cancel();

@@ -30,6 +30,7 @@ public final class WebLessonController {
         JsonWriter lessonList = new JsonWriter().beginContainer('[');
         for (Lesson lesson : lessons) {
             lessonList.beginContainer('{').writeFieldName("name").writeString(lesson.name());
+            lessonList.writeFieldName("lecture").writeString(lesson.lecture());
             lessonList.writeFieldName("title").writeString(lesson.title()).endContainer('}');
         }
         eventSink.accept("lessons", lessonList.endContainer(']').toString());

@@ -5,6 +5,7 @@ import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
 import java.util.function.Consumer;
 import kvctl.cli.core.output.JsonWriter;
+import kvctl.protocol.ShardMap;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -19,6 +20,9 @@ final class WebLessonView implements LessonView {
     private String visualizationId = "";
     private int step;
     private String text = "One moment …";
+    private String question = "";
+    private String takeaway = "";
+    private List<String> comingFaults = List.of();
     private List<String> choices = List.of();
     private int guess;
     private int answer;
@@ -125,6 +129,8 @@ final class WebLessonView implements LessonView {
     @Override
     public void onStepStarted(int number, int stepCount) {
         step = number;
+        question = "";
+        comingFaults = List.of();
         choices = List.of();
         guess = 0;
         answer = 0;
@@ -138,8 +144,14 @@ final class WebLessonView implements LessonView {
     }
 
     @Override
-    public QuestionReply askQuestion(String question, List<String> offered) {
-        text = question;
+    public void previewFaults(List<String> commands) {
+        comingFaults = commands;
+    }
+
+    @Override
+    public QuestionReply askQuestion(String newQuestion, List<String> offered) {
+        question = newQuestion;
+        text = newQuestion;
         choices = offered;
         String input = awaitReply("guess");
         guess = input.matches("[1-9]") ? Integer.parseInt(input) : 0;
@@ -151,6 +163,7 @@ final class WebLessonView implements LessonView {
 
     @Override
     public void showCommand(String line) {
+        comingFaults = List.of();
         command = line;
         result = "…";
         publishSlide();
@@ -168,6 +181,12 @@ final class WebLessonView implements LessonView {
     }
 
     @Override
+    public void showResultFields(String fields) {
+        result = fields;
+        publishSlide();
+    }
+
+    @Override
     public void revealAnswer(int number, String choice, String newVerdict) {
         answer = number;
         verdict = newVerdict;
@@ -176,11 +195,13 @@ final class WebLessonView implements LessonView {
     @Override
     public NavigationChoice awaitNextStep() {
         awaitReply("next");
-        if (step == lesson.steps().size()) {
-            isFrozen = false;
-            showText("Repairing the cluster …");
-        }
         return isStopped ? NavigationChoice.QUIT : NavigationChoice.CONTINUE;
+    }
+
+    @Override
+    public void showTakeaway(String newTakeaway) {
+        takeaway = newTakeaway;
+        showFinalSlide("", "Cleaning up …");
     }
 
     @Override
@@ -204,6 +225,11 @@ final class WebLessonView implements LessonView {
         visualizationId = "shards";
     }
 
+    @Override
+    public void showController() {
+        visualizationId = Integer.toString(ShardMap.CONTROLLER);
+    }
+
     private synchronized void publishSlide() {
         JsonWriter json = new JsonWriter().beginContainer('{');
         json.writeFieldName("name")
@@ -218,6 +244,11 @@ final class WebLessonView implements LessonView {
                 .writeString(visualizationId)
                 .writeFieldName("holds")
                 .writeBoolean(isFrozen);
+        json.writeFieldName("question").writeString(question);
+        json.writeFieldName("takeaway").writeString(takeaway);
+        json.writeFieldName("faults").beginContainer('[');
+        comingFaults.forEach(json::writeString);
+        json.endContainer(']');
         json.writeFieldName("text").writeString(text).writeFieldName("choices").beginContainer('[');
         choices.forEach(json::writeString);
         json.endContainer(']')

@@ -1,4 +1,5 @@
-import {pauseAtLatest, seek, pausedFrame, showTab, onSeek} from './picture.js';
+import * as picture from './picture.js';
+import {pauseAtLatest, seek, pausedFrame, previewFaults, showTab, onSeek} from './picture.js';
 
 /** Shows the current slide of a lesson below the visualization. The server supplies the content. */
 const $ = id => document.getElementById(id);
@@ -36,18 +37,39 @@ export function showSlide(next) {
     $('said').textContent = $('said').title = slide?.result ?? '';
     $('said').className = '';
   }
+  if (slide?.command !== previous?.command) {
+    illustrate(slide?.command ?? '');
+  }
+  if (String(slide?.faults) !== String(previous?.faults)) {
+    previewFaults(slide?.faults ?? []);
+  }
   if (!slide) {
     return;
   }
   if (slide.view && (slide.view !== previous?.view || slide.step !== previous?.step)) {
     showTab(slide.view === 'shards' ? slide.view : Number(slide.view));
   }
-  $('lesson').className = slide.waits;
-  $('lesson').querySelector('h2').textContent = slide.title + (slide.step ? ` · ${slide.step} of ${slide.steps}` : '');
+  $('lesson').className = `${slide.waits} ${slide.answer ? 'answered' : slide.takeaway ? 'takeaway' : ''}`;
+  $('lesson').querySelector('h2').replaceChildren(...heading());
   const verdict = Object.assign(document.createElement('b'), {textContent: slide.verdict, className: slide.guess === slide.answer ? '' : 'wrong'});
-  $('lesson').querySelector('p').replaceChildren(verdict, ' ', slide.text);
+  $('lesson').querySelector('p').replaceChildren(verdict, ' ', slide.takeaway || slide.text);
   $('choices').className = slide.answer ? 'answered' : '';
   $('choices').replaceChildren(...choiceButtons(), ...navigationButtons());
+}
+
+/** Shows the result of a `locate` or `--plan` command in the shards view, until the lesson's next command. */
+function illustrate(command) {
+  picture.showKey?.(command.match(/^locate (\S+)$/)?.[1] ?? '');
+  picture.showPlan?.(command.includes(' --plan') ? command : '');
+}
+
+/** Returns the contents of the heading. It keeps an answered question on screen while the explanation is shown. */
+function heading() {
+  const position = `${slide.step} of ${slide.steps}`;
+  if (slide.answer) {
+    return [`${position} · `, Object.assign(document.createElement('span'), {textContent: slide.question})];
+  }
+  return [slide.takeaway ? `Takeaway · ${slide.title} · ${slide.text}` : slide.step ? `${slide.title} · ${position}` : slide.title];
 }
 
 /** Pauses the visualization. The footer keeps showing the last command until the user seeks to another frame. */
@@ -62,12 +84,12 @@ function createButton(text, kind, line) {
   return Object.assign(document.createElement('button'), {type: 'button', textContent: text, className: kind, disabled: !line, onclick: () => controller.send(line)});
 }
 
-/** Returns a button for each choice, or only for the correct one once the answer is revealed. */
+/** Returns a button for each choice, or only for the guess and the correct choice once the answer is revealed. */
 function choiceButtons() {
   return slide.choices.map((text, i) => {
     const kind = i + 1 === slide.answer ? 'right' : i + 1 === slide.guess ? 'guessed' : '';
     return createButton(`${i + 1}  ${text}`, kind, slide.waits === 'guess' && `${slide.turn} ${i + 1}`);
-  }).filter((each, i) => !slide.answer || i + 1 === slide.answer);
+  }).filter((each, i) => !slide.answer || i + 1 === slide.answer || i + 1 === slide.guess);
 }
 
 /** Returns the buttons that continue the lesson. Enter activates the first one. */

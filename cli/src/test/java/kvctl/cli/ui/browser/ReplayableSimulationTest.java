@@ -90,7 +90,14 @@ final class ReplayableSimulationTest {
     void offersLessonsThatNeedNoDisksOrSessions() {
         assertThat(lessons())
                 .containsExactly(
-                        "crash", "minority", "overwritten", "split-vote", "nobody-wins", "stale", "lost-write");
+                        "commit",
+                        "crash",
+                        "minority",
+                        "overwritten",
+                        "split-vote",
+                        "nobody-wins",
+                        "stale",
+                        "lost-write");
     }
 
     @ParameterizedTest

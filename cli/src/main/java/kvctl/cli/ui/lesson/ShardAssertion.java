@@ -1,0 +1,183 @@
+package kvctl.cli.ui.lesson;
+
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.function.BiPredicate;
+import java.util.function.BooleanSupplier;
+import java.util.function.LongPredicate;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.IntStream;
+import kvctl.cli.core.shell.ClusterConnection;
+import kvctl.cli.ui.lesson.LessonCluster.CommandRunMode;
+import kvctl.cluster.view.ClusterView;
+import kvctl.protocol.MigrationStatus;
+import kvctl.protocol.ShardMap;
+import kvctl.protocol.Shards;
+import kvctl.text.Bytes;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Checks one assertion about shards, migrations or load against what a real cluster reports. An instance is polled until
+ * the assertion holds. {@link LessonAssertion} covers the assertions about a single Raft group.
+ */
+final class ShardAssertion {
+    /** The number of requests from which the distribution of the load is judged. */
+    private static final long LOAD_SAMPLE_REQUESTS = 200;
+
+    private static final Map<String, BiPredicate<ShardAssertion, Matcher>> CHECKS_BY_PATTERN = Map.ofEntries(
+            Map.entry(
+                    "(\\S+) is in shard (\\d+)",
+                    (state, match) ->
+                            Shards.forKey(Bytes.fromText(match.group(1)), state.initialMap.shardGroups().length)
+                                    == number(match, 2)),
+            Map.entry(
+                    "(\\S+) serves shard (\\d+)",
+                    (state, match) -> state.shards().stream()
+                            .anyMatch(shard -> shard.id() == number(match, 2)
+                                    && shard.group().equals(match.group(1))
+                                    && shard.state().matches("serving|copying"))),
+            Map.entry(
+                    "shard (\\d+) has at least (\\d+) keys",
+                    (state, match) -> state.shards().stream()
+                            .anyMatch(shard -> shard.id() == number(match, 1) && shard.keys() >= number(match, 2))),
+            Map.entry(
+                    "shard (\\d+) is in the phase (\\S+)",
+                    (state, match) -> state.isInPhase(number(match, 1), match.group(2))),
+            Map.entry("the keys are spread over the shards", (state, match) -> state.areKeysSpread()),
+            Map.entry("shards have moved only to (\\S+)", (state, match) -> state.haveMovedOnlyTo(match.group(1))),
+            Map.entry(
+                    "every shard is back in its group",
+                    (state, match) -> Arrays.equals(state.view().map().shardGroups(), state.initialMap.shardGroups())),
+            Map.entry(
+                    "the controller has no leader",
+                    (state, match) -> state.view().leader(ShardMap.CONTROLLER) == null),
+            Map.entry("every data group has a leader", (state, match) -> state.doAllDataGroupsHaveLeaders()),
+            Map.entry("the client was redirected", (state, match) -> state.cluster.otherClientAttempts() > 1),
+            Map.entry("the client needed one attempt", (state, match) -> state.cluster.otherClientAttempts() == 1),
+            Map.entry(
+                    "one shard gets all requests",
+                    (state, match) -> state.doesBusiestShardGet(percent -> percent >= 99)),
+            Map.entry(
+                    "several shards share the requests",
+                    (state, match) -> state.doesBusiestShardGet(percent -> percent <= 60)));
+
+    /** A row of the {@code shards} command. The counts are 0 if the group's leader did not respond. */
+    private record Shard(int id, String group, String state, long keys, long requests) {
+        static Shard parse(String row) {
+            String[] cells = row.split("\t", -1);
+            return new Shard(
+                    Integer.parseInt(cells[0]), cells[1], cells[2], count(cells[4]), count(cells[6]) + count(cells[7]));
+        }
+
+        private static long count(String cell) {
+            return cell.matches("[0-9]+") ? Long.parseLong(cell) : 0;
+        }
+    }
+
+    private final LessonCluster cluster;
+    private final ClusterConnection connection;
+    private final ShardMap initialMap;
+
+    /** The request counters of all shards at the start of the current load sample. */
+    private long[] requestsBefore = new long[0];
+
+    /**
+     * Creates the state for one assertion.
+     *
+     * @param initialMap the shard map at the start of the lesson
+     */
+    ShardAssertion(LessonCluster cluster, ClusterConnection connection, ShardMap initialMap) {
+        this.cluster = cluster;
+        this.connection = connection;
+        this.initialMap = initialMap;
+    }
+
+    /** Returns the check for the sentence, or null if the sentence is not an assertion about shards. */
+    @Nullable
+    BooleanSupplier findCheck(String sentence) {
+        for (Map.Entry<String, BiPredicate<ShardAssertion, Matcher>> check : CHECKS_BY_PATTERN.entrySet()) {
+            Matcher match = Pattern.compile(check.getKey()).matcher(sentence);
+            if (match.matches()) {
+                return () -> check.getValue().test(this, match);
+            }
+        }
+        return null;
+    }
+
+    private static int number(Matcher match, int group) {
+        return Integer.parseInt(match.group(group));
+    }
+
+    private ClusterView view() {
+        return connection.fetchClusterView(null);
+    }
+
+    private List<Shard> shards() {
+        return cluster.runCommand("shards -o tsv --no-header", CommandRunMode.QUIET)
+                .output()
+                .lines()
+                .map(row -> Shard.parse(row + "\t".repeat(7))) // Empty cells at the end of the output were stripped.
+                .toList();
+    }
+
+    private boolean isInPhase(int shardId, String phase) {
+        ClusterView view = view();
+        Map<Integer, List<MigrationStatus>> reports = connection.sendAndAwait(
+                client -> view.queryEachNode(id -> client.migrationsAsync(id, ClusterView.NODE_TIMEOUT_MS)));
+        MigrationStatus status = MigrationStatus.merge(
+                        view.map(),
+                        reports.values().stream().flatMap(List::stream).toList())
+                .get(shardId);
+        return status != null && status.phase() != null && status.phase().word().equals(phase);
+    }
+
+    private boolean areKeysSpread() {
+        List<Shard> shards = shards();
+        long total = shards.stream().mapToLong(Shard::keys).sum();
+        long usedShards = shards.stream().filter(shard -> shard.keys() > 0).count();
+        return total > 0 && 2 * usedShards >= Math.min(total, shards.size());
+    }
+
+    private boolean haveMovedOnlyTo(String groupName) {
+        ShardMap map = view().map();
+        ShardMap.Group target = map.group(groupName);
+        int[] owners = map.shardGroups();
+        int[] before = initialMap.shardGroups();
+        return target != null
+                && map.moves() == 0
+                && !Arrays.equals(owners, before)
+                && IntStream.range(0, owners.length)
+                        .allMatch(shard -> owners[shard] == before[shard] || owners[shard] == target.groupId());
+    }
+
+    private boolean doAllDataGroupsHaveLeaders() {
+        ClusterView view = view();
+        return view.map().dataGroups().stream().allMatch(group -> view.leader(group.groupId()) != null);
+    }
+
+    /**
+     * Tests the busiest shard's percentage of the recent requests. Returns false until a sample is complete, and then
+     * starts the next one.
+     */
+    private boolean doesBusiestShardGet(LongPredicate isExpectedPercentage) {
+        long[] requests = shards().stream().mapToLong(Shard::requests).toArray();
+        if (requests.length != requestsBefore.length) {
+            requestsBefore = requests;
+            return false;
+        }
+        long total = 0;
+        long busiest = 0;
+        for (int shard = 0; shard < requests.length; shard++) {
+            long recent = Math.max(0, requests[shard] - requestsBefore[shard]); // A new leader has its own counters.
+            total += recent;
+            busiest = Math.max(busiest, recent);
+        }
+        if (total < LOAD_SAMPLE_REQUESTS) {
+            return false;
+        }
+        requestsBefore = requests;
+        return isExpectedPercentage.test(100 * busiest / total);
+    }
+}

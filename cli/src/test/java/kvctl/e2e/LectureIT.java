@@ -1,0 +1,191 @@
+package kvctl.e2e;
+
+import static kvctl.Rounds.LONG;
+import static kvctl.e2e.BrowserPage.buttonLookupScript;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.regex.Pattern;
+import kvctl.Chromium;
+import kvctl.cli.ui.lesson.Lesson;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/**
+ * Walks through every step of the lessons in the web UI, at the size of a projector, on one cluster. Ordinary builds run
+ * the lecture on sharding and the first lesson on Raft; long rounds run both lectures.
+ *
+ * <p>{@code -Dkvctl.screenshots=DIR} saves a picture of every question, result and takeaway. {@code -Dkvctl.lessons=A,B}
+ * selects lessons, and {@code -Dkvctl.topology=class.yaml} selects another topology from {@code examples}.
+ */
+@Timeout(value = 10, unit = TimeUnit.MINUTES)
+final class LectureIT {
+    private static final Path EXAMPLES = Path.of("../examples");
+    private static final String SCREENSHOT_DIR = System.getProperty("kvctl.screenshots");
+
+    /** The height above which the lesson panel would shrink the drawing. */
+    private static final int MAX_PANEL_HEIGHT_PX = 150;
+
+    private static final String PROMPT = "document.getElementById('lesson').className.split(' ')[0]";
+    private static final String HEADING = "document.querySelector('#lesson h2').textContent";
+    private static final String TEXT = "document.querySelector('#lesson p').textContent.trim()";
+
+    @TempDir
+    static Path temp;
+
+    private static KvctlRunner kvctl;
+    private static KvctlRunner.RunningCommand ui;
+    private static BrowserPage page;
+    private static String initialState;
+
+    @BeforeAll
+    static void openWebUi() throws Exception {
+        assumeTrue(Chromium.isInstalled(), Chromium.NOT_INSTALLED_MESSAGE);
+        kvctl = new KvctlRunner(temp.resolve("home"));
+        String topology = Pattern.compile("port: 73\\d(\\d)")
+                .matcher(Files.readString(EXAMPLES.resolve(System.getProperty("kvctl.topology", "sharding.yaml"))))
+                .replaceAll(port -> "port: " + (kvctl.basePort() + Integer.parseInt(port.group(1))));
+        kvctl.startCluster(
+                "-f", Files.writeString(temp.resolve("topology.yaml"), topology).toString());
+        kvctl.run("wait", "healthy", "--timeout", "60s").assertSuccess();
+        initialState = captureState();
+        ui = kvctl.startCommand("ui");
+        await().atMost(1, TimeUnit.MINUTES)
+                .until(() -> Files.readString(ui.out()).endsWith("\n"));
+        page = BrowserPage.open(
+                Files.createDirectories(temp.resolve("profile")),
+                Files.readAllLines(ui.out()).get(0));
+        page.resize(1280, 720);
+        page.setColorScheme(System.getProperty("kvctl.scheme", "light"));
+        page.awaitExpressionValue("!!document.querySelector('.figure')", "true");
+    }
+
+    @AfterAll
+    static void stopEverything() throws Exception {
+        if (page != null) {
+            page.close();
+        }
+        if (ui != null) {
+            ui.process().destroyForcibly();
+        }
+        if (kvctl != null) {
+            kvctl.cleanUp();
+        }
+    }
+
+    /** Returns everything that a lesson must restore: keys, faults, groups, and the owner and state of each shard. */
+    private static String captureState() throws Exception {
+        return kvctl.run("-e", "wait healthy --timeout 60s", "-e", "keys", "-e", "faults", "-e", "query")
+                .assertSuccess()
+                .out();
+    }
+
+    @AfterEach
+    void lessonHasCleanedUp() throws Exception {
+        if (page.evaluate("document.getElementById('lesson').hidden").equals("false")) {
+            page.click("document.getElementById('leave')");
+        }
+        page.awaitExpressionValue("document.getElementById('lesson').hidden", "true");
+        assertThat(captureState()).isEqualTo(initialState);
+    }
+
+    static List<String> lessons() {
+        String selected = System.getProperty("kvctl.lessons");
+        return selected != null
+                ? List.of(selected.split(","))
+                : Lesson.loadStandardLessons().stream()
+                        .filter(lesson -> LONG
+                                || lesson.lecture().equals("Sharding")
+                                || lesson.name().equals("commit"))
+                        .map(Lesson::name)
+                        .toList();
+    }
+
+    @ParameterizedTest
+    @MethodSource("lessons")
+    void everyStepFitsAndEndsWithTakeaway(String name) throws Exception {
+        Lesson lesson = begin(name);
+        for (int step = 1; step <= lesson.steps().size(); step++) {
+            completeStep(name, step);
+            page.click(buttonLookupScript("#choices", "Next"));
+        }
+        assertThat(awaitPrompt("done")).isEqualTo("done");
+        assertThat(page.evaluate(TEXT)).isEqualTo(lesson.takeaway()).isNotEmpty();
+        inspectSlide(name + "-takeaway");
+    }
+
+    @Test
+    void endingLessonWhileShardIsFrozenRestoresCluster() throws Exception {
+        begin("handover");
+        awaitPrompt("next");
+        assertThat(kvctl.run("migrations", "--phases").assertSuccess().out()).contains("freeze");
+    }
+
+    @Tag("long")
+    @Test
+    void shardingLectureCompletesInTerminal() throws Exception {
+        assertThat(kvctl.run("-f", EXAMPLES.resolve("sharding.kv").toString())
+                        .assertSuccess()
+                        .out()
+                        .lines()
+                        .filter(line -> line.startsWith("Takeaway: ")))
+                .hasSize(8);
+    }
+
+    private static Lesson begin(String name) {
+        page.click("document.getElementById('lessons')");
+        page.click("[...document.querySelectorAll('#menu code')].find(each => each.textContent === '" + name + "')");
+        return Lesson.findByName(Lesson.loadStandardLessons(), name);
+    }
+
+    private static void completeStep(String name, int step) throws IOException {
+        page.awaitExpressionValue(
+                PROMPT + " === 'failed' || /(^|· )" + step + " of \\d+( ·|$)/.test(" + HEADING + ")", "true");
+        if (awaitPrompt("guess|next").equals("guess")) {
+            String question = page.evaluate(TEXT);
+            inspectSlide(name + "-" + step + "-question");
+            String guess = page.evaluate("document.querySelector('#choices button').textContent");
+            page.click("document.querySelector('#choices button')");
+            awaitPrompt("next");
+            assertThat(page.evaluate(HEADING)).endsWith(question);
+            assertThat(page.evaluate("document.getElementById('choices').textContent"))
+                    .contains(guess);
+        }
+        inspectSlide(name + "-" + step + "-result");
+    }
+
+    /** Waits until the lesson shows one of the prompts, and returns that prompt. Fails if the lesson fails. */
+    private static String awaitPrompt(String alternatives) {
+        page.awaitExpressionValue("/^(failed|" + alternatives + ")$/.test(" + PROMPT + ")", "true");
+        String prompt = page.evaluate(PROMPT);
+        assertThat(prompt).as(page.evaluate(TEXT)).isNotEqualTo("failed");
+        return prompt;
+    }
+
+    private static void inspectSlide(String label) throws IOException {
+        if (SCREENSHOT_DIR != null) {
+            // Let transitions end and rates settle, as they do while a class reads the slide.
+            page.evaluate("new Promise(done => setTimeout(done, %d))".formatted(label.endsWith("result") ? 1500 : 200));
+            Files.write(Files.createDirectories(Path.of(SCREENSHOT_DIR)).resolve(label + ".png"), page.capturePng());
+        }
+        assertThat(page.evaluate("document.getElementById('lesson').textContent"))
+                .as(label)
+                .doesNotContainPattern("\\{(?!lesson}:lock)");
+        assertThat(Integer.parseInt(page.evaluate("document.getElementById('lesson').offsetHeight")))
+                .as("height of the panel in %s", label)
+                .isLessThanOrEqualTo(MAX_PANEL_HEIGHT_PX);
+    }
+}
