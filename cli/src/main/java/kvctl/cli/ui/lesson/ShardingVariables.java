@@ -87,12 +87,12 @@ final class ShardingVariables {
         }
         if (lesson.usesVariable("vnodes")) {
             if (map.ring() == null
-                    || map.ring().vnodes() < 2
+                    || map.placement().vnodes() < 2
                     || map.dataGroups().size() < 2) {
                 throw unsuitableClusterError(
                         "a cluster with 'placement: ring', several virtual nodes and at least two groups");
             }
-            values.put("vnodes", List.of(Integer.toString(map.ring().vnodes())));
+            values.put("vnodes", List.of(Integer.toString(map.placement().vnodes())));
         }
         if (lesson.usesVariable("outage")) {
             values.put("outage", nodesToStopOnly(group, "a group"));
