@@ -89,10 +89,12 @@ public final class QueryConfigurationCommand implements Callable<Integer> {
             }
             rows.writeTrailingField("configuration", configuration.number());
             rows.writeTrailingField("moves_left", reply.movesLeft());
-            rows.writeTrailingField("placement", configuration.placement().name());
-            rows.writeTrailingField("vnodes", configuration.placement().vnodes());
-            rows.writeTrailingArray(
-                    "pinned_shards", pinnedShards, (json, shard) -> json.writeNumber(shard.longValue()));
+            if (configuration.placement().isRing()) {
+                rows.writeTrailingField("placement", configuration.placement().name());
+                rows.writeTrailingField("vnodes", configuration.placement().vnodes());
+                rows.writeTrailingArray(
+                        "pinned_shards", pinnedShards, (json, shard) -> json.writeNumber(shard.longValue()));
+            }
         }
         return 0;
     }

@@ -231,6 +231,11 @@ final class ShardCommandsTest extends FakeNodeTestBase {
                     1  g1    g3    11  2 KiB
                 configuration 4: 1 shard would move, 11 keys, 2 KiB
                 Shard 1 moves because g3 has none.
+
+                PLACEMENT          KEYS MOVED  FULLEST  KEYS AFTERWARDS
+                hash mod N         25 (54%)    +50%     g1 23, g2 11, g3 12
+                ring, 128 vnodes   36 (78%)    +135%    g1 10, g2 0, g3 36
+                balanced (in use)  11 (24%)    +63%     g1 10, g2 25, g3 11
                 """);
         assertThat(lastReconfigureRequest().planOnly()).isTrue();
         kv.simulatePipes();
