@@ -40,6 +40,7 @@ final class OneFile {
                 files.filter(file -> file.toString().endsWith(".js")).forEach(file -> scripts.put(file.getFileName().toString(), file));
             }
         }
+        scripts.keySet().removeIf(name -> name.matches("shard(?!s\\.js).*")); // Only the real shards.js imports them.
         StringBuilder imports = new StringBuilder();
         for (Map.Entry<String, Path> script : scripts.entrySet()) {
             // A data: URL cannot resolve relative imports, so use bare module names.

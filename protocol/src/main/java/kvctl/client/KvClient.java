@@ -410,6 +410,11 @@ public final class KvClient implements AutoCloseable {
         return new Scan(this, defensiveCopy(prefix), defensiveCopy(from), limit);
     }
 
+    /** Like {@link #scan}, but reads only one shard. A shard that does not exist has no keys. */
+    public Scan scanShard(int shardId, byte[] prefix, byte[] from, long limit) {
+        return new Scan(this, shardId, defensiveCopy(prefix), defensiveCopy(from), limit);
+    }
+
     public Result get(byte[] key) {
         return await(getAsync(key));
     }

@@ -37,6 +37,10 @@ public final class Scan {
     private final KvClient client;
     private final byte[] prefix;
     private final byte[] from;
+
+    /** The only shard to read, or -1 to read every shard that can contain the prefix. */
+    private final int selectedShardId;
+
     private long remainingLimit;
     private @Nullable List<ShardCursor> cursors;
     private int pageRows;
@@ -59,6 +63,11 @@ public final class Scan {
     private boolean readerCounts;
 
     Scan(KvClient client, byte[] prefix, byte[] from, long limit) {
+        this(client, -1, prefix, from, limit);
+    }
+
+    Scan(KvClient client, int selectedShardId, byte[] prefix, byte[] from, long limit) {
+        this.selectedShardId = selectedShardId;
         this.client = client;
         this.prefix = prefix;
         this.from = from;
@@ -222,14 +231,14 @@ public final class Scan {
 
     private void createShardCursors(kvctl.protocol.ShardMap map) {
         int shards = map.shardGroups().length;
-        int onlyShardId = Shards.forPrefix(prefix, shards);
+        int onlyShardId = selectedShardId >= 0 ? selectedShardId : Shards.forPrefix(prefix, shards);
         cursors = new ArrayList<>();
         for (int shardId = 0; shardId < shards; shardId++) {
             if (onlyShardId < 0 || onlyShardId == shardId) {
                 cursors.add(new ShardCursor(shardId, from));
             }
         }
-        pageRows = Math.max(MIN_PAGE_ROWS, Math.min(MAX_PAGE_ROWS, PREFETCH_ROWS / cursors.size()));
+        pageRows = Math.max(MIN_PAGE_ROWS, Math.min(MAX_PAGE_ROWS, PREFETCH_ROWS / Math.max(1, cursors.size())));
     }
 
     /**

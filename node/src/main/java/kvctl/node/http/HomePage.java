@@ -22,6 +22,7 @@ final class HomePage {
             <html lang="en"><meta charset="utf-8"><title>%1$s of %2$s</title>
             <meta name="viewport" content="width=device-width"><meta name="color-scheme" content="light dark">
             <link rel="icon" href="data:,"><link rel="stylesheet" href="/picture/picture.css">
+            <link rel="stylesheet" href="/picture/shards.css">
             <script type="module" src="/picture/home.js"></script>
             <body class="home" data-node="%5$d">
             <header><h1>%1$s <small>of cluster %2$s</small></h1><nav id="tabs" aria-label="groups and shards"></nav>

@@ -15,8 +15,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * Streams this node's view of the cluster as server-sent events until the client disconnects. The events {@code map}
  * (the shard map), {@code faults} (the active faults on this node) and {@code entries} (the latest entries of its logs)
- * are sent when they change, and {@code sight} (its diagnostics) ten times per second. A client that reads slowly
- * receives fewer events.
+ * are sent when they change, and {@code sight} (its diagnostics) ten times per second. With ring placement,
+ * {@code vnodes} (the slot and group id of each virtual node) precedes each map. A client that reads slowly receives
+ * fewer events.
  */
 final class StatusEventStream {
     private static final long POLL_INTERVAL_MS = 100;
@@ -89,6 +90,13 @@ final class StatusEventStream {
         ShardMap map = gateway.cluster().shardMap();
         if (lastSentMap == null || lastSentMap.revision() != map.revision()) {
             lastSentMap = map;
+            if (map.ring() != null) {
+                sendEvent(
+                        "vnodes",
+                        map.ring().virtualNodes().stream()
+                                .map(node -> List.of(node.slot(), node.member().groupId()))
+                                .toList());
+            }
             sendEvent("map", map);
         }
         List<FaultInfo> activeFaults =

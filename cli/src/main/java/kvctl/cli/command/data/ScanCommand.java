@@ -12,6 +12,7 @@ import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.ConsistencyLevels;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
+import kvctl.client.Reads;
 import kvctl.client.Result;
 import kvctl.protocol.Response;
 import kvctl.text.Bytes;
@@ -54,6 +55,9 @@ public final class ScanCommand implements Callable<Integer> {
 
     @Option(names = "--limit", paramLabel = "N", description = "List at most N keys.")
     private @Nullable Integer limit;
+
+    @Option(names = "--shard", paramLabel = "N", description = "List only the keys of this shard.")
+    private @Nullable Integer shard;
 
     @Option(names = "--keys-only", description = "Leave out the values.")
     private boolean keysOnly;
@@ -116,10 +120,13 @@ public final class ScanCommand implements Callable<Integer> {
         }
         reportStaleness(scan.oldest(), rows);
         rows.close();
-        connection.printHintIfScanEmpty(maxKeys - remaining, prefix);
+        if (shard == null) {
+            connection.printHintIfScanEmpty(maxKeys - remaining, prefix);
+        }
         if (nextKey != null && shell.console().isStderrTty()) {
             shell.printInfo("-- more: kvctl scan " + (prefix.isEmpty() ? "" : CliText.quote(prefix) + " ") + "--from "
-                    + KeyTextCodec.quoteForCommand(nextKey) + (keysOnly ? " --keys-only" : ""));
+                    + KeyTextCodec.quoteForCommand(nextKey) + (shard == null ? "" : " --shard " + shard)
+                    + (keysOnly ? " --keys-only" : ""));
         }
         return 0;
     }
@@ -155,7 +162,9 @@ public final class ScanCommand implements Callable<Integer> {
             reportStaleness(scan.oldest(), rows);
             rows.close();
         }
-        connection.printHintIfScanEmpty(keys, prefix);
+        if (shard == null) {
+            connection.printHintIfScanEmpty(keys, prefix);
+        }
         return 0;
     }
 
@@ -176,6 +185,9 @@ public final class ScanCommand implements Callable<Integer> {
 
     private kvctl.client.Scan startScan(ClusterConnection connection, long maxKeys) {
         byte[] first = from == null ? new byte[0] : Bytes.fromText(from);
-        return connection.scan(Bytes.fromText(prefix), first, maxKeys, ReadOptions.resolveReadMode(shell, level, node));
+        Reads reads = ReadOptions.resolveReadMode(shell, level, node);
+        return shard == null
+                ? connection.scan(Bytes.fromText(prefix), first, maxKeys, reads)
+                : connection.scanShard(shard, Bytes.fromText(prefix), first, maxKeys, reads);
     }
 }

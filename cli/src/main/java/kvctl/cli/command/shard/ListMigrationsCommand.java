@@ -58,6 +58,12 @@ public final class ListMigrationsCommand implements Callable<Integer> {
             printIdlePausedOrThrottledNotes(view.shardMap());
             return 0;
         }
+        printTransferProgress(view);
+        return 0;
+    }
+
+    private void printTransferProgress(ShardStatusView firstView) {
+        ShardStatusView view = firstView;
         Map<Integer, Long> before = view.copiedBytesByShard();
         long startNs = shell.clock().nowNs();
         boolean measureRate = !before.isEmpty() && !view.shardMap().steering().paused();
@@ -110,7 +116,6 @@ public final class ListMigrationsCommand implements Callable<Integer> {
             rows.writeTrailingField("limit_bytes_per_s", map.steering().bytesPerS());
         }
         printIdlePausedOrThrottledNotes(map);
-        return 0;
     }
 
     private Map<Integer, MigrationStatus> fetchPhases(ShardStatusView view) {

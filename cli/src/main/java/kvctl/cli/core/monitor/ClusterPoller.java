@@ -108,7 +108,8 @@ public final class ClusterPoller implements AutoCloseable {
         }
         if (currentMap != null) {
             boolean refreshFaults = ticks % FAULT_REFRESH_TICKS == 0;
-            boolean fetchShards = currentMap.moves() > 0 && ticks % MAP_REFRESH_TICKS == 0;
+            boolean fetchShards =
+                    !viewers.hasNoSubscribers() && !currentMap.isOfPrograms() && ticks % MAP_REFRESH_TICKS == 0;
             for (ShardMap.Node member : currentMap.nodes()) {
                 int id = member.nodeId();
                 nodes.computeIfAbsent(id, each -> new NodePoller(connection.client(), each))

@@ -7,14 +7,15 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import kvctl.cli.core.monitor.ClusterPoller.NodeEvent;
+import kvctl.cli.core.monitor.ShardLoadMeter.ShardLoad;
 import kvctl.cluster.view.NetworkPartitions;
 import kvctl.protocol.EntryText;
 import kvctl.protocol.Fault;
 import kvctl.protocol.FaultStatus;
+import kvctl.protocol.MigrationStatus;
 import kvctl.protocol.NodeSight;
 import kvctl.protocol.QuorumHealth;
 import kvctl.protocol.ShardMap;
-import kvctl.protocol.ShardStatus;
 import kvctl.protocol.Voice;
 import org.jspecify.annotations.Nullable;
 
@@ -39,15 +40,26 @@ public record ClusterSnapshot(
      *
      * @param state {@code UP}, {@code OLDER} if the node runs an older release, or the reason why it does not respond
      * @param diagnostics the node's most recent diagnostics, however old; null if it has never responded
-     * @param shards the shard statuses that the node last reported during a migration
+     * @param shards the size and load of the node's shards, which are fetched only while a web UI is open
      * @param entries the last entries of the node's logs, which are fetched only while a web UI is open
+     * @param migrations the node's view of shard migrations, which is fetched together with its shards
      */
     public record ObservedNode(
             NodeState state,
             @Nullable NodeSight diagnostics,
             List<FaultStatus> faults,
-            List<ShardStatus> shards,
-            List<EntryText> entries) {
+            List<ShardLoad> shards,
+            List<EntryText> entries,
+            List<MigrationStatus> migrations) {
+        public ObservedNode(
+                NodeState state,
+                @Nullable NodeSight diagnostics,
+                List<FaultStatus> faults,
+                List<ShardLoad> shards,
+                List<EntryText> entries) {
+            this(state, diagnostics, faults, shards, entries, List.of());
+        }
+
         public ObservedNode(NodeState state, @Nullable NodeSight diagnostics, List<FaultStatus> faults) {
             this(state, diagnostics, faults, List.of(), List.of());
         }

@@ -3,13 +3,14 @@ package kvctl.cli.core.monitor;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
+import kvctl.cli.core.monitor.ShardLoadMeter.ShardLoad;
 import kvctl.client.KvClient;
 import kvctl.protocol.EntryText;
 import kvctl.protocol.FaultStatus;
+import kvctl.protocol.MigrationStatus;
 import kvctl.protocol.NodeSight;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
-import kvctl.protocol.ShardStatus;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -34,7 +35,9 @@ final class NodePoller {
     private volatile @Nullable NodePollResult lastResult;
     private volatile NodeSight diagnostics;
     private volatile List<FaultStatus> faults = List.of();
-    private volatile List<ShardStatus> shards = List.of();
+    private final ShardLoadMeter loadMeter = new ShardLoadMeter();
+    private volatile List<ShardLoad> shards = List.of();
+    private volatile List<MigrationStatus> migrations = List.of();
     private volatile List<EntryText> entries = List.of();
     private volatile long lastResponseMs = nowMs();
     private volatile long lastEventNumber;
@@ -54,7 +57,7 @@ final class NodePoller {
      * Requests the node's diagnostics, and also its active faults if they may have changed.
      *
      * @param refreshFaults whether to request the active faults even if no change was reported
-     * @param fetchShards whether to request the progress of the node's shard migrations
+     * @param fetchShards whether to request the load of the node's shards and the progress of their migrations
      * @param fetchEntries whether to request the contents of the node's last log entries
      * @param eventConsumer receives the node's new events
      */
@@ -89,7 +92,9 @@ final class NodePoller {
                     });
         }
         if (fetchShards) {
-            client.shardsAsync(nodeId, REQUEST_TIMEOUT_MS).thenAccept(listed -> shards = listed);
+            client.shardsAsync(nodeId, REQUEST_TIMEOUT_MS)
+                    .thenAccept(listed -> shards = loadMeter.update(listed, nowMs()));
+            client.migrationsAsync(nodeId, REQUEST_TIMEOUT_MS).thenAccept(listed -> migrations = listed);
         }
     }
 
@@ -125,6 +130,6 @@ final class NodePoller {
     }
 
     ClusterSnapshot.ObservedNode toObservedNode(NodeState state) {
-        return new ClusterSnapshot.ObservedNode(state, diagnostics, faults, shards, entries);
+        return new ClusterSnapshot.ObservedNode(state, diagnostics, faults, shards, entries, migrations);
     }
 }

@@ -13,7 +13,6 @@ import kvctl.cluster.SlowMotion;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.NodeSight;
 import kvctl.protocol.ShardMap;
-import kvctl.protocol.ShardStatus;
 import kvctl.protocol.Shards;
 import kvctl.text.Bytes;
 import org.jspecify.annotations.Nullable;
@@ -150,7 +149,6 @@ public final class SnapshotJsonEncoder {
         writeGroupFaultTolerance(json.endContainer(']').writeFieldName("groups"), snapshot);
         writeLogEntryTexts(json.writeFieldName("entries"), snapshot, mayRead);
         writeFaults(json.writeFieldName("faults"), snapshot);
-        writeMigrations(json.writeFieldName("moves"), snapshot);
         if (snapshot.traffic() != null) {
             writeMessageTraffic(json.writeFieldName("traffic"), snapshot.traffic(), mayRead);
         }
@@ -317,36 +315,6 @@ public final class SnapshotJsonEncoder {
             ruleTexts.forEach(json::writeString);
             json.endContainer(']').endContainer('}');
         });
-        json.endContainer(']');
-    }
-
-    /** Writes the progress of shard migrations as reported by the target groups. */
-    private static void writeMigrations(JsonWriter json, ClusterSnapshot snapshot) {
-        ShardMap map = snapshot.map();
-        Map<Integer, ShardStatus> migrations = new LinkedHashMap<>();
-        for (ClusterSnapshot.ObservedNode node : snapshot.nodes().values()) {
-            for (ShardStatus shard : node.shards()) {
-                boolean isIncoming = map.movingTo()[shard.shardId()] == shard.groupId()
-                        && shard.state().equals("receiving");
-                ShardStatus known = isIncoming ? migrations.get(shard.shardId()) : null;
-                if (isIncoming && (known == null || known.copiedBytes() < shard.copiedBytes())) {
-                    migrations.put(shard.shardId(), shard);
-                }
-            }
-        }
-        json.beginContainer('[');
-        for (ShardStatus shard : migrations.values()) {
-            json.beginContainer('{')
-                    .writeFieldName("shard")
-                    .writeNumber(shard.shardId())
-                    .writeFieldName("copied")
-                    .writeNumber(shard.copiedBytes());
-            json.writeFieldName("total")
-                    .writeNumber(shard.totalBytes())
-                    .writeFieldName("waits")
-                    .writeString(shard.waitsFor())
-                    .endContainer('}');
-        }
         json.endContainer(']');
     }
 }

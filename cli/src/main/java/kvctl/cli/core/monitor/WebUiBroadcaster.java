@@ -111,7 +111,10 @@ public final class WebUiBroadcaster {
     public synchronized void publishSnapshot(ClusterSnapshot snapshot, Collection<NodeEvent> newEvents) {
         if (publishedMap == null || snapshot.map().revision() != publishedMap.revision()) {
             publishedMap = snapshot.map();
-            publishAndRetain("map", SnapshotJsonEncoder.encodeShardMap(snapshot.cluster(), publishedMap));
+            publishAndRetain(
+                    "map",
+                    ShardsJsonEncoder.extendShardMap(
+                            SnapshotJsonEncoder.encodeShardMap(snapshot.cluster(), publishedMap), publishedMap));
         }
         Map<Predicate<String>, String> encodedEvents = new HashMap<>();
         Map<Predicate<String>, String> encodedSnapshots = new HashMap<>();
@@ -129,7 +132,9 @@ public final class WebUiBroadcaster {
                     viewer.mayRead,
                     filter -> formatServerSentEvent(
                             "moment",
-                            SnapshotJsonEncoder.encodeSnapshot(snapshot, System.currentTimeMillis(), filter))));
+                            ShardsJsonEncoder.extendSnapshot(
+                                    SnapshotJsonEncoder.encodeSnapshot(snapshot, System.currentTimeMillis(), filter),
+                                    snapshot))));
         }
     }
 

@@ -183,6 +183,16 @@ public final class ClusterConnection implements AutoCloseable {
         return client(reads).scan(prefix, from, limit);
     }
 
+    /** Starts a scan of one shard. */
+    public Scan scanShard(int shardId, byte[] prefix, byte[] from, long limit, @Nullable Reads reads) {
+        int shardCount = fetchShardMap().shardGroups().length;
+        if (shardId < 0 || shardId >= shardCount) {
+            throw UserException.usage(
+                    "There is no shard " + shardId + "; the shards are 0 to " + (shardCount - 1) + ".", "kvctl shards");
+        }
+        return client(reads).scanShard(shardId, prefix, from, limit);
+    }
+
     /** Waits for a future like {@link Shell#await}, and adds the likely cause to the message of a failed request. */
     public <T> T await(CompletableFuture<T> future) {
         return await(future, null);

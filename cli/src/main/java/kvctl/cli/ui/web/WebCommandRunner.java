@@ -65,7 +65,8 @@ final class WebCommandRunner {
         try (Shell shell = openShell(out, err)) {
             try {
                 String[] args = parseCommandLine(text);
-                isReadCommand = CommandTable.lookup(args).effect() == CommandTable.ClusterEffect.READS;
+                isReadCommand = CommandTable.lookup(args).effect() == CommandTable.ClusterEffect.READS
+                        || Arrays.asList(args).contains("--plan");
                 code = commands.withShell(shell).run(args);
             } catch (UserException e) {
                 code = shell.errorReporter().report(e);
@@ -81,6 +82,12 @@ final class WebCommandRunner {
                 .writeString(err.toString(StandardCharsets.UTF_8))
                 .endContainer('}')
                 .toString();
+    }
+
+    private static boolean isShardsViewCommand(String[] args) {
+        return args[0].equals("locate")
+                || args[0].equals("migrate")
+                || args[0].equals("scan") && Arrays.asList(args).contains("--shard");
     }
 
     private String[] parseCommandLine(String text) {
@@ -99,7 +106,7 @@ final class WebCommandRunner {
             args = Arrays.copyOfRange(args, 2, args.length);
         }
         CommandTable.CommandInfo command = CommandTable.lookup(args);
-        if (command == null || !command.isAllowedInWebUi()) {
+        if (command == null || !(command.isAllowedInWebUi() || isShardsViewCommand(args))) {
             throw UserException.usage(
                     "The web UI runs commands such as put, get, kill, pause, cut and heal; run others in"
                             + " a terminal.",

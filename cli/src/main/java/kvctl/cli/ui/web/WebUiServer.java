@@ -53,6 +53,7 @@ final class WebUiServer implements AutoCloseable {
             "past.js",
             "save.js",
             "replay.js",
+            "shards/controls.js",
             "programs/programs.js",
             "programs/sequence.js",
             "programs/programs.css");

@@ -1,7 +1,8 @@
 import {lastMinute} from './picture.js';
 
 /** Saves the last minute as a self-contained HTML file with the page, its scripts and the recorded frames. */
-const SCRIPTS = ['replay.js', 'past.js', 'picture.js', 'group.js', 'shards.js', 'time.js', 'room.js', 'drawing.js'];
+const SCRIPTS = ['replay.js', 'past.js', 'picture.js', 'group.js', 'shards.js', 'shardmodel.js', 'shardring.js', 'shardpanel.js',
+  'time.js', 'room.js', 'drawing.js'];
 
 const fetchText = async name => (await fetch(name)).text();
 const toScriptJson = value => JSON.stringify(value).replaceAll('<', '\\u003c');
@@ -14,7 +15,7 @@ export async function savedPage() {
     imports[name] = 'data:text/javascript;charset=utf-8,' + encodeURIComponent((await fetchText(name)).replaceAll("'./", "'"));
   }
   const head = `<meta http-equiv="Content-Security-Policy" content="default-src 'none'; script-src 'unsafe-inline' data:; style-src 'unsafe-inline'; img-src data:">
-<style>${await fetchText('picture.css')}</style>
+<style>${await fetchText('picture.css')}${await fetchText('shards.css')}</style>
 <script type="application/json" id="minute">${toScriptJson(minute)}</script>
 <script type="importmap">${toScriptJson({imports})}</script>
 <script type="module">import 'replay.js';</script>`;

@@ -19,16 +19,19 @@ source.addEventListener('moment', () => {
   if (moment.traffic) {
     import('./programs/programs.js');
   }
+  if (map?.groups.some(each => each.id === 0) && !document.body.classList.contains('simulated')) {
+    import('./shards/controls.js');
+  }
   $('slow').hidden = !!map?.programs;
   $('slow').setAttribute('aria-pressed', moment.slow > 1);
   $('slow').textContent = `${moment.slow > 1 ? moment.slow : 10}× slower`;
-  $('mend').hidden = !isBroken(moment);
+  $('mend').hidden = !isBroken(moment) && !map?.pauseAt;
   $('put').hidden = !sampleKey();
   $('append').hidden = !sampleKey() || map.programs; // Maelstrom's protocol has no append.
 });
 
 /** Runs a command. It acts on the current cluster, so the view goes live; a simulated cluster rewinds to the displayed frame instead. */
-async function runCommand(line) {
+export async function runCommand(line) {
   const commandText = `${document.body.dataset.prefix} ${line.replace(/^kvctl (-c \S+ )?/, '')}`;
   const output = $('said');
   closeMenu();
@@ -41,7 +44,9 @@ async function runCommand(line) {
     output.className = response.code ? 'bad' : '';
     output.textContent = response.code ? response.err.split('\n')[0] : response.out ?? 'done';
     output.title = response.err;
+    response.code || dispatchEvent(new CustomEvent('command', {detail: line}));
   }
+  return response;
 }
 
 $('shell').onsubmit = event => {
@@ -128,7 +133,7 @@ onSeek(refreshDetails);
  * Opens a menu at the element. Each item is [label, hint, click handler, column heading]; headings appear only if they differ.
  * `describe(scene)` may supply details to show above the items.
  */
-function openMenu(element, items, describe) {
+export function openMenu(element, items, describe) {
   const menu = $('menu');
   const createItem = ([label, hint, onclick]) => {
     const item = Object.assign(document.createElement('button'), {role: 'menuitem', onclick});
@@ -178,7 +183,7 @@ function linkCommands({a, b, faults}) {
   return [...heal, ['Cut', `cut ${a.name}-${b.name}`], ['Slow down', `delay ${a.name}-${b.name} 300ms`]];
 }
 
-function closeMenu() {
+export function closeMenu() {
   const menu = $('menu');
   if (!menu.hidden) {
     menu.hidden = true;

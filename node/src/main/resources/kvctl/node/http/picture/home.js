@@ -5,8 +5,12 @@ const selfId = Number(document.body.dataset.node);
 let config;
 let faults = [];
 let entries = {};
+let vnodes;
 
 const source = new EventSource('/v1/events');
+source.addEventListener('vnodes', event => {
+  vnodes = JSON.parse(event.data);
+});
 source.addEventListener('map', event => {
   config = JSON.parse(event.data);
   addShardMap({
@@ -17,6 +21,7 @@ source.addEventListener('map', event => {
       .sort((one, other) => other.nodes.includes(selfId) - one.nodes.includes(selfId)),
     shards: config.shardGroups,
     moving: config.movingTo,
+    vnodes,
   });
 });
 source.addEventListener('faults', event => {
@@ -43,7 +48,6 @@ source.addEventListener('sight', event => {
     slow: faults.some(fault => fault.id === 'slow') ? 10 : 1,
     faults: faults.filter(fault => fault.id !== 'slow'),
     entries,
-    moves: [],
   }));
 });
 source.onerror = () => showError('The node does not respond.');

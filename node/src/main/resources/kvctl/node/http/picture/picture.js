@@ -17,7 +17,7 @@ let selectHandler = () => {};
 const seekListeners = [];
 let pastEndHandler = () => {};
 const groupView = new GroupView(svg, (element, target) => selectHandler(element, target));
-const shardsView = new ShardsView(svg);
+export const shardsView = new ShardsView(svg);
 const timeline = new TimelineView(svg);
 
 const maps = new Map();
@@ -151,6 +151,16 @@ export function previewFaults(commands) {
   redraw();
 }
 
+/** Shows the path of a key in the shards view, as if it had been typed there. An empty key removes the path. */
+export function showKey(key) {
+  shardsView.showKey(key);
+}
+
+/** Shows the result of a command such as 'join g3 n1 n2 n3 --plan' in the shards view. An empty command removes the plan. */
+export function showPlan(command) {
+  shardsView.showPlan(command);
+}
+
 /** Shows a banner that explains why the view is not updating. An empty text hides the banner. */
 export function showError(text) {
   $('trouble').hidden = !text;
@@ -259,7 +269,7 @@ function draw(frame) {
     groupView.draw(scene);
   } else {
     groupView.hide();
-    shardsView.draw(map, frame, scene.layout);
+    shardsView.draw(map, frame, id => leaderOf(frame, id));
   }
   timeline.draw(scene, startedAt, frame.at);
   drawStatus(scene, frame);
@@ -268,7 +278,7 @@ function draw(frame) {
 
 function drawTabs(map) {
   const dataGroups = map.groups.filter(each => each.id !== 0);
-  const tabs = [...dataGroups, ...map.groups.filter(each => each.id === 0), ...map.shards.length > 1 ? [{id: 'shards', name: 'shards'}] : [],
+  const tabs = [...dataGroups, ...map.groups.filter(each => each.id === 0), ...map.shards.length > 1 || dataGroups.length < map.groups.length ? [{id: 'shards', name: 'shards'}] : [],
     ...extraTab ? [extraTab] : []];
   const nav = $('tabs');
   if (nav.dataset.groups !== tabs.map(each => each.name).join()) {
@@ -303,7 +313,7 @@ export function showTab(id) {
 }
 
 function drawStatus(scene, frame) {
-  const [text, bad] = scene.group ? groupStatus(scene, frame) : shardsStatus(scene, frame);
+  const [text, bad] = scene.group ? groupStatus(scene, frame) : shardsView.status();
   $('state').textContent = text;
   $('state').className = pausedIndex >= 0 ? 'past' : bad ? 'bad' : scene.hasNoRoles ? 'untold' : '';
 }
@@ -338,12 +348,6 @@ function groupStatus(scene, frame) {
   const connected = 1 + activeFollowers(scene, leader).filter(node => node.replica.role === 'follower').length;
   const spare = quorum ? quorum.spare : connected - Math.floor(members.length / 2) - 1;
   return spare < 0 ? [`${name} has no majority: writes wait`, true] : [`${name} is available · ${spare ? `survives ${formatCount(spare, 'more failure')}` : "can't lose another node"}`, false];
-}
-
-function shardsStatus({map: {shards}}, frame) {
-  const served = shards.filter(owner => owner && leaderOf(frame, owner)).length;
-  const bad = served < shards.length;
-  return [bad ? `${served} of ${shards.length} shards are available` : `all ${formatCount(served, 'shard')} are available`, bad];
 }
 
 // --- message animations, inferred from state changes unless the frame lists its messages, as the simulation's frames do ---

@@ -1,116 +1,157 @@
-import {Layer, formatCount, truncate, textWidth} from './drawing.js';
+import {SLOT_COUNT, buildModel, describeAvailability, hashSlot} from './shardmodel.js';
+import {PHASES, describeGroups, describeKey, describeLegend, describeMigration, describeNotices, describePlan, describeShard, element} from './shardpanel.js';
+import {ShardRing} from './shardring.js';
+import {createSvgElement} from './drawing.js';
 
-/** Draws all groups with the shards that each one owns, and the shard migrations in progress. */
+/**
+ * The shards view: the hash ring with a key's path, beside the groups, the current migration, and a selected shard or a plan. It only
+ * displays; the owner's page attaches the controls that run commands. It covers the drawing of the group view while it is shown.
+ */
 export class ShardsView {
-  constructor(svg) {
-    this.cards = new Layer(svg);
-    this.tiles = new Layer(svg);
-    this.captions = new Layer(svg);
+  model = null;
+  selected = null;      // the id of the selected shard
+  sample = '';          // the text that lists keys of the selected shard
+  plan = null;
+  #controls = null;     // {update(), onSelect(), onKey(key), onPhase(phase), showPlan(command)}
+  #requestedPlan = '';
+
+  constructor(drawing) {
+    const svg = createSvgElement('svg', {tabindex: 0, role: 'slider', 'aria-label': 'shard; arrow keys select, Enter lists its keys', 'aria-valuemin': 0});
+    this.ring = new ShardRing(svg);
+    this.input = Object.assign(element('input', ''), {id: 'key', placeholder: 'key', ariaLabel: 'key to locate', spellcheck: false, autocomplete: 'off'});
+    this.phases = PHASES.map(phase => Object.assign(element('button', '', phase.replace('-', ' ')), {onclick: () => this.#controls?.onPhase(phase)}));
+    const parts = this.parts = Object.fromEntries(['legend', 'path', 'groups', 'notices', 'title', 'outcome', 'details', 'actions']
+      .map(name => [name, element(name === 'title' ? 'h2' : 'div', name)]));
+    this.migration = element('div', 'migration', parts.title, element('div', 'phases', ...this.phases), parts.outcome);
+    this.root = Object.assign(element('div', '', element('div', 'ring', svg, parts.legend, element('div', 'centre', this.input, parts.path)),
+      element('div', 'panel', parts.groups, parts.notices, this.migration, parts.details, parts.actions)), {id: 'shards', hidden: true});
+    drawing.after(this.root);
+    this.#listen(svg);
+  }
+
+  #listen(svg) {
+    this.input.oninput = () => this.redraw();
+    svg.onclick = event => this.select(event.target.dataset.shard ? Number(event.target.dataset.shard) : null, true);
+    this.root.onkeydown = this.root.onkeyup = event => {
+      const isHandled = event.target === this.input || event.target === svg && /^(Arrow|Enter|Escape)/.test(event.key) ||
+        event.target.matches('button') && ['Enter', ' '].includes(event.key);
+      if (isHandled) { // Keep the key from the page's shortcuts.
+        event.stopPropagation();
+        event.type === 'keydown' && this.#handleKey(event, event.target === svg);
+      }
+    };
+  }
+
+  #handleKey(event, isOnRing) {
+    const count = this.model.shards.length;
+    if (event.key === 'Escape') {
+      isOnRing && this.select(null);
+      event.target.blur();
+    } else if (isOnRing) {
+      const step = ({ArrowRight: 1, ArrowDown: 1, ArrowLeft: -1, ArrowUp: -1}[event.key] ?? 0) * (event.shiftKey ? Math.ceil(count / 16) : 1);
+      this.select(this.selected === null ? this.#keyShard() ?? 0 : (this.selected + step + count) % count, event.key === 'Enter');
+      event.preventDefault();
+    } else if (event.key === 'Enter' && event.target === this.input && this.input.value) {
+      this.#controls?.onKey(this.input.value);
+    }
+  }
+
+  #keyShard() {
+    return this.input.value ? Math.floor(hashSlot(this.input.value) * this.model.shards.length / SLOT_COUNT) : null;
+  }
+
+  attachControls(controls) {
+    this.#controls = controls;
+    this.showPlan(this.#requestedPlan);
+  }
+
+  select(shardId, listsKeys) {
+    this.selected = shardId;
+    this.sample = '';
+    this.plan = shardId === null ? this.plan : null;
+    this.redraw();
+    if (listsKeys && shardId !== null) {
+      this.#controls?.onSelect();
+    }
+  }
+
+  showKey(key) {
+    this.input.value = key;
+    this.redraw();
+  }
+
+  showPlan(command) {
+    this.#requestedPlan = command;
+    this.#controls?.showPlan(command);
+  }
+
+  /** Returns the text for the page header, and whether it reports a problem. */
+  status() {
+    return describeAvailability(this.model);
   }
 
   hide() {
-    for (const layer of [this.cards, this.tiles, this.captions]) {
-      layer.draw(() => {});
-    }
+    this.root.hidden = true;
+    document.body.classList.remove('shards');
   }
 
-  draw(map, moment, layout) {
-    const groups = map.groups.filter(group => group.id !== 0);
-    const boxes = layoutCards(groups.length, layout.width);
-    const moving = map.moving.filter(to => to !== 0).length;
-    const shardCounts = groups.map(group => map.shards.filter(owner => owner === group.id).length);
-    this.cards.draw(layer => groups.forEach((group, i) => this.#drawCard(layer, map, group, boxes[i], shardCounts[i], i)));
-    this.tiles.draw(layer => {
-      const shardsByGroup = groups.map(group => map.shards.flatMap((owner, shard) =>
-        owner === group.id || map.moving[shard] === group.id ? [shard] : []));
-      const size = tileSize(boxes[0], Math.max(1, ...shardsByGroup.map(shards => shards.length)));
-      groups.forEach((group, i) => shardsByGroup[i].forEach((shard, n) => {
-        const isIncoming = map.shards[shard] !== group.id;
-        this.#drawTile(layer, isIncoming ? `to${shard}` : shard, {shard, isIncoming, move: moment.moves.find(each => each.shard === shard)}, boxes[i], size, n, i);
-      }));
+  draw(map, frame, leaderOf) {
+    this.root.hidden = false;
+    document.body.classList.add('shards');
+    this.model = buildModel(map, frame, leaderOf);
+    this.redraw();
+  }
+
+  redraw() {
+    const {model, parts, plan} = this;
+    if (!model || this.root.hidden) {
+      return;
+    }
+    const selected = this.selected = this.selected < model.shards.length ? this.selected : null;
+    const slot = this.input.value ? hashSlot(this.input.value) : null;
+    const scale = parseFloat(document.documentElement.style.fontSize) / 16;
+    const svg = this.ring.svg;
+    this.ring.draw(model, Math.max(300, Math.floor(Math.min(svg.clientWidth, svg.clientHeight) / scale)), {slot, selected, planned: this.#plannedColours()});
+    svg.ariaValueMax = model.shards.length - 1;
+    svg.ariaValueNow = selected ?? 0;
+    parts.groups.classList.toggle('compact', model.groups.length > (this.root.clientHeight / scale > 570 ? 4 : 3));
+    replaceIfChanged(parts.legend, describeLegend(model));
+    replaceIfChanged(parts.path, describeKey(model, this.input.value, slot));
+    replaceIfChanged(parts.groups, describeGroups(model));
+    replaceIfChanged(parts.notices, describeNotices(model));
+    replaceIfChanged(parts.details, plan ? describePlan(plan, model.shards.length) : selected === null ? [] : describeShard(model, selected, this.sample));
+    this.#drawMigration(describeMigration(model, [selected, this.#keyShard()]));
+    this.#controls?.update();
+  }
+
+  /** Returns the colour of each shard's new owner while a plan that has not run is shown, and otherwise null. */
+  #plannedColours() {
+    const {plan, model} = this;
+    const colourOf = name => model.groups.find(group => group.name === name)?.colour ?? model.nextColour;
+    return plan?.configuration > model.map.number ? new Map(plan.rows.map(row => [row.shard, colourOf(row.to)])) : null;
+  }
+
+  #drawMigration(migration) {
+    const {pauseAt} = this.model.map;
+    const isOffered = pauseAt || this.#controls && !document.body.classList.contains('teaching');
+    const isMoving = migration?.phase < PHASES.length;
+    this.migration.hidden = !isMoving && (this.#plannedColours() || !migration && !isOffered);
+    this.migration.children[1].hidden = !this.model.hasLoad;
+    const hint = pauseAt ? `The next migration will pause at ${pauseAt.replace('-', ' ')}.` : 'Click a phase to pause the next migration there.';
+    replaceIfChanged(this.parts.title, [document.createTextNode(migration?.title ?? 'No shard is moving')]);
+    replaceIfChanged(this.parts.outcome, [element('p', migration?.isBlocked ? 'bad' : migration ? '' : 'soft', migration?.text ?? hint)]);
+    this.phases.forEach((button, i) => {
+      button.className = `${i < migration?.phase ? 'done' : i === migration?.phase ? 'current' : ''} ${PHASES[i] === pauseAt ? 'paused' : ''}`;
+      button.ariaCurrent = i === migration?.phase ? 'step' : null;
+      button.disabled = !this.#controls;
+      button.title = PHASES[i] === pauseAt ? 'Migrations pause here; click to resume' : this.#controls ? 'Pause migrations in this phase' : '';
     });
-    this.captions.draw(layer => {
-      layer.put('head', 'text', {class: 'strong', x: 24, y: 100, style: 'font-size:18px'}, `Configuration ${map.number}`);
-      const text = moving ? `${formatCount(moving, 'shard')} moving, ${map.shards.length - moving} staying` : 'no shard is moving';
-      layer.put('text', 'text', {class: 'soft', x: 38 + textWidth(`Configuration ${map.number}`, 18, 700), y: 100, style: 'font-size:18px'}, text);
-      this.#drawMigrations(layer, map, moment, layout.right);
-    });
-  }
-
-  #drawCard(layer, map, group, box, shardCount, i) {
-    const card = layer.put(group.id, 'g', {class: `card c${i % 4}`});
-    const put = layer.childrenOf(card, group.id);
-    put('rect', {class: 'edge', x: box.x, y: box.y, width: box.width, height: box.height, rx: 14});
-    const name = truncate(group.name, box.width / 2, 21, 700);
-    put('text', {class: 'name', x: box.x + 20, y: box.y + 34}, name);
-    const nodes = group.nodes.map(id => map.nodes.find(node => node.id === id)?.name ?? id).join(', ');
-    const left = box.x + 32 + textWidth(name, 21, 700);
-    put('text', {class: 'soft', x: left, y: box.y + 34}, truncate(`${formatCount(shardCount, 'shard')} on ${nodes}`, box.x + box.width - 16 - left, 16));
-  }
-
-  /** Draws a shard. An incoming shard is an outline that fills up as it is copied; the source group serves it in the meantime. */
-  #drawTile(layer, name, {shard, isIncoming, move}, box, size, n, i) {
-    const columns = Math.max(1, Math.floor((box.width - 36) / size.width));
-    const x = box.x + 20 + n % columns * size.width;
-    const y = box.y + 52 + Math.floor(n / columns) * size.height;
-    const tile = layer.put(name, 'g', {class: `tile c${i % 4} ${isIncoming ? 'moving' : ''}`, style: `transform:translate(${x}px,${y}px)`});
-    const put = layer.childrenOf(tile, name);
-    const gap = size.width > 24 ? 8 : 2;
-    const [width, height] = [size.width - gap, size.height - gap];
-    put('rect', {class: 'whole', width, height, rx: Math.min(8, width / 5)});
-    if (isIncoming) {
-      const progress = move?.total ? Math.min(1, move.copied / move.total) : 0;
-      put('rect', {class: 'part', y: height * (1 - progress), width, height: height * progress});
-    }
-    if (size.width >= 40) {
-      put('text', {x: width / 2, y: height / 2 + 7, style: 'font-size:18px'}, shard);
-    }
-    put('title', {}, `shard ${shard}`);
-  }
-
-  #drawMigrations(layer, map, moment, right) {
-    const name = id => map.groups.find(group => group.id === id)?.name;
-    const moving = map.moving.flatMap((to, shard) => to ? [shard] : []);
-    const putLine = (i, head, text) => {
-      layer.put(`head${i}`, 'text', {class: 'strong', x: 24, y: 438 + i * 28}, head);
-      layer.put(`text${i}`, 'text', {x: 190, y: 438 + i * 28}, truncate(text, right - 190));
-    };
-    moving.slice(0, 2).forEach((shard, i) => {
-      const move = moment.moves.find(each => each.shard === shard);
-      const copied = move?.total ? ` · ${formatBytes(move.copied)} of ${formatBytes(move.total)} copied` : '';
-      const waits = move?.waits ? ` · waits for ${move.waits}` : '';
-      const owner = name(map.shards[shard]);
-      putLine(i, `Shard ${shard}`, `${owner ? `${owner} still serves it` : 'no group had it before'}${copied}${waits}`);
-    });
-    const [from, to] = [name(map.shards[moving[0]]), name(map.moving[moving[0]])];
-    if (from) {
-      putLine(Math.min(2, moving.length), `Writes to ${moving[0]}`, `go to ${from}; once the shard has moved, ${from} redirects clients to ${to}`);
-    }
   }
 }
 
-/** Returns the bounds of the group cards: up to four per row, or two in a narrow window. */
-function layoutCards(count, totalWidth) {
-  const columns = Math.min(totalWidth < 1000 ? 2 : 4, Math.max(1, count));
-  const rows = Math.ceil(Math.max(1, count) / columns);
-  const width = (totalWidth - 48 - 24 * (columns - 1)) / columns;
-  const height = (286 - 12 * (rows - 1)) / rows;
-  return Array.from({length: Math.max(1, count)}, (_, i) =>
-    ({x: 24 + i % columns * (width + 24), y: 122 + Math.floor(i / columns) * (height + 12), width, height}));
-}
-
-/** Returns the largest tile size at which `tileCount` tiles fit into a card. */
-function tileSize(box, tileCount) {
-  for (let width = 70; width > 4; width--) {
-    const height = width * 0.88;
-    if (Math.floor((box.width - 36) / width) * Math.floor((box.height - 60) / height) >= tileCount) {
-      return {width, height};
-    }
+/** Replaces the children unless they are equal, which preserves a text selection and tooltips. */
+function replaceIfChanged(parent, children) {
+  if (children.length !== parent.childNodes.length || children.some((child, i) => !child.isEqualNode(parent.childNodes[i]))) {
+    parent.replaceChildren(...children);
   }
-  return {width: 4, height: 4};
-}
-
-
-function formatBytes(bytes) {
-  return bytes < 10240 ? `${bytes} bytes` : bytes < 10485760 ? `${Math.round(bytes / 1024)} KB` : `${Math.round(bytes / 1048576)} MB`;
 }

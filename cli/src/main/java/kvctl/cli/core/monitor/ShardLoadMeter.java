@@ -1,0 +1,43 @@
+package kvctl.cli.core.monitor;
+
+import java.util.ArrayDeque;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import kvctl.protocol.ShardStatus;
+
+/** Turns one node's counters of client reads and writes into rates per shard, averaged over about a second. */
+public final class ShardLoadMeter {
+    private static final long WINDOW_MS = 1_200;
+
+    private final ArrayDeque<Sample> samples = new ArrayDeque<>();
+
+    /** A replica's status of one shard, with the rates at which it serves reads and applies writes. */
+    public record ShardLoad(ShardStatus status, double readsPerS, double writesPerS) {}
+
+    private record ReplicaShard(int groupId, int shardId) {}
+
+    private record Sample(long atMs, Map<ReplicaShard, ShardStatus> statuses) {}
+
+    /** Records a report and returns the current rates. A shard that has just arrived, or a restarted node, has rate 0. */
+    synchronized List<ShardLoad> update(List<ShardStatus> statuses, long nowMs) {
+        Map<ReplicaShard, ShardStatus> byShard = new HashMap<>();
+        statuses.forEach(status -> byShard.put(new ReplicaShard(status.groupId(), status.shardId()), status));
+        while (samples.size() > 1 && nowMs - samples.getFirst().atMs > WINDOW_MS) {
+            samples.removeFirst();
+        }
+        samples.add(new Sample(nowMs, byShard));
+        Sample oldest = samples.getFirst();
+        double seconds = Math.max(1, nowMs - oldest.atMs) / 1000.0;
+        return statuses.stream()
+                .map(status -> {
+                    ShardStatus before =
+                            oldest.statuses.getOrDefault(new ReplicaShard(status.groupId(), status.shardId()), status);
+                    return new ShardLoad(
+                            status,
+                            Math.max(0, status.reads() - before.reads()) / seconds,
+                            Math.max(0, status.writes() - before.writes()) / seconds);
+                })
+                .toList();
+    }
+}

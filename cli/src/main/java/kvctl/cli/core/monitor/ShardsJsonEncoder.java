@@ -1,0 +1,131 @@
+package kvctl.cli.core.monitor;
+
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import kvctl.cli.core.monitor.ClusterSnapshot.ObservedNode;
+import kvctl.cli.core.monitor.ShardLoadMeter.ShardLoad;
+import kvctl.cli.core.output.JsonWriter;
+import kvctl.protocol.HashRing;
+import kvctl.protocol.MigrationStatus;
+import kvctl.protocol.ShardMap;
+import kvctl.protocol.ShardStatus;
+
+/**
+ * Adds the data of the shards view to the JSON objects of {@link SnapshotJsonEncoder}. It is a separate class because
+ * the browser simulation, which has no shards, includes that encoder.
+ */
+final class ShardsJsonEncoder {
+    private ShardsJsonEncoder() {}
+
+    /** Adds the migration settings and the virtual nodes, each as {@code [slot, group id]}, to an encoded shard map. */
+    static String extendShardMap(String encoded, ShardMap map) {
+        JsonWriter json = new JsonWriter().beginContainer('{');
+        ShardMap.Steering settings = map.steering();
+        json.writeFieldName("paused").writeBoolean(settings.paused());
+        json.writeFieldName("pauseAt")
+                .writeString(
+                        settings.pauseAt() == null ? null : settings.pauseAt().word());
+        json.writeFieldName("phaseDelay").writeNumber(settings.phaseDelayMs());
+        if (map.ring() != null) {
+            json.writeFieldName("vnodes").beginContainer('[');
+            for (HashRing.VirtualNode node : map.ring().virtualNodes()) {
+                json.beginContainer('[')
+                        .writeNumber(node.slot())
+                        .writeNumber(node.member().groupId())
+                        .endContainer(']');
+            }
+            json.endContainer(']');
+        }
+        return joinObjects(encoded, json.endContainer('}').toString());
+    }
+
+    /** Adds the size and load of each shard, and the migrations, to an encoded snapshot. */
+    static String extendSnapshot(String encoded, ClusterSnapshot snapshot) {
+        List<MigrationStatus> reports = snapshot.nodes().values().stream()
+                .filter(ObservedNode::isResponsive)
+                .flatMap(node -> node.migrations().stream())
+                .toList();
+        Map<Integer, MigrationStatus> migrations = MigrationStatus.merge(snapshot.map(), reports);
+        JsonWriter json = new JsonWriter().beginContainer('{');
+        writeLoad(json.writeFieldName("load"), snapshot);
+        writeMigrations(json.writeFieldName("moves"), snapshot, migrations);
+        return joinObjects(encoded, json.endContainer('}').toString());
+    }
+
+    private static String joinObjects(String first, String second) {
+        return first.substring(0, first.length() - 1) + "," + second.substring(1);
+    }
+
+    /**
+     * Writes {@code [shard, keys, bytes, reads per second, writes per second]} for each shard that has keys or load.
+     * Any replica may serve reads, so they are summed. Every replica applies each write, so only the leader's count.
+     */
+    private static void writeLoad(JsonWriter json, ClusterSnapshot snapshot) {
+        Map<Integer, ShardStatus> sizes = new TreeMap<>();
+        Map<Integer, Double> reads = new HashMap<>();
+        Map<Integer, Double> writes = new HashMap<>();
+        int[] owners = snapshot.map().shardGroups();
+        for (ObservedNode node : snapshot.nodes().values()) {
+            for (ShardLoad load : node.shards()) {
+                ShardStatus status = load.status();
+                int shard = status.shardId();
+                boolean isLeader = isLeader(node, status.groupId());
+                if (shard < owners.length
+                        && status.groupId() == owners[shard]
+                        && (isLeader || !sizes.containsKey(shard))) {
+                    sizes.put(shard, status);
+                }
+                reads.merge(shard, node.isResponsive() ? load.readsPerS() : 0, Double::sum);
+                writes.merge(shard, isLeader ? load.writesPerS() : 0, Double::sum);
+            }
+        }
+        json.beginContainer('[');
+        sizes.forEach((shard, status) -> {
+            long readsPerS = Math.round(reads.get(shard));
+            long writesPerS = Math.round(writes.get(shard));
+            if (status.keys() + readsPerS + writesPerS > 0) {
+                json.beginContainer('[')
+                        .writeNumber(status.shardId())
+                        .writeNumber(status.keys())
+                        .writeNumber(status.bytes());
+                json.writeNumber(readsPerS).writeNumber(writesPerS).endContainer(']');
+            }
+        });
+        json.endContainer(']');
+    }
+
+    private static boolean isLeader(ObservedNode node, int groupId) {
+        return node.replica(groupId) != null && node.replica(groupId).role().equals("leader");
+    }
+
+    private static void writeMigrations(
+            JsonWriter json, ClusterSnapshot snapshot, Map<Integer, MigrationStatus> migrations) {
+        Map<Integer, ShardStatus> incoming = new HashMap<>();
+        for (ObservedNode node : snapshot.nodes().values()) {
+            node.shards().stream()
+                    .map(ShardLoad::status)
+                    .filter(status -> status.state().equals("receiving") && isLeader(node, status.groupId()))
+                    .forEach(status -> incoming.put(status.shardId(), status));
+        }
+        json.beginContainer('[');
+        for (MigrationStatus status : migrations.values()) {
+            json.beginContainer('{').writeFieldName("shard").writeNumber(status.shardId());
+            json.writeFieldName("from").writeNumber(status.fromGroupId());
+            json.writeFieldName("to").writeNumber(status.toGroupId());
+            json.writeFieldName("phase")
+                    .writeString(status.phase() == null ? null : status.phase().word());
+            json.writeFieldName("server").writeNumber(status.servingGroupId());
+            json.writeFieldName("outage").writeNumber(status.unavailableMs());
+            json.writeFieldName("atLeast").writeBoolean(status.isLowerBound());
+            ShardStatus target = incoming.get(status.shardId());
+            if (target != null) {
+                json.writeFieldName("copied").writeNumber(target.copiedBytes());
+                json.writeFieldName("total").writeNumber(target.totalBytes());
+            }
+            json.endContainer('}');
+        }
+        json.endContainer(']');
+    }
+}

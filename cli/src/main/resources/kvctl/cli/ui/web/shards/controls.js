@@ -1,0 +1,160 @@
+import {isPaused, shardsView as view, showTab} from '../picture.js';
+import {post} from '../server.js';
+import {element} from '../shardpanel.js';
+import {closeMenu, openMenu, runCommand} from '../ui.js';
+
+/** The controls of the shards view. Each one runs a command, which the footer shows. */
+const SAMPLE_KEY_COUNT = 5;
+const said = document.getElementById('said');
+let planRequests = 0;
+
+/** Quotes a key for a command line. Two dashes keep a key that starts with a dash from being read as an option. */
+function keyArgument(key) {
+  return (key.startsWith('-') ? '-- ' : '') + (/^[\w.:/@+=-]+$/.test(key) ? key : `'${key.replaceAll("'", "'\\''")}'`);
+}
+
+/** Runs a command that changes nothing, and returns its JSON output or {error}. */
+async function query(line) {
+  const response = await post('run', line.replace(/ (-o|--output)[ =]?\w+/, '').replace(/^\S+/, '$& -o json'));
+  try {
+    return response.code ? {error: response.err.split('\n')[0]} : JSON.parse(response.out);
+  } catch (error) {
+    return {error: 'The result is too large for the web UI; run the command in a terminal.'};
+  }
+}
+
+function showInFooter(line, text, isError) {
+  document.getElementById('ran').textContent = `${document.body.dataset.prefix} ${line}`;
+  said.textContent = text;
+  said.className = isError ? 'bad' : '';
+}
+
+/** Shows the plan of a command with --plan. If `isOffered`, the user asked for it and may run it. An empty command removes the plan. */
+async function showPlan(command, isOffered) {
+  const request = ++planRequests;
+  const result = command ? await query(command) : null;
+  if (request !== planRequests) {
+    return;
+  }
+  view.plan = null;
+  if (result && !result.error) {
+    const [verb, first, second] = command.split(/\s+/).filter(token => !token.startsWith('-'));
+    const subject = verb === 'move' ? `shard ${first} moves${second ? ` to ${second}` : ''}` : `${first} ${verb}s`;
+    view.plan = {...result, subject, command: isOffered && command.replace(/ --plan| --vnodes[ =]\d+/g, '')};
+  }
+  if (isOffered) {
+    showInFooter(command, result.error ?? '', result.error);
+  }
+  view.redraw();
+  isOffered && view.plan && buttons.run.focus();
+}
+
+function offerPlan(command) {
+  closeMenu();
+  showPlan(`${command} --plan`, true);
+}
+
+async function listKeys() {
+  const shard = view.selected;
+  if (isPaused()) { // The keys of the past are not recorded.
+    return;
+  }
+  const line = `scan --shard ${shard} --keys-only --limit ${SAMPLE_KEY_COUNT}`;
+  showInFooter(line, '');
+  const {rows, more, error} = await query(line);
+  if (view.selected === shard) {
+    view.sample = error ?? rows.map(row => row.key ?? '(binary)').join(', ') + (more ? ', …' : '');
+    view.redraw();
+  }
+}
+
+/** Returns a join command for a group with an unused name, on the nodes that host the fewest replicas. */
+function joinCommand() {
+  const {map, groups} = view.model;
+  let number = 1;
+  while (groups.some(group => group.name === `g${number}`)) {
+    number++;
+  }
+  const replicaCount = node => groups.filter(group => group.nodes.some(each => each.name === node.name)).length;
+  const isDown = node => [...groups, view.model.controller].some(group => group.nodes.some(each => each.name === node.name && each.isDown));
+  const nodes = map.nodes.toSorted((one, other) => isDown(one) - isDown(other) || replicaCount(one) - replicaCount(other) || other.id - one.id)
+    .slice(0, groups[0]?.nodes.length ?? 3).sort((one, other) => one.id - other.id);
+  return `join g${number} ${nodes.map(node => node.name).join(' ')}`;
+}
+
+function openMoveMenu() {
+  const {id, owner} = view.model.shards[view.selected];
+  openMenu(buttons.move, view.model.groups.filter(group => group !== owner)
+    .map(({name}) => [`To ${name}`, `move ${id} ${name}`, () => runCommand(`move ${id} ${name}`)]));
+}
+
+function togglePause() {
+  const {map, shards} = view.model;
+  const phase = (shards[view.selected]?.move?.phase ? shards[view.selected] : shards.find(shard => shard.move?.phase))?.move.phase;
+  runCommand(map.paused || map.pauseAt ? 'migrate resume' : `migrate pause --at ${phase ?? 'copy'}`);
+}
+
+function button(label, onclick, className = '') {
+  return view.parts.actions.appendChild(Object.assign(element('button', className, label), {onclick}));
+}
+
+const buttons = {
+  run: button('', () => {
+    runCommand(view.plan.command);
+    view.plan.command = false;
+    view.selected = null;
+  }, 'primary'),
+  cancel: button('Cancel', () => showPlan('')),
+  move: button('Move it', openMoveMenu, 'primary'),
+  add: button('Add a group', () => offerPlan(joinCommand())),
+  remove: button('Remove a group', () => openMenu(buttons.remove,
+    view.model.groups.map(({name}) => [name, `leave ${name} --plan`, () => offerPlan(`leave ${name}`)]))),
+  slow: button('Slow', () => runCommand(`migrate slow ${view.model.map.phaseDelay ? 'off' : '2s'}`)),
+  pause: button('', togglePause),
+};
+buttons.slow.title = 'Adds two seconds to each phase of a migration, including the freeze';
+
+function setLabel(target, label) {
+  if (target.textContent !== label) { // Replacing the text between press and release would lose the click.
+    target.textContent = label;
+  }
+}
+
+function update() {
+  const {model: {map, groups}, plan, selected} = view;
+  const isOffered = !!plan?.command && plan.configuration > map.number;
+  const canMove = selected !== null && groups.length > 1;
+  buttons.run.hidden = buttons.cancel.hidden = !isOffered;
+  buttons.add.hidden = isOffered;
+  buttons.move.hidden = isOffered || !canMove;
+  buttons.remove.hidden = isOffered || groups.length < 2;
+  buttons.slow.ariaPressed = map.phaseDelay > 0;
+  setLabel(buttons.run, `Run: ${plan?.command}`);
+  setLabel(buttons.pause, `${map.paused || map.pauseAt ? 'Resume' : 'Pause'}${canMove && !isOffered ? '' : ' migration'}`);
+}
+
+addEventListener('command', async ({detail}) => {
+  const line = detail.replace(/^kvctl (-c \S+ )?/, '');
+  if (/^(join|leave|move) .*--plan/.test(line)) {
+    showTab('shards');
+    showPlan(line, true);
+  } else if (line.startsWith('locate ')) {
+    said.textContent = '';
+    const row = (await query(line)).rows?.[0];
+    if (row) {
+      said.textContent = `shard ${row.shard}${row.group ? `, ${row.group}` : ''}${row.leader ? `, leader ${row.leader}` : ''}`;
+      showTab('shards');
+      view.showKey(row.key ?? '');
+    }
+  } else if (line === 'migrate pause --at freeze') {
+    said.textContent = 'clients of a frozen shard wait';
+  }
+});
+
+view.attachControls({
+  update,
+  showPlan,
+  onSelect: listKeys,
+  onKey: key => runCommand(`locate ${keyArgument(key)}`),
+  onPhase: phase => runCommand(view.model.map.pauseAt === phase ? 'migrate resume' : `migrate pause --at ${phase}`),
+});

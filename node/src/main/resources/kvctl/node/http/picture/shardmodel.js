@@ -1,0 +1,92 @@
+import {formatCount} from './drawing.js';
+
+/** Derives what the shards view shows from a shard map and a frame. A node's home page has frames without load and migrations. */
+export const SLOT_COUNT = 16384;
+const COLOUR_COUNT = 9;
+
+/** Returns a key's hash slot, as Shards.hashSlot does: the CRC16 of the key or of its {tag}. */
+export function hashSlot(key) {
+  let crc = 0;
+  for (const byte of new TextEncoder().encode(hashTag(key) || key)) {
+    crc ^= byte << 8;
+    for (let bit = 0; bit < 8; bit++) {
+      crc = (crc & 0x8000 ? crc << 1 ^ 0x1021 : crc << 1) & 0xffff;
+    }
+  }
+  return crc % SLOT_COUNT;
+}
+
+export function hashTag(key) {
+  return /^[^{]*\{([^}]*)}/.exec(key)?.[1];
+}
+
+/** Builds the model. `leaderOf(groupId)` returns the frame's node that leads a group, or null. */
+export function buildModel(map, frame, leaderOf) {
+  const nodeName = id => map.nodes.find(node => node.id === id)?.name ?? `node ${id}`;
+  const all = map.groups.toSorted((one, other) => one.id - other.id).map(({id, name, nodes}) => {
+    const leader = leaderOf(id);
+    const isKnown = !!frame.groups || frame.nodes.some(node => node.replicas.some(replica => replica.group === id));
+    const hasNoMajority = frame.groups?.find(each => each.id === id)?.spare < 0;
+    return {
+      id, name, shards: 0, keys: 0, bytes: 0, rate: 0,
+      leader: leader && !hasNoMajority ? nodeName(leader.id) : null,
+      isKnown,
+      problem: hasNoMajority ? 'no majority' : isKnown && !leader ? 'no leader' : '',
+      nodes: nodes.map(nodeId => ({
+        name: nodeName(nodeId), isDown: !['up', 'older', 'unseen'].includes(frame.nodes.find(node => node.id === nodeId)?.state),
+      })),
+    };
+  });
+  const groups = all.filter(group => group.id !== 0);
+  const colours = new Set();
+  groups.forEach(group => colours.add(group.colour = freeColour(group.id, colours)));
+  const byId = new Map(groups.map(group => [group.id, group]));
+  const loads = new Map(frame.load?.map(([shard, ...values]) => [shard, values]));
+  const moves = new Map(frame.moves?.map(move => [move.shard, move]));
+  const shards = map.shards.map((ownerId, id) => {
+    const [keys, bytes, reads, writes] = loads.get(id) ?? [0, 0, 0, 0];
+    const [owner, target, move] = [byId.get(ownerId), byId.get(map.moving[id]), moves.get(id)];
+    const server = move ? byId.get(move.server) : owner;
+    if (owner) {
+      owner.shards++;
+      owner.keys += keys;
+      owner.bytes += bytes;
+    }
+    if (server) {
+      server.rate += reads + writes;
+    }
+    return {id, owner, target, move, server, keys, bytes, reads, writes, rate: reads + writes, isAvailable: !!server && !server.problem};
+  });
+  return {
+    map, groups, byId, shards, controller: all.find(group => group.id === 0), hasLoad: !!frame.load, hotShard: findHotShard(shards),
+    nextColour: freeColour((groups.at(-1)?.id ?? 0) + 1, colours),
+  };
+}
+
+/** Returns a colour class that follows from the group's id, so that groups keep their colours when another one leaves. */
+function freeColour(groupId, taken) {
+  const candidates = Array.from({length: COLOUR_COUNT}, (_, i) => `c${(groupId - 1 + i) % COLOUR_COUNT}`);
+  return candidates.find(colour => !taken.has(colour)) ?? candidates[0];
+}
+
+/** Returns the busiest shard and its share of the requests, if it has at least a quarter of them and thrice the load of any other shard. */
+function findHotShard(shards) {
+  const [first, second] = shards.toSorted((one, other) => other.rate - one.rate);
+  const share = first.rate / shards.reduce((sum, shard) => sum + shard.rate, 0);
+  return second && first.rate >= 10 && share >= 0.25 && first.rate >= 3 * second.rate ? {shard: first, share} : null;
+}
+
+/** Returns the text for the page header, and whether it reports a problem. */
+export function describeAvailability({map, shards, groups, controller, hasLoad}) {
+  const available = shards.filter(shard => shard.isAvailable).length;
+  if (available < shards.length) {
+    return [`${groups.every(group => group.isKnown) ? '' : 'at most '}${available} of ${formatCount(shards.length, 'shard')} available`, true];
+  }
+  if (controller?.problem) {
+    return [`the controller has ${controller.problem}`, true];
+  }
+  if (!groups.every(group => group.isKnown) || !hasLoad && shards.some(shard => shard.target)) { // One node cannot tell.
+    return [`${formatCount(shards.length, 'shard')} · configuration ${map.number}`, false];
+  }
+  return [shards.length > 1 ? `all ${formatCount(available, 'shard')} are available` : 'the shard is available', false];
+}

@@ -1,0 +1,147 @@
+import {Layer, textWidth, truncate} from './drawing.js';
+import {SLOT_COUNT} from './shardmodel.js';
+
+const MARGIN = 44;
+const MAX_LABELLED_VNODES = 30;
+
+/** Draws the hash space as a ring that starts at the top: shards as arcs, virtual nodes outside them, and load as bars inside. */
+export class ShardRing {
+  #outer = 0;
+  #inner = 0;
+  #count = 1;
+
+  constructor(svg) {
+    this.svg = svg;
+    this.arcs = new Layer(svg);
+    this.overlays = new Layer(svg);
+    this.marks = new Layer(svg);
+  }
+
+  /**
+   * Draws the ring.
+   *
+   * @param size the width and height, in pixels of a 720-pixel-high screen
+   * @param slot the hash slot of the key whose path is shown, or null
+   * @param planned the colour of the new owner of each shard that a plan would move, by shard id; or null
+   */
+  draw(model, size, {slot, selected, planned}) {
+    this.#count = model.shards.length;
+    this.#outer = size / 2 - MARGIN;
+    this.#inner = this.#outer - Math.round(size / 13);
+    this.svg.setAttribute('viewBox', `${-size / 2} ${-size / 2} ${size} ${size}`);
+    this.arcs.draw(layer => model.shards.forEach(shard => this.#drawShard(layer, shard, planned)));
+    this.overlays.draw(layer => {
+      this.#drawLoad(layer, model, size / 15);
+      for (const {id, target, server} of model.shards) {
+        const colour = planned?.get(id) ?? (target !== server && target?.colour);
+        if (colour) {
+          layer.put(`to${id}`, 'path', {class: `incoming ${colour}`, d: this.#shardPath(id, this.#outer - (this.#outer - this.#inner) * 0.14, this.#outer + 3)});
+        }
+      }
+    });
+    this.marks.draw(layer => {
+      this.#drawNumbers(layer, model, planned);
+      this.#drawOwners(layer, model);
+      if (selected !== null) {
+        layer.put('selected', 'path', {class: 'outline', d: this.#shardPath(selected, this.#inner - 3, this.#outer + 3)});
+      }
+      if (slot !== null) {
+        this.#drawKey(layer, slot);
+      }
+    });
+  }
+
+  #drawShard(layer, shard, planned) {
+    const group = shard.server ?? shard.owner;
+    const arc = layer.put(shard.id, 'path', {
+      class: `shard ${group?.colour ?? 'cold'} ${shard.isAvailable ? '' : 'unavailable'} ${planned && !planned.has(shard.id) ? 'stays' : ''}`,
+      d: this.#shardPath(shard.id, this.#inner, this.#outer), 'data-shard': shard.id,
+    });
+    layer.put(`title${shard.id}`, 'title', {}, `shard ${shard.id}: ${group?.name ?? 'no group'}`, arc);
+    if (!shard.isAvailable) {
+      layer.put(`down${shard.id}`, 'path', {class: 'outage', d: this.#shardPath(shard.id, this.#inner - 7, this.#inner - 2)});
+    }
+  }
+
+  /** Draws a bar for each shard with requests. The scale has a minimum, so that a single request does not look like a hot key. */
+  #drawLoad(layer, {shards, hotShard}, maxLength) {
+    const maxRate = Math.max(10, ...shards.map(shard => shard.rate));
+    for (const shard of shards.filter(each => each.rate)) {
+      const isHot = shard === hotShard?.shard;
+      const half = Math.max(isHot ? 0.006 : 0, Math.min(0.009, 0.3 / this.#count));
+      const middle = (shard.id + 0.5) / this.#count;
+      const length = Math.max(2, shard.rate / maxRate * maxLength * (hotShard ? 1 : 0.5));
+      layer.put(`load${shard.id}`, 'path', {class: `load ${isHot ? 'hot' : ''}`, d: sectorPath(middle - half, middle + half, this.#inner - 3 - length, this.#inner - 3)});
+    }
+  }
+
+  #drawNumbers(layer, {shards}, planned) {
+    const radius = (this.#inner + this.#outer) / 2;
+    if (2 * Math.PI * radius / this.#count >= textWidth(String(this.#count - 1), 16, 700) + 4) {
+      for (const {id, isAvailable} of shards) {
+        const [x, y] = point((id + 0.5) / this.#count, radius);
+        const state = !isAvailable ? 'unavailable' : planned && !planned.has(id) ? 'stays' : '';
+        layer.put(`number${id}`, 'text', {class: `number ${state}`, x, y: y + 6}, id);
+      }
+    }
+  }
+
+  /** Draws the virtual nodes, and names the groups: at their virtual nodes if there are few, and otherwise at long runs of shards. */
+  #drawOwners(layer, {map, byId, groups, shards}) {
+    const vnodes = map.vnodes ?? [];
+    const labels = [];
+    const putLabel = (turn, group, distance) => {
+      const text = truncate(group.name, 40, 16, 700);
+      const [x, y] = point(turn, this.#outer + distance);
+      if (labels.every(other => Math.abs(other.x - x) > textWidth(text, 16, 700) + 6 || Math.abs(other.y - y) > 18)) {
+        layer.put(`label${labels.push({x, y})}`, 'text', {class: `owner ${group.colour}`, x, y: y + 6}, text);
+      }
+    };
+    if (vnodes.length && vnodes.length <= MAX_LABELLED_VNODES) {
+      vnodes.filter(([, id]) => byId.has(id)).forEach(([slot, id], i) => {
+        const [cx, cy] = point(slot / SLOT_COUNT, this.#outer + 11);
+        layer.put(`vnode${i}`, 'circle', {class: `vnode ${byId.get(id).colour}`, cx, cy, r: 6});
+        putLabel(slot / SLOT_COUNT, byId.get(id), 31);
+      });
+      return;
+    }
+    for (const group of vnodes.length ? groups : []) {
+      const ticks = vnodes.filter(([, id]) => id === group.id)
+        .map(([slot]) => `M${point(slot / SLOT_COUNT, this.#outer + 5)}L${point(slot / SLOT_COUNT, this.#outer + 13)}`);
+      layer.put(`ticks${group.id}`, 'path', {class: `vnodes ${group.colour}`, d: ticks.join('')});
+    }
+    const holder = shard => shard && (shard.server ?? shard.owner);
+    for (let first = 0, next = 1; first < shards.length; next++) {
+      if (next === shards.length || holder(shards[next]) !== holder(shards[first])) {
+        if (holder(shards[first]) && (next - first) / this.#count * 2 * Math.PI * this.#outer >= 18) {
+          putLabel((first + next) / 2 / this.#count, holder(shards[first]), vnodes.length ? 29 : 22);
+        }
+        first = next;
+      }
+    }
+  }
+
+  #drawKey(layer, slot) {
+    const turn = (slot + 0.5) / SLOT_COUNT;
+    const [[x1, y1], [x2, y2]] = [point(turn, Math.min(this.#inner - 22, 128)), point(turn, this.#inner)];
+    layer.put('keyShard', 'path', {class: 'outline', d: this.#shardPath(Math.floor(slot * this.#count / SLOT_COUNT), this.#inner, this.#outer)});
+    layer.put('keyLine', 'line', {class: 'outline', x1, y1, x2, y2});
+    layer.put('keyDot', 'circle', {class: 'key', cx: x2, cy: y2, r: 6});
+  }
+
+  #shardPath(id, inner, outer) {
+    const gap = Math.min(0.0009, 0.06 / this.#count);
+    return sectorPath(id / this.#count + gap, (id + 1) / this.#count - gap, inner, outer);
+  }
+}
+
+/** Returns the point at a fraction of a clockwise turn from the top. */
+function point(turn, radius) {
+  return [Math.sin(turn * 2 * Math.PI) * radius, -Math.cos(turn * 2 * Math.PI) * radius].map(value => Math.round(value * 10) / 10);
+}
+
+function sectorPath(from, to, inner, outer) {
+  const middle = (from + to) / 2; // Two arcs per edge, because one arc cannot span a nearly full circle accurately.
+  const arc = (radius, sweep, end) => [middle, end].map(turn => `A${radius} ${radius} 0 0 ${sweep} ${point(turn, radius)}`).join('');
+  return `M${point(from, outer)}${arc(outer, 1, to)}L${point(to, inner)}${arc(inner, 0, from)}Z`;
+}
