@@ -247,7 +247,17 @@ final class ShardCommandsTest extends FakeNodeTestBase {
                 0,
                 "{\"schema\":\"kvctl/plan/1\",\"rows\":[{\"shard\":1,\"from\":\"g1\",\"to\":\"g3\",\"keys\":11,"
                         + "\"data_bytes\":2048}],\"configuration\":4,\"moves\":1,\"keys\":11,\"total_bytes\":2048,"
-                        + "\"why\":\"Shard 1 moves because g3 has none.\"}\n",
+                        + "\"why\":\"Shard 1 moves because g3 has none.\",\"total_keys\":46,\"uncounted_shards\":0,"
+                        + "\"comparison\":[{\"strategy\":\"mod_n\",\"vnodes\":0,\"actual\":false,\"moves\":2,"
+                        + "\"keys\":25,\"max_load\":1.5,\"groups\":[{\"group\":\"g1\",\"shards\":2,\"keys\":23},"
+                        + "{\"group\":\"g2\",\"shards\":1,\"keys\":11},{\"group\":\"g3\",\"shards\":1,"
+                        + "\"keys\":12}]},{\"strategy\":\"ring\",\"vnodes\":128,\"actual\":false,\"moves\":3,"
+                        + "\"keys\":36,\"max_load\":2.348,\"groups\":[{\"group\":\"g1\",\"shards\":1,\"keys\":10},"
+                        + "{\"group\":\"g2\",\"shards\":0,\"keys\":0},{\"group\":\"g3\",\"shards\":3,"
+                        + "\"keys\":36}]},{\"strategy\":\"balanced\",\"vnodes\":0,\"actual\":true,\"moves\":1,"
+                        + "\"keys\":11,\"max_load\":1.63,\"groups\":[{\"group\":\"g1\",\"shards\":1,\"keys\":10},"
+                        + "{\"group\":\"g2\",\"shards\":2,\"keys\":25},{\"group\":\"g3\",\"shards\":1,"
+                        + "\"keys\":11}]}]}\n",
                 "join",
                 "--yes",
                 "g3",
