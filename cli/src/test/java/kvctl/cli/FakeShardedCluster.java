@@ -113,6 +113,9 @@ public final class FakeShardedCluster {
         if (request instanceof Request.SteerMoves) {
             return new Response.Ok();
         }
+        if (request instanceof Request.GetMigrations) {
+            return new Response.MigrationsReply(List.of());
+        }
         if (request instanceof Request.GetShards) {
             List<ShardStatus> all = new ArrayList<>(migratingShards);
             for (int shard = 0; shard < owners.length; shard++) {

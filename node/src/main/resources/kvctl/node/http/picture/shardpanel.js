@@ -35,7 +35,7 @@ export function describeGroups({groups, hasLoad}) {
     element('span', 'counts', formatCount(group.shards, 'shard'), hasLoad && ` · ${formatCount(group.keys, 'key')}`,
       hasLoad && element('span', 'size', ` · ${formatBytes(group.bytes)}`)),
     bar(size(group) / largest),
-    element('span', 'rate', group.problem || (hasLoad && `${formatNumber(group.rate)} requests/s`))));
+    element('span', 'rate', group.problem || (hasLoad && `${formatCount(group.rate, 'request')}/s`))));
 }
 
 export function describeKey({shards}, key, slot) {
