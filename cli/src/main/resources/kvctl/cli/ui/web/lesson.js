@@ -1,5 +1,4 @@
-import * as picture from './picture.js';
-import {pauseAtLatest, seek, pausedFrame, previewFaults, showTab, onSeek} from './picture.js';
+import {pauseAtLatest, seek, pausedFrame, previewFaults, showKey, showPlan, showTab, onSeek} from './picture.js';
 
 /** Shows the current slide of a lesson below the visualization. The server supplies the content. */
 const $ = id => document.getElementById(id);
@@ -59,8 +58,8 @@ export function showSlide(next) {
 
 /** Shows the result of a `locate` or `--plan` command in the shards view, until the lesson's next command. */
 function illustrate(command) {
-  picture.showKey?.(command.match(/^locate (\S+)$/)?.[1] ?? '');
-  picture.showPlan?.(command.includes(' --plan') ? command : '');
+  showKey(command.match(/^locate (\S+)$/)?.[1] ?? '');
+  showPlan(command.includes(' --plan') ? command : '');
 }
 
 /** Returns the contents of the heading. It keeps an answered question on screen while the explanation is shown. */
