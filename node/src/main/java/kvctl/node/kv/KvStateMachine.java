@@ -84,7 +84,7 @@ public final class KvStateMachine implements StateMachine {
     private final WatchEventBuffer events;
     private final LongSupplier nowMs;
 
-    /** The log indexes of recent writes whose condition failed, for diagnostics only. The slot is the index modulo the length. */
+    /** The log indexes of recent writes whose condition failed, each stored at its value modulo the array's length. */
     private final long[] failedConditionIndexes = new long[Limits.MAX_ENTRY_SUMMARIES];
 
     private long lastApplied;

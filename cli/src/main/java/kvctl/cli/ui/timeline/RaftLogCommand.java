@@ -17,6 +17,7 @@ import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.view.ClusterView;
+import kvctl.node.kv.command.LogCommandFormatter;
 import kvctl.protocol.Limits;
 import kvctl.protocol.NodeSight;
 import kvctl.protocol.ShardMap;
@@ -198,7 +199,8 @@ public final class RaftLogCommand implements Callable<Integer> {
             for (long index = from; index <= replica.lastIndex(); index++) {
                 boolean lost = lostFrom != 0 && index >= lostFrom;
                 String state = lost ? "overwritten" : index <= committed ? "committed" : "open";
-                String text = contents ? texts.textAt(replica, index) : null;
+                String summary = contents ? texts.textAt(replica, index) : null;
+                String text = summary == null ? null : LogCommandFormatter.toStableSummary(summary);
                 cells.add(new Object[] {group.name(), logNode, replica.role(), index, replica.termAt(index), state, text
                 });
             }

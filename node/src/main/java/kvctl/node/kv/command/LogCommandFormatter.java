@@ -1,6 +1,7 @@
 package kvctl.node.kv.command;
 
 import java.util.Arrays;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import kvctl.protocol.Request;
 import kvctl.protocol.Txn;
@@ -14,6 +15,9 @@ public final class LogCommandFormatter {
      * cannot mistake a value for it.
      */
     public static final String REFUSED_SUFFIX = " (refused: condition failed)";
+
+    /** Matches {@code if KEY vN} at the end of a transaction's summary, but not the {@code if vN} of a CAS. */
+    private static final Pattern VERSION_CONDITION = Pattern.compile("( if .+)(?<! if) v\\d+$");
 
     private static final int MAX_KEY_BYTES = 24;
     private static final int MAX_VALUE_BYTES = 24;
@@ -77,6 +81,17 @@ public final class LogCommandFormatter {
         Txn.Condition first = txn.conditions().get(0);
         boolean isVersionCheck = txn.conditions().size() == 1 && first.test() == Txn.Test.VERSION_IS;
         return text + " if " + abbreviate(first.key(), MAX_KEY_BYTES) + (isVersionCheck ? " v" + first.number() : " …");
+    }
+
+    /**
+     * Converts a summary to the stable form that scripts read, which omits the refusal of a write and the version that
+     * a transaction expects.
+     */
+    public static String toStableSummary(String summary) {
+        String withoutRefusal = summary.endsWith(REFUSED_SUFFIX)
+                ? summary.substring(0, summary.length() - REFUSED_SUFFIX.length())
+                : summary;
+        return VERSION_CONDITION.matcher(withoutRefusal).replaceFirst("$1 …");
     }
 
     private static String summarize(Txn.Write write) {

@@ -42,6 +42,17 @@ final class LogCommandFormatterTest {
     }
 
     @Test
+    void stableSummaryOmitsRefusalAndExpectedVersionOfTransaction() {
+        String refused = LogCommandFormatter.REFUSED_SUFFIX;
+        assertThat(LogCommandFormatter.toStableSummary("file=Ann if lock v12" + refused))
+                .isEqualTo("file=Ann if lock …");
+        assertThat(LogCommandFormatter.toStableSummary("city=Agra if v7" + refused))
+                .isEqualTo("city=Agra if v7");
+        assertThat(LogCommandFormatter.toStableSummary("a=ask if late if v7")).isEqualTo("a=ask if late if v7");
+        assertThat(LogCommandFormatter.toStableSummary("api=kvctl v2")).isEqualTo("api=kvctl v2");
+    }
+
+    @Test
     void longValueIsTruncatedAtCharacterBoundary() {
         assertThat(summarize(Op.PUT, "a", "x" + "दिल्ली".repeat(1000))).isEqualTo("a=xदिल्लीद…");
     }
