@@ -368,9 +368,14 @@ public sealed interface Request {
             this(paused, bytesPerS, null, -1);
         }
 
+        /** Returns whether the request sets a pause phase or changes the phase delay. */
+        public boolean controlsPhases() {
+            return pauseAt != null || phaseDelayMs >= 0;
+        }
+
         @Override
         public int leastVersion() {
-            return pauseAt != null || phaseDelayMs >= 0 ? Hello.MIGRATION_PHASES_VERSION : Hello.OLDEST_VERSION;
+            return controlsPhases() ? Hello.MIGRATION_PHASES_VERSION : Hello.OLDEST_VERSION;
         }
     }
 

@@ -36,12 +36,12 @@ final class RequestCodec {
     private static final int SEND_TO_PROGRAM = 62;
     private static final int GET_HOST_HEALTH = 71;
     private static final int RECORD_BACKUP = 72;
+    private static final int CONTROL_MIGRATION_PHASES = 91;
+    private static final int GET_MIGRATIONS = 92;
 
     private static final Freshness.Level[] LEVELS = Freshness.Level.values();
     private static final Ack[] ACKS = Ack.values();
 
-    private static final int CONTROL_MIGRATION_PHASES = 91;
-    private static final int GET_MIGRATIONS = 92;
     private static final int KEEP_PAUSE_STATE = 0;
     private static final int PAUSE = 1;
     private static final int RESUME = 2;
@@ -313,7 +313,7 @@ final class RequestCodec {
     }
 
     private static void writeMigrationSettings(BytesWriter out, Request.SteerMoves steer) {
-        boolean hasPhases = steer.leastVersion() == Hello.MIGRATION_PHASES_VERSION;
+        boolean hasPhases = steer.controlsPhases();
         out.u8(hasPhases ? CONTROL_MIGRATION_PHASES : CONTROL_MIGRATIONS);
         out.u8(steer.paused() == null ? KEEP_PAUSE_STATE : steer.paused() ? PAUSE : RESUME);
         out.varint(Math.max(-1, steer.bytesPerS()) + 1);
@@ -324,12 +324,12 @@ final class RequestCodec {
     }
 
     private static Request readMigrationPhaseSettings(BytesReader in) throws ProtocolException {
-        Request request = new Request.SteerMoves(
+        Request.SteerMoves request = new Request.SteerMoves(
                 readMigrationPauseSetting(in),
                 in.varint() - 1,
                 MigrationPhase.fromCode(in.u8()),
                 in.varint(ShardMap.Steering.MAX_PHASE_DELAY_MS + 1) - 1);
-        if (request.leastVersion() != Hello.MIGRATION_PHASES_VERSION) {
+        if (!request.controlsPhases()) {
             throw new ProtocolException("neither a pause phase nor a phase delay is set");
         }
         return request;

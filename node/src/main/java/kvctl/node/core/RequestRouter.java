@@ -177,7 +177,7 @@ final class RequestRouter {
         if (controller == null) {
             pending.respond(noReplicaRejection(ShardMap.CONTROLLER));
         } else if (request instanceof Request.SteerMoves steer) {
-            handleMigrationSettings(pending, steer);
+            handleMigrationSettings(pending, steer, controller.shardMap());
         } else if (request instanceof Request.Reconfigure change && !change.planOnly()) {
             handleReconfigure(pending, change);
         } else {
@@ -185,8 +185,9 @@ final class RequestRouter {
         }
     }
 
-    private void handleMigrationSettings(PendingRequest pending, Request.SteerMoves steer) {
-        Refused versionRejection = checkNodeProtocolVersions(steer.leastVersion(), false);
+    private void handleMigrationSettings(PendingRequest pending, Request.SteerMoves steer, ShardMap map) {
+        boolean isLeader = raft.leaderId(ShardMap.CONTROLLER) == self.id();
+        Refused versionRejection = isLeader && steer.controlsPhases() ? checkNodesSupportMigrationPhases(map) : null;
         if (versionRejection != null) {
             pending.respond(versionRejection);
             return;
@@ -195,6 +196,26 @@ final class RequestRouter {
                 ShardMap.CONTROLLER,
                 Controller.encodeMigrationSettings(steer),
                 newRequestCallback(pending, ShardMap.CONTROLLER));
+    }
+
+    /**
+     * Returns a rejection if some node may be unable to decode the log entry for a pause phase or a phase delay,
+     * otherwise null. A node that has been down since this node started may run an older release, and would stop at
+     * that entry when it returns. It is ignored only if the cluster already requires the newer protocol version.
+     */
+    private @Nullable Refused checkNodesSupportMigrationPhases(ShardMap map) {
+        int version = Hello.MIGRATION_PHASES_VERSION;
+        Refused outdated = checkNodeProtocolVersions(version, false);
+        boolean isVersionRequired = map.placement().minProtocolVersion() >= version
+                || map.steering().controlsPhases();
+        if (outdated != null || isVersionRequired || reporter.allNodesSupportProtocolVersion(version)) {
+            return outdated;
+        }
+        return newRejection(
+                Code.CONFLICT,
+                "A node is unreachable and may run an older release of kvctl that does not support this; start all "
+                        + "nodes first.",
+                0);
     }
 
     private void handleReconfigure(PendingRequest pending, Request.Reconfigure change) {

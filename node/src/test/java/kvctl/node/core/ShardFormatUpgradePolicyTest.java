@@ -8,6 +8,7 @@ import java.util.SplittableRandom;
 import kvctl.node.control.ControlMessage;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Hello;
+import kvctl.protocol.MigrationPhase;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.Shards;
@@ -140,5 +141,29 @@ class ShardFormatUpgradePolicyTest {
         assertThat(isUpgradedAfterTransaction(0)).isTrue();
         peer = PeerRelease.NEVER_CONNECTED;
         assertThat(isUpgradedAfterPut(1)).isTrue();
+    }
+
+    @Test
+    void migrationPhasesAreNotControlledWhileANodeMayRunAnOlderRelease() {
+        Request pauseAtFreeze = new Request.SteerMoves(false, -1, MigrationPhase.FREEZE, -1);
+        Request slow = new Request.SteerMoves(null, -1, null, 1000);
+        startNodeCore();
+        for (PeerRelease each : List.of(PeerRelease.NEVER_CONNECTED, PeerRelease.OLDER)) {
+            peer = each;
+            assertThat(send(pauseAtFreeze)).isInstanceOf(Response.Refused.class);
+            assertThat(send(slow)).isInstanceOf(Response.Refused.class);
+            assertThat(send(new Request.SteerMoves(false, 1000))).isInstanceOf(Response.Ok.class);
+        }
+        peer = PeerRelease.CURRENT;
+        assertThat(send(slow)).isInstanceOf(Response.Ok.class);
+    }
+
+    @Test
+    void phaseDelayCanBeRemovedWhileANodeIsDown() {
+        startNodeCore();
+        assertThat(send(new Request.SteerMoves(null, -1, null, 1000))).isInstanceOf(Response.Ok.class);
+        peer = PeerRelease.NEVER_CONNECTED;
+        assertThat(send(new Request.SteerMoves(null, -1, null, 0))).isInstanceOf(Response.Ok.class);
+        assertThat(core.shardMap().steering().controlsPhases()).isFalse();
     }
 }
