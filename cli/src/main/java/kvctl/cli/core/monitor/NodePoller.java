@@ -33,7 +33,7 @@ final class NodePoller {
     private final int nodeId;
     private final AtomicBoolean pollInFlight = new AtomicBoolean();
     private volatile @Nullable NodePollResult lastResult;
-    private volatile NodeSight diagnostics;
+    private volatile @Nullable NodeSight diagnostics;
     private volatile List<FaultStatus> faults = List.of();
     private final ShardLoadMeter loadMeter = new ShardLoadMeter();
     private volatile List<ShardLoad> shards = List.of();
@@ -93,9 +93,14 @@ final class NodePoller {
         }
         if (fetchShards) {
             client.shardsAsync(nodeId, REQUEST_TIMEOUT_MS)
-                    .thenAccept(listed -> shards = loadMeter.update(listed, nowMs()));
+                    .thenAccept(listed -> shards = loadMeter.update(listed, latestReplicas(), nowMs()));
             client.migrationsAsync(nodeId, REQUEST_TIMEOUT_MS).thenAccept(listed -> migrations = listed);
         }
+    }
+
+    private List<NodeSight.Replica> latestReplicas() {
+        NodeSight latest = diagnostics;
+        return latest == null ? List.of() : latest.replicas();
     }
 
     private void handleResult(@Nullable NodePollResult result, Consumer<List<NodeSight.Event>> eventConsumer) {

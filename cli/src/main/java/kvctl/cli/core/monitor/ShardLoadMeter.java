@@ -4,6 +4,7 @@ import java.util.ArrayDeque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import kvctl.protocol.NodeSight;
 import kvctl.protocol.ShardStatus;
 
 /** Turns one node's counters of client reads and writes into rates per shard, averaged over about a second. */
@@ -17,26 +18,41 @@ public final class ShardLoadMeter {
 
     private record ReplicaShard(int groupId, int shardId) {}
 
-    private record Sample(long atMs, Map<ReplicaShard, ShardStatus> statuses) {}
+    private record Sample(long atMs, Map<ReplicaShard, ShardStatus> statuses, Map<Integer, Long> caughtUpTerms) {}
 
-    /** Records a report and returns the current rates. A shard that has just arrived, or a restarted node, has rate 0. */
-    synchronized List<ShardLoad> update(List<ShardStatus> statuses, long nowMs) {
+    /**
+     * Returns whether a replica has yet to apply an entry of its current term. Until then, its write counters also grow
+     * with old writes, such as those that it replays after a restart.
+     */
+    public static boolean isCatchingUp(NodeSight.Replica replica) {
+        return !replica.stretches().isEmpty() && replica.termAt(replica.lastApplied()) != replica.term();
+    }
+
+    /**
+     * Records a report and returns the current rates. A shard that has just arrived, or a restarted node, has rate 0.
+     * Writes count only if the replica had caught up in its current term when the window began.
+     */
+    synchronized List<ShardLoad> update(List<ShardStatus> statuses, List<NodeSight.Replica> replicas, long nowMs) {
+        Map<Integer, Long> terms = new HashMap<>();
+        replicas.stream().filter(each -> !isCatchingUp(each)).forEach(each -> terms.put(each.groupId(), each.term()));
         Map<ReplicaShard, ShardStatus> byShard = new HashMap<>();
         statuses.forEach(status -> byShard.put(new ReplicaShard(status.groupId(), status.shardId()), status));
         while (samples.size() > 1 && nowMs - samples.getFirst().atMs > WINDOW_MS) {
             samples.removeFirst();
         }
-        samples.add(new Sample(nowMs, byShard));
+        samples.add(new Sample(nowMs, byShard, terms));
         Sample oldest = samples.getFirst();
         double seconds = Math.max(1, nowMs - oldest.atMs) / 1000.0;
         return statuses.stream()
                 .map(status -> {
                     ShardStatus before =
                             oldest.statuses.getOrDefault(new ReplicaShard(status.groupId(), status.shardId()), status);
+                    Long term = terms.get(status.groupId());
+                    boolean areWritesNew = term != null && term.equals(oldest.caughtUpTerms.get(status.groupId()));
                     return new ShardLoad(
                             status,
                             Math.max(0, status.reads() - before.reads()) / seconds,
-                            Math.max(0, status.writes() - before.writes()) / seconds);
+                            areWritesNew ? Math.max(0, status.writes() - before.writes()) / seconds : 0);
                 })
                 .toList();
     }

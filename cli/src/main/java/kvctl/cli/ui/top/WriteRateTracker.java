@@ -4,6 +4,7 @@ import java.util.ArrayDeque;
 import java.util.HashMap;
 import java.util.Map;
 import kvctl.cli.core.monitor.ClusterSnapshot;
+import kvctl.cli.core.monitor.ShardLoadMeter;
 import kvctl.protocol.NodeSight;
 import kvctl.protocol.ShardMap;
 
@@ -30,6 +31,10 @@ public final class WriteRateTracker {
             }
             if (leader != 0) {
                 NodeSight.Replica replica = snapshot.node(leader).replica(group.groupId());
+                if (ShardLoadMeter.isCatchingUp(replica)) {
+                    samples.clear();
+                    continue;
+                }
                 long atMs = snapshot.node(leader).diagnostics().nowMs();
                 samples.add(new Sample(leader, atMs, replica.writes(), replica.commitIndex()));
                 samples.removeIf(each -> each.atMs() > atMs || each.atMs() < atMs - WINDOW_MS);

@@ -182,7 +182,7 @@ function sampleRates() {
     const last = timeline.samples.get(id)?.at(-1);
     // If the leader has not responded since the previous frame, keep the last rate.
     const isStale = one && seconds === 0 && latest.at - leader.seen < 300;
-    const rate = isStale ? last?.rate ?? 0 : seconds > 0 ? Math.max(0, other.writes - one.writes) / seconds : 0;
+    const rate = isStale ? last?.rate ?? 0 : seconds > 0 ? countNewWrites(one, other) / seconds : 0;
     timeline.addSample(id, latest.at, rate);
     sum += rate;
   }
@@ -190,6 +190,16 @@ function sampleRates() {
   if (latest.traffic) {
     timeline.addSample('messages', latest.at, latest.traffic.rates.reduce((all, [, rate]) => all + rate, 0));
   }
+}
+
+/**
+ * Returns the number of client writes between two states of a leader's replica. Until a new leader has applied an entry of its own term,
+ * its counter also grows with old writes that it replays.
+ */
+export function countNewWrites(before, after) {
+  const [firstIndex, term] = before.terms.at(-1) ?? [0, before.term];
+  const isCaughtUp = term === after.term && (before.lastApplied ?? before.committed) >= firstIndex;
+  return isCaughtUp ? Math.max(0, after.writes - before.writes) : 0;
 }
 
 function leaderOf(frame, id) {
