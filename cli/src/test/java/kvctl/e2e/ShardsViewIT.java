@@ -66,8 +66,15 @@ final class ShardsViewIT {
             page.awaitExpressionValue("document.querySelectorAll('.shard').length", "" + SHARDS);
             page.awaitExpressionValue("document.querySelectorAll('.vnode').length", "6");
             assertKeysHashAsInJava();
+            assertKeysStayText();
+            assertReplayedWritesAreNotCounted();
             moveShardThroughFreeze(Shards.forKey(Bytes.fromText("pune"), SHARDS));
             addGroupAfterSeeingPlan();
+            // The migrations have not added to the one write of a client.
+            page.awaitExpressionValue(
+                    "import('./picture.js').then(picture => picture.current().moment.nodes[0].replicas"
+                            + ".reduce((sum, replica) => sum + replica.writes, 0))",
+                    "1");
 
             String saved = page.evaluate("import('./save.js').then(script => script.savedPage())");
             page.navigate(Files.writeString(temp.resolve("minute.html"), saved)
@@ -85,6 +92,26 @@ final class ShardsViewIT {
             assertThat(page.evaluate("import('./shardmodel.js').then(model => model.hashSlot('" + key + "'))"))
                     .isEqualTo("" + Shards.hashSlot(Bytes.fromText(key)));
         }
+    }
+
+    private void assertKeysStayText() {
+        page.awaitExpressionValue("document.querySelector('.actions button') !== null", "true");
+        for (String key : new String[] {"<b>it's</b>", "-o json", "a --output yaml"}) {
+            page.evaluate("Object.assign(document.getElementById('key'), {value: `" + key + "`})"
+                    + ".dispatchEvent(new KeyboardEvent('keydown', {key: 'Enter', bubbles: true}))");
+            awaitText("#said", "shard " + Shards.forKey(Bytes.fromText(key), SHARDS) + ",");
+            assertThat(page.evaluate("document.getElementById('key').value")).isEqualTo(key);
+            assertThat(page.evaluate("document.getElementById('ran').childElementCount"))
+                    .isEqualTo("0");
+        }
+    }
+
+    /** Checks the chart's count for a leader whose term begins at index 501, before and after it applies that entry. */
+    private void assertReplayedWritesAreNotCounted() {
+        assertThat(page.evaluate("import('./picture.js').then(picture => [0, 501].map(lastApplied =>"
+                        + " picture.countNewWrites({term: 2, terms: [[1, 1], [501, 2]], lastApplied, writes: lastApplied},"
+                        + " {term: 2, writes: 531})).join())"))
+                .isEqualTo("0,30");
     }
 
     private void moveShardThroughFreeze(int shard) throws Exception {

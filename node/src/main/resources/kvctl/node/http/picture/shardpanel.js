@@ -114,7 +114,7 @@ export function describeShard({shards, hasLoad}, id, sample) {
   return [
     element('h2', '', `Shard ${id} · ${owner?.name ?? 'no group'}${target ? ` → ${target.name}` : ''} `,
       element('span', 'soft', `slots ${formatNumber(firstSlot(id))} to ${formatNumber(firstSlot(id + 1) - 1)}`)),
-    hasLoad && element('p', '', `${formatCount(keys, 'key')} · ${formatBytes(bytes)} · ${formatNumber(reads)} reads/s · ${formatNumber(writes)} writes/s`),
+    hasLoad && element('p', '', `${formatCount(keys, 'key')} · ${formatBytes(bytes)} · ${formatCount(reads, 'read')}/s · ${formatCount(writes, 'write')}/s`),
     sample && element('p', 'sample', sample),
   ].filter(Boolean);
 }

@@ -15,7 +15,9 @@ function keyArgument(key) {
 
 /** Runs a command that changes nothing, and returns its JSON output or {error}. */
 async function query(line) {
-  const response = await post('run', line.replace(/ (-o|--output)[ =]?\w+/, '').replace(/^\S+/, '$& -o json'));
+  // Remove the line's own output option, but keep text that looks like one in a quoted key or after two dashes.
+  const withoutFormat = line.replace(/('[^']*'|"(?:\\.|[^"\\])*"|\\.| -- .*)| (?:-o|--output)[ =]?\w+/g, '$1');
+  const response = await post('run', withoutFormat.replace(/^\S+/, '$& -o json'));
   try {
     return response.code ? {error: response.err.split('\n')[0]} : JSON.parse(response.out);
   } catch (error) {
@@ -112,6 +114,7 @@ const buttons = {
   slow: button('Slow', () => runCommand(`migrate slow ${view.model.map.phaseDelay ? 'off' : '2s'}`)),
   pause: button('', togglePause),
 };
+view.parts.actions.addEventListener('keydown', event => event.key === 'Escape' && !buttons.cancel.hidden && buttons.cancel.click());
 buttons.slow.title = 'Adds two seconds to each phase of a migration, including the freeze';
 
 function setLabel(target, label) {
