@@ -170,13 +170,13 @@ final class WebLessonView implements LessonView {
     }
 
     /**
-     * Shows the error, the value that a {@code get} returned, or just "done". Tables are omitted, because the
+     * Shows the start of the error, the value that a {@code get} returned, or just "done". Tables are omitted, because the
      * visualization already shows the same information.
      */
     @Override
     public void showCommandResult(String output, @Nullable String error) {
         boolean isValue = command.startsWith("get ");
-        result = error != null ? error : isValue ? output : "done";
+        result = error != null ? "failed: " + error.split(" \\(|\\. ")[0] : isValue ? output : "done";
         publishSlide();
     }
 

@@ -1,4 +1,4 @@
-import {pauseAtLatest, seek, pausedFrame, previewFaults, showKey, showPlan, showTab, onSeek} from './picture.js';
+import {current, pauseAtLatest, seek, pausedFrame, previewFaults, showKey, showPlan, showTab, onSeek} from './picture.js';
 
 /** Shows the current slide of a lesson below the visualization. The server supplies the content. */
 const $ = id => document.getElementById(id);
@@ -9,6 +9,7 @@ const HOLD_DELAY_MS = 900;
 let slide = null;
 let holdTimer = 0;
 let heldAt = 0;
+let firstConfiguration; // The number of the shard configuration with which the lesson began.
 let controller = {send() {}, nextLesson() {}};
 
 /** Enables the lesson controls. `send(line)` sends a line to the server; `nextLesson(name)` returns the following lesson, if any. */
@@ -38,6 +39,9 @@ export function showSlide(next) {
   }
   if (slide?.command !== previous?.command) {
     illustrate(slide?.command ?? '');
+  }
+  if (slide && !slide.step || !previous) {
+    firstConfiguration = current()?.map?.number;
   }
   if (String(slide?.faults) !== String(previous?.faults)) {
     previewFaults(slide?.faults ?? []);
@@ -78,6 +82,9 @@ function hold() {
   document.body.classList.add('held');
 }
 onSeek(() => document.body.classList.toggle('held', !!pausedFrame() && pausedFrame().at === heldAt));
+
+// A finished migration stays in the shards view. Hide it unless it is part of this lesson, which the cleanup is not.
+onSeek(() => document.body.classList.toggle('unmigrated', !!slide && (!slide.step || current()?.map?.number === firstConfiguration)));
 
 function createButton(text, kind, line) {
   return Object.assign(document.createElement('button'), {type: 'button', textContent: text, className: kind, disabled: !line, onclick: () => controller.send(line)});

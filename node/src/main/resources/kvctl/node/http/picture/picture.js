@@ -78,7 +78,7 @@ export function addFrame(text) {
 /** Switches to the group that a lesson is about. A lesson that runs in a terminal writes its key first, which identifies the group. */
 function followLesson() {
   const entryKey = Object.keys(latest.entries).find(each => /^lesson\+?=/.test(latest.entries[each]) && !previous?.entries[each]);
-  if (entryKey && activeTab !== 'shards') {
+  if (entryKey && activeTab !== 'shards' && !document.body.classList.contains('teaching')) {
     showTab(parseInt(entryKey));
   }
 }
@@ -340,6 +340,9 @@ function groupStatus(scene, frame) {
   const {group: {id, name: fullName}, leader, members} = scene;
   const name = truncate(fullName, 90, 17, 700);
   const quorum = frame.groups?.find(each => each.id === id); // Missing on a node's home page, which has only a partial view.
+  if (id === 0 && quorum) { // Clients do not write to the controller, and its name is too long for the sentences below.
+    return quorum.spare < 0 ? ['the controller has no majority', true] : leader ? ['the controller is available', false] : ['the controller has no leader', true];
+  }
   const isBeingAnnounced = ({from, to, lost}) => from === leader?.id && !lost &&
     members.some(({id: node, state, replica}) => node === to && state === 'up' && replica.term === leader.replica.term && !replica.leader);
   if (quorum?.spare < 0 && scene.messages.some(isBeingAnnounced)) {
