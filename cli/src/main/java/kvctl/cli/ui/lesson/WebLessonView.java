@@ -176,7 +176,7 @@ final class WebLessonView implements LessonView {
     @Override
     public void showCommandResult(String output, @Nullable String error) {
         boolean isValue = command.startsWith("get ");
-        result = error != null ? "failed: " + error.split(" \\(|\\. ")[0] : isValue ? output : "done";
+        result = error != null ? "error: " + error.split(" \\(|\\. ")[0] : isValue ? output : "done";
         publishSlide();
     }
 
