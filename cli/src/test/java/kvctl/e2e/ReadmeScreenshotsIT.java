@@ -16,12 +16,14 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Generates the screenshots for the manual from real clusters just after a failure. */
+/** Generates the screenshots for the manual from real clusters. */
 @Tag("full")
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
 final class ReadmeScreenshotsIT {
     private static final Path SCREENSHOT_FILE = Path.of("../examples/page.webp");
     private static final Path ANIMATION_FILE = Path.of("../examples/failover.webp");
+    private static final Path SHARDS_FILE = Path.of("docs/pictures/shards.webp");
+    private static final Path MESSAGES_FILE = Path.of("docs/pictures/messages.webp");
     private static final int MAX_SCREENSHOT_BYTES = 100_000;
 
     @TempDir
@@ -101,6 +103,50 @@ final class ReadmeScreenshotsIT {
 
     private static void pressKey(BrowserPage page, String key) {
         page.evaluate("dispatchEvent(new KeyboardEvent('keydown', {key: '" + key + "'}))");
+    }
+
+    @Test
+    void capturesScreenshotOfPausedMigration() throws Exception {
+        int port = kvctl.basePort();
+        String topology =
+                "{cluster: class, placement: ring, vnodes: 3, shards: 32, groups: 2, nodes: {n1: %d, n2: %d, n3: %d}}";
+        Path file = Files.writeString(temp.resolve("ring.yaml"), topology.formatted(port, port + 1, port + 2));
+        kvctl.startCluster("-f", file.toString());
+        KvctlRunner.RunningCommand ui = kvctl.startCommand("ui");
+        kvctl.run("bench", "--fill", "--keys", "2000").assertSuccess();
+        try (BrowserPage page = openBrowser(ui)) {
+            page.click(BrowserPage.buttonLookupScript("#tabs", "shards"));
+            page.click(BrowserPage.buttonLookupScript(".phases", "catch up"));
+            page.awaitExpressionValue("document.querySelectorAll('.phases .paused').length", "1");
+            page.click(BrowserPage.buttonLookupScript(".actions", "Add a group"));
+            page.click(BrowserPage.buttonLookupScript(".actions", "Run: join"));
+            page.awaitExpressionValue("document.getElementById('said').textContent", "done");
+            page.awaitExpressionValue("document.querySelector('.phases .current')?.textContent", "catch up");
+            page.evaluate("import('./picture.js').then(picture => picture.showKey('pune'))");
+            Files.write(SHARDS_FILE, page.captureWebp());
+        } finally {
+            ui.process().destroy();
+        }
+        assertThat(Files.size(SHARDS_FILE)).isBetween(10_000L, (long) MAX_SCREENSHOT_BYTES);
+    }
+
+    @Test
+    void capturesScreenshotOfForgottenVote() throws Exception {
+        Path program = Path.of("../examples/programs/mistakes.py").toAbsolutePath();
+        kvctl.startCluster("--program", "python3 '" + program + "' 2 {data}", "--nodes", "3");
+        KvctlRunner.RunningCommand ui = kvctl.startCommand("ui");
+        try (BrowserPage page = openBrowser(ui)) {
+            page.awaitExpressionValue("document.querySelectorAll('.figure.leads').length", "1");
+            // Of any two nodes, at least one has voted for the leader.
+            kvctl.run("-e", "kill n1 n2", "-e", "start n1 n2").assertSuccess();
+            page.awaitExpressionValue("document.getElementById('remark')?.hidden", "false");
+            page.click("document.getElementById('around')");
+            page.awaitExpressionValue("document.getElementById('sequence').textContent.includes('voted for')", "true");
+            Files.write(MESSAGES_FILE, page.captureWebp());
+        } finally {
+            ui.process().destroy();
+        }
+        assertThat(Files.size(MESSAGES_FILE)).isBetween(10_000L, (long) MAX_SCREENSHOT_BYTES);
     }
 
     @Test
