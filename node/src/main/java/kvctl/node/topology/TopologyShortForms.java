@@ -63,7 +63,7 @@ final class TopologyShortForms {
     static @Nullable Mapping expandList(Field section, Sequence list, BiConsumer<Position, String> reportProblem) {
         List<Field> entries = new ArrayList<>();
         for (YamlValue item : list.items()) {
-            Field entry = toEntry(section, item);
+            Field entry = toEntry(item);
             if (entry == null) {
                 reportProblem.accept(
                         item.position(),
@@ -77,7 +77,7 @@ final class TopologyShortForms {
     }
 
     /** Converts a list item of the form {@code a}, {@code {name: a, port: 1}} or {@code a: {port: 1}}. */
-    private static @Nullable Field toEntry(Field section, YamlValue item) {
+    private static @Nullable Field toEntry(YamlValue item) {
         if (item instanceof Scalar name && name.text() != null) {
             return entryWithoutValue(name.position(), name.text());
         }
