@@ -10,6 +10,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
 import kvctl.Chromium;
@@ -26,7 +27,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 /**
  * Walks through every step of the lessons in the web UI, at the size of a projector, on one cluster. Ordinary builds run
- * the lecture on sharding and the first lesson on Raft; long rounds run both lectures.
+ * one lesson of each lecture; long rounds run both lectures completely.
  *
  * <p>{@code -Dkvctl.screenshots=DIR} saves a picture of every question, result and takeaway. {@code -Dkvctl.lessons=A,B}
  * selects lessons, and {@code -Dkvctl.topology=class.yaml} selects another topology from {@code examples}.
@@ -107,9 +108,7 @@ final class LectureIT {
         return selected != null
                 ? List.of(selected.split(","))
                 : Lesson.loadStandardLessons().stream()
-                        .filter(lesson -> LONG
-                                || lesson.lecture().equals("Sharding")
-                                || lesson.name().equals("commit"))
+                        .filter(lesson -> LONG || Set.of("commit", "join").contains(lesson.name()))
                         .map(Lesson::name)
                         .toList();
     }
