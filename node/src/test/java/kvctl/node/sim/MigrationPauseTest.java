@@ -103,7 +103,7 @@ class MigrationPauseTest {
             assertThat(status.unavailableMs()).isGreaterThan(2_000);
             assertThat(status.isLowerBound() || failingGroup != TARGET).isTrue();
         } else {
-            assertThat((long) load.completedCount()).isGreaterThan(completedBefore + 10);
+            assertThat(load.completedCount()).isGreaterThan(completedBefore + 10);
         }
         cluster.startAllNodes();
         resumeAndVerify();
