@@ -3,7 +3,7 @@ import {Layer, formatCount, animateMessage, reducedMotion, truncate, termClass, 
 /** Draws one Raft group: its nodes and their roles, the links between them, and their logs. */
 const MIN_ENTRY_WIDTH = 56;
 const MAX_ENTRY_WIDTH = 136;
-const MAX_CONDITIONAL_ENTRY_WIDTH = 150;
+const MAX_CONDITIONAL_ENTRY_WIDTH = 190;
 const REFUSED_SUFFIX = ' (refused: condition failed)';
 const FRAME_MS = 100;
 const MAX_ANIMATED_MESSAGES = 40;
