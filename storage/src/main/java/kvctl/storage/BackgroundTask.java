@@ -1,5 +1,7 @@
 package kvctl.storage;
 
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
@@ -11,6 +13,17 @@ import java.util.concurrent.FutureTask;
 public final class BackgroundTask<T> extends FutureTask<T> {
     BackgroundTask(Callable<T> work) {
         super(work);
+    }
+
+    /** Waits until the task is done, but at most for the given time. Preserves the caller's interrupt status. */
+    void awaitAtMost(long timeoutNs) {
+        try {
+            get(timeoutNs, TimeUnit.NANOSECONDS);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        } catch (ExecutionException | TimeoutException e) {
+            // The caller checks whether the task is done, and then gets its failure from runOrAwait.
+        }
     }
 
     /**

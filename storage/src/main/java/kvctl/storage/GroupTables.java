@@ -39,6 +39,11 @@ public final class GroupTables {
         return tables.computeIfAbsent(name, Table::new);
     }
 
+    /** Returns a handle for overwriting rows of a table whose totals are stored in {@code summaryName}. */
+    public CountedTable countedTable(String name, String summaryName, CountedTable.SummaryAdjuster adjuster) {
+        return new CountedTable(storage, group, table(name), table(summaryName), adjuster);
+    }
+
     /** Returns the index of the last entry that was applied to the tables, or 0 for a new group. */
     public long lastApplied() {
         return group.lastApplied;
@@ -88,7 +93,7 @@ public final class GroupTables {
             this.name = name;
         }
 
-        private String resolveQualifiedName() {
+        String resolveQualifiedName() {
             storage.checkNotFailed();
             if (generation != group.stateGeneration) {
                 generation = group.stateGeneration;

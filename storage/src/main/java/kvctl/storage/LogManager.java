@@ -16,12 +16,6 @@ import kvctl.raft.RaftStore.RaftStateUpdate;
  * old segments.
  */
 final class LogManager {
-    /**
-     * When the WAL has more segments than this, the event loop blocks until the tables are flushed, and old entries
-     * that are still waiting for a majority are rewritten.
-     */
-    private static final int MAX_SEGMENTS = 6;
-
     private final WriteAheadLog wal;
     private final MetadataStore metadataStore;
     private final StateStore state;
@@ -30,7 +24,18 @@ final class LogManager {
     /** A live view of all groups, including those that are added later. */
     private final Collection<StoredGroup> groups;
 
-    /** The WAL segment that was current when a segment roll last triggered a flush of the tables. */
+    private final int segmentsPerFlush;
+
+    /**
+     * When the WAL has more segments than this, the event loop blocks until the tables are flushed, and old entries
+     * that are still waiting for a majority are rewritten.
+     */
+    private final int maxSegments;
+
+    /** The WAL segment that was current at the last call of {@link #checkpointIfSegmentRolled}. */
+    private long lastSeenSegment;
+
+    /** The WAL segment that was current when the last flush of the tables started. */
     private long lastCheckpointSegment;
 
     LogManager(
@@ -38,7 +43,10 @@ final class LogManager {
             MetadataStore metadataStore,
             StateStore state,
             HardStateFile hardStateFile,
-            Collection<StoredGroup> groups) {
+            Collection<StoredGroup> groups,
+            StorageConfig config) {
+        this.segmentsPerFlush = config.segmentsPerFlush();
+        this.maxSegments = 2 * segmentsPerFlush + 4;
         this.wal = wal;
         this.metadataStore = metadataStore;
         this.state = state;
@@ -127,15 +135,15 @@ final class LogManager {
     // ---- releasing segments
 
     /**
-     * Flushes the tables once per new WAL segment, so that old segments can be released. This bounds the data that
+     * Flushes the tables after every few WAL segments, so that old segments can be released. This bounds the data that
      * startup has to replay and the memory that replay needs. Must be called outside a transaction.
      */
     void checkpointIfSegmentRolled() {
-        if (wal.currentSegment() != lastCheckpointSegment) {
-            lastCheckpointSegment = wal.currentSegment();
-            if (wal.segmentCount() > MAX_SEGMENTS) {
+        if (wal.currentSegment() != lastSeenSegment) {
+            lastSeenSegment = wal.currentSegment();
+            if (wal.segmentCount() > maxSegments) {
                 state.flushAndWait();
-            } else {
+            } else if (lastSeenSegment - lastCheckpointSegment >= segmentsPerFlush) {
                 state.startFlush();
             }
         }
@@ -147,12 +155,14 @@ final class LogManager {
      * @return the task that releases old WAL segments once the flush is durable
      */
     private Runnable startCheckpoint() {
+        long filledSegments = Math.min(wal.currentSegment() - lastCheckpointSegment, maxSegments / 2);
+        lastCheckpointSegment = wal.currentSegment();
         Map<StoredGroup, Long> applied = new HashMap<>();
         groups.forEach(group -> applied.put(group, group.lastApplied));
         return () -> {
             applied.forEach((group, index) -> group.log.dropAppliedEntries(index));
-            wal.releaseSegmentsBefore(firstNeededSegment());
-            if (wal.segmentCount() > MAX_SEGMENTS) {
+            wal.releaseSegmentsBefore(firstNeededSegment(), filledSegments);
+            if (wal.segmentCount() > maxSegments) {
                 groups.forEach(this::reappendOldUnappliedEntries);
                 flush();
                 recordSyncedWalPosition();
@@ -175,7 +185,7 @@ final class LogManager {
     private void reappendOldUnappliedEntries(StoredGroup group) {
         long applied = group.log.logStart().index();
         if (applied == group.lastApplied
-                && group.log.firstNeededSegment(wal.currentSegment()) <= wal.currentSegment() - MAX_SEGMENTS / 2) {
+                && group.log.firstNeededSegment(wal.currentSegment()) <= wal.currentSegment() - maxSegments / 2) {
             group.log.reappendEntriesToWal(group.id, wal.readEntries(group.id, applied + 1), wal);
         }
     }

@@ -10,6 +10,7 @@ import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeMap;
 import java.util.concurrent.Executor;
+import java.util.function.Consumer;
 import java.util.function.LongUnaryOperator;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
@@ -21,6 +22,9 @@ import org.jspecify.annotations.Nullable;
  * store their tables on one ({@link Storage#openVolatile}).
  */
 public final class MemoryDisk {
+    /** The memory overhead of a row in addition to its key and value: one tree node and two array headers. */
+    private static final int ROW_OVERHEAD_BYTES = 88;
+
     private final NavigableMap<String, NavigableMap<byte[], byte[]>> tables = new TreeMap<>();
     private final MemoryWalSegments segments =
             new MemoryWalSegments(this::countWriteAndMaybeFail, this::countSyncAndMaybeFail);
@@ -196,7 +200,7 @@ public final class MemoryDisk {
     /** Returns the approximate memory used by the tables and by the old values that open views retain. */
     private long usedBytes() {
         return bytes
-                + Memtable.ROW_OVERHEAD_BYTES * rows
+                + ROW_OVERHEAD_BYTES * rows
                 + views.stream().mapToLong(MemoryTablesView::retainedBytes).sum();
     }
 
@@ -228,7 +232,7 @@ public final class MemoryDisk {
         };
     }
 
-    private final class MemoryEngine implements StorageEngine {
+    private final class MemoryEngine implements StorageEngine, StorageEngine.WriteBatch {
         private final int createdEpoch;
 
         MemoryEngine(int createdEpoch) {
@@ -288,13 +292,30 @@ public final class MemoryDisk {
         }
 
         @Override
-        public void write(Memtable changes) {
+        public void write(Consumer<WriteBatch> changes) {
             checkNotCrashed();
             countWriteAndMaybeFail();
-            changes.tables()
-                    .forEach((table, rows) -> rows.forEach((key, value) -> {
-                        putOrDeleteRow(table, key, value == Memtable.TOMBSTONE ? null : value);
-                    }));
+            changes.accept(this);
+        }
+
+        @Override
+        public TableWriter openTable(String table) {
+            return new TableWriter() {
+                @Override
+                public int valueLength(byte[] key) {
+                    return MemoryEngine.this.valueLength(table, key);
+                }
+
+                @Override
+                public void write(byte[] key, byte[] value) {
+                    putOrDeleteRow(table, key, value == RowMap.TOMBSTONE ? null : value);
+                }
+            };
+        }
+
+        @Override
+        public void dropTable(String table) {
+            // A table is removed together with its last row.
         }
 
         @Override

@@ -1,31 +1,40 @@
 package kvctl.storage;
 
-import java.util.Arrays;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
  * An in-memory write buffer: the changed rows that have not been flushed to the {@link StorageEngine} yet, by table and
- * key.
+ * key. A deleted row has the value {@link RowMap#TOMBSTONE}. After its flush, a memtable is cleared and used again.
  */
 final class Memtable {
-    /** The value that marks a deleted row. It is compared by identity. */
-    static final byte[] TOMBSTONE = new byte[0];
+    private final RowMap rows;
 
-    /** The memory overhead of a row in addition to its key and value: one tree node and two array headers. */
-    static final int ROW_OVERHEAD_BYTES = 88;
+    /** The partitions by table and id. Those of the memtable's previous use are still here, but empty. */
+    private final Map<String, NavigableMap<Integer, MemtablePartition>> partitions = new HashMap<>();
 
-    private final Map<String, NavigableMap<byte[], byte[]>> tables = new HashMap<>();
+    private final Set<String> changedTables = new HashSet<>();
     private final Set<String> droppedTables = new HashSet<>();
-    private long sizeBytes;
+    private final Map<String, UnreadPuts> unreadPuts = new HashMap<>();
+    private boolean isInView;
 
-    Map<String, NavigableMap<byte[], byte[]>> tables() {
-        return tables;
+    Memtable(ChunkPool pool) {
+        rows = new RowMap(pool);
+    }
+
+    RowMap rows() {
+        return rows;
+    }
+
+    Set<String> changedTables() {
+        return changedTables;
     }
 
     /** Returns the names of the empty tables that the flush removes from the engine. */
@@ -33,17 +42,72 @@ final class Memtable {
         return droppedTables;
     }
 
-    /** Returns the changed rows of a table, or null if there are none. */
-    @Nullable
-    NavigableMap<byte[], byte[]> changedRows(String name) {
-        return tables.get(name);
+    /** Returns the partitions of a table by id. Some of them may be empty. */
+    NavigableMap<Integer, MemtablePartition> partitions(String table) {
+        return partitions.getOrDefault(table, Collections.emptyNavigableMap());
     }
 
-    void put(String table, byte[] key, byte[] value) {
-        NavigableMap<byte[], byte[]> rows =
-                tables.computeIfAbsent(table, name -> new TreeMap<>(Arrays::compareUnsigned));
-        byte[] old = rows.put(key, value);
-        sizeBytes += value.length - (old == null ? -ROW_OVERHEAD_BYTES - key.length : old.length);
+    /** Returns the changed value of a key, which may be a tombstone, or null if the key has not changed. */
+    byte @Nullable [] get(String table, byte[] key, int hash) {
+        int row = rows.find(table, key, hash);
+        return row == RowMap.NO_ROW ? null : rows.value(row);
+    }
+
+    /** Returns the value of a key in the first of the memtables that has changed it, or null if none has. */
+    static byte @Nullable [] findNewest(Iterable<Memtable> newestFirst, String table, byte[] key, int hash) {
+        for (Memtable memtable : newestFirst) {
+            byte[] value = memtable.get(table, key, hash);
+            if (value != null) {
+                return value;
+            }
+        }
+        return null;
+    }
+
+    /** Returns the length of a value from a memtable, or -1 for a tombstone. */
+    static int lengthOf(byte[] value) {
+        return value == RowMap.TOMBSTONE ? -1 : value.length;
+    }
+
+    /**
+     * Stores a change.
+     *
+     * @param isUnread whether the row beneath this memtable is left to {@link UnreadPuts}; ignored if the key has
+     *     already changed in this memtable
+     * @return the length of the value that the change supersedes in this memtable, or -1
+     */
+    int put(String table, byte[] key, int hash, byte[] value, boolean isUnread) {
+        int row = rows.find(table, key, hash);
+        if (row != RowMap.NO_ROW) {
+            int oldLength = rows.valueLength(row);
+            rows.setValue(row, value);
+            return oldLength;
+        }
+        MemtablePartition partition = partitions
+                .computeIfAbsent(table, name -> new TreeMap<>())
+                .computeIfAbsent(MemtablePartition.idOf(key), id -> new MemtablePartition(rows));
+        if (partition.size() == 0) {
+            changedTables.add(table);
+        }
+        if (isUnread && partition.unreadCount() == 0) {
+            unreadPuts.computeIfAbsent(table, name -> new UnreadPuts(rows, partitions.get(name)));
+        }
+        partition.add(rows.add(table, key, hash, value), isUnread);
+        return -1;
+    }
+
+    @Nullable
+    UnreadPuts unreadPuts(String table) {
+        return unreadPuts.get(table);
+    }
+
+    /** Visits the changes to a table in key order. Any thread may call this once the memtable is frozen. */
+    void forEachChange(String table, BiConsumer<byte[], byte[]> visitor) {
+        for (MemtablePartition partition : partitions(table).values()) {
+            for (MemtablePartition.KeyedRow each : partition.sortRowsFrom(0)) {
+                visitor.accept(each.key(), rows.value(each.row()));
+            }
+        }
     }
 
     void dropTable(String table) {
@@ -51,11 +115,33 @@ final class Memtable {
     }
 
     boolean isEmpty() {
-        return tables.isEmpty() && droppedTables.isEmpty();
+        return rows.isEmpty() && droppedTables.isEmpty();
     }
 
     /** Returns the approximate memory usage in bytes. */
     long sizeBytes() {
-        return sizeBytes;
+        return rows.sizeBytes();
+    }
+
+    /** Records that a view reads this memtable, and may still do so after the flush. */
+    void markInView() {
+        isInView = true;
+    }
+
+    /** Empties a flushed memtable for reuse. Returns false, and changes nothing, if a view may still read it. */
+    boolean tryClear() {
+        if (isInView) {
+            return false;
+        }
+        rows.clear();
+        partitions.keySet().retainAll(changedTables);
+        for (Map<Integer, MemtablePartition> table : partitions.values()) {
+            table.values().removeIf(partition -> partition.size() == 0);
+            table.values().forEach(MemtablePartition::clear);
+        }
+        changedTables.clear();
+        droppedTables.clear();
+        unreadPuts.clear();
+        return true;
     }
 }

@@ -19,13 +19,22 @@ final class MemtableMergingVisitor implements RowVisitor {
         void scan(String table, byte[] from, RowVisitor visitor);
     }
 
-    private final Iterator<Map.Entry<byte[], byte[]>> changes;
+    private final RowMap rows;
+    private final Iterator<MemtablePartition> partitions;
+    private final byte[] from;
     private final RowVisitor visitor;
-    private Map.@Nullable Entry<byte[], byte[]> next;
+    private @Nullable MemtablePartition partition;
+    private int position;
+
+    /** The row of the next change, or {@link RowMap#NO_ROW} after the last one. */
+    private int next;
+
     private boolean stopped;
 
-    private MemtableMergingVisitor(NavigableMap<byte[], byte[]> changes, RowVisitor visitor) {
-        this.changes = changes.entrySet().iterator();
+    private MemtableMergingVisitor(Memtable changes, String table, byte[] from, RowVisitor visitor) {
+        this.rows = changes.rows();
+        this.partitions = changes.partitions(table).tailMap(MemtablePartition.idOf(from)).values().iterator();
+        this.from = from;
         this.visitor = visitor;
         advanceToNextChange();
     }
@@ -37,9 +46,8 @@ final class MemtableMergingVisitor implements RowVisitor {
      */
     static void scanMerged(List<Memtable> changes, String table, byte[] from, RowVisitor visitor, RowSource base) {
         for (int i = 0; i < changes.size(); i++) {
-            NavigableMap<byte[], byte[]> rows = changes.get(i).changedRows(table);
-            if (rows != null) {
-                MemtableMergingVisitor merge = new MemtableMergingVisitor(rows.tailMap(from, true), visitor);
+            if (changes.get(i).changedTables().contains(table)) {
+                MemtableMergingVisitor merge = new MemtableMergingVisitor(changes.get(i), table, from, visitor);
                 scanMerged(changes.subList(i + 1, changes.size()), table, from, merge, base);
                 merge.visitChangesBefore(null);
                 return;
@@ -57,7 +65,7 @@ final class MemtableMergingVisitor implements RowVisitor {
         TreeSet<String> names = new TreeSet<>(baseNames);
         List<Memtable> all = List.copyOf(changes);
         for (int i = all.size() - 1; i >= 0; i--) {
-            names.addAll(all.get(i).tables().keySet());
+            names.addAll(all.get(i).changedTables());
             names.removeAll(all.get(i).droppedTables());
         }
         return List.copyOf(names);
@@ -66,9 +74,8 @@ final class MemtableMergingVisitor implements RowVisitor {
     @Override
     public boolean visitRow(byte[] key, byte[] value) {
         visitChangesBefore(key);
-        if (next != null && !stopped && Arrays.equals(next.getKey(), key)) {
-            visitNextChange(next.getValue());
-            advanceToNextChange();
+        if (next != RowMap.NO_ROW && !stopped && rows.compareKeyTo(next, key) == 0) {
+            visitNextChange();
         } else if (!stopped) {
             stopped = !visitor.visitRow(key, value);
         }
@@ -79,17 +86,28 @@ final class MemtableMergingVisitor implements RowVisitor {
      * Visits the pending changes whose keys sort before {@code key}, or all remaining changes if {@code key} is null.
      */
     private void visitChangesBefore(byte @Nullable [] key) {
-        while (!stopped && next != null && (key == null || Arrays.compareUnsigned(next.getKey(), key) < 0)) {
-            visitNextChange(next.getValue());
+        while (!stopped && next != RowMap.NO_ROW && (key == null || rows.compareKeyTo(next, key) < 0)) {
+            visitNextChange();
+        }
+    }
+
+    private void visitNextChange() {
+        byte[] value = rows.value(next);
+        stopped = value != RowMap.TOMBSTONE && !visitor.visitRow(rows.key(next), value);
+        if (!stopped) {
             advanceToNextChange();
         }
     }
 
-    private void visitNextChange(byte[] value) {
-        stopped = value != Memtable.TOMBSTONE && !visitor.visitRow(next.getKey(), value);
-    }
-
     private void advanceToNextChange() {
-        next = changes.hasNext() ? changes.next() : null;
+        while (partition == null || position == partition.size()) {
+            if (!partitions.hasNext()) {
+                next = RowMap.NO_ROW;
+                return;
+            }
+            partition = partitions.next();
+            position = partition.seek(from);
+        }
+        next = partition.sortedRow(position++);
     }
 }

@@ -159,7 +159,7 @@ final class StartupRecovery implements WriteAheadLog.ReplayListener {
         groupIds.forEach(groupId -> getOrCreateLogIndex(groupId)
                 .reappendEntriesToWal(groupId, getOrCreateLogIndex(groupId).replayedEntries(), wal));
         wal.flush();
-        wal.releaseSegmentsBefore(first);
+        wal.releaseSegmentsBefore(first, 0);
     }
 
     private HardState walHardState(int groupId) {

@@ -2,9 +2,10 @@ package kvctl.storage;
 
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Deque;
-import java.util.Iterator;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.Executor;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -16,23 +17,32 @@ import org.jspecify.annotations.Nullable;
  * transaction, and the Raft log restores the rest.
  */
 final class StateStore {
-    /** Backpressure limit: the event loop blocks when the memtables exceed the flush threshold by more than this. */
-    private static final long MAX_BACKLOG_BYTES = 6 << 20;
+    /**
+     * The delay of a commit when the memtables have almost reached their limit. Many short delays let a flush that has
+     * fallen behind catch up, so that the event loop rarely has to wait for a whole flush.
+     */
+    private static final long MAX_COMMIT_DELAY_NS = 20_000_000;
 
     /** Under heavy write load, the memtable is flushed only once per this many calls to {@link #runMaintenance}. */
-    private static final int MAX_FLUSH_DEFERRALS = 4;
+    private static final int MAX_FLUSH_DEFERRALS = 8;
 
     /**
-     * The write load counts as light, so that periodic flushes are not deferred, while the size of the active memtable
-     * is at most the flush threshold divided by this value.
+     * The write load counts as light, so that periodic flushes are not deferred, while the bytes written between two calls
+     * to {@link #runMaintenance} are at most the flush threshold divided by this value.
      */
-    private static final int LIGHT_LOAD_DIVISOR = 16;
+    private static final int LIGHT_LOAD_DIVISOR = 64;
 
     private final StorageEngine engine;
     private final Executor worker;
     private final long flushThresholdBytes;
-    private final RowSizeCache sizeCache;
-    private Memtable active = new Memtable();
+    private final long maxMemtableBytes;
+    private final RowCache cache;
+    private final ChunkPool pool = new ChunkPool();
+    private final ReplacedRowLedger ledger = new ReplacedRowLedger();
+    private Memtable active = new Memtable(pool);
+
+    /** An empty memtable that has been used before, or null. */
+    private @Nullable Memtable spare;
 
     /** The immutable memtables that are waiting to be flushed, newest first. */
     private final Deque<Memtable> frozen = new ArrayDeque<>();
@@ -41,6 +51,7 @@ final class StateStore {
     private @Nullable BackgroundTask<Integer> flushTask;
     private Runnable onFlushed;
     private int flushDeferrals;
+    private long bytesSinceMaintenance;
     private @Nullable BackgroundTask<Integer> maintenanceTask;
 
     /**
@@ -49,7 +60,8 @@ final class StateStore {
      * @param worker the background thread, or null to write each commit to the engine immediately
      */
     StateStore(StorageEngine engine, @Nullable Executor worker, StorageConfig config) {
-        this.sizeCache = new RowSizeCache(config.rowSizeCacheBytes());
+        this.cache = new RowCache(worker == null ? 0 : config.rowCacheBytes());
+        this.maxMemtableBytes = config.maxMemtableBytes();
         this.engine = engine;
         this.worker = worker == null ? Runnable::run : worker;
         this.flushThresholdBytes = worker == null ? 0 : config.flushThresholdBytes();
@@ -69,64 +81,79 @@ final class StateStore {
 
     /** Returns the value of the key, or null if the row does not exist. */
     byte @Nullable [] get(String table, byte[] key) {
-        byte[] value = findInMemtables(table, key);
-        return value == null ? engine.get(table, key) : value == Memtable.TOMBSTONE ? null : value;
+        int hash = RowMap.hash(table, key);
+        byte[] value = findInMemory(table, key, hash);
+        if (value == null) {
+            value = Objects.requireNonNullElse(engine.get(table, key), RowMap.TOMBSTONE);
+            if (!ledger.isSummaryTable(table)) {
+                cache.add(table, key, hash, value);
+            }
+        }
+        return value == RowMap.TOMBSTONE ? null : value;
     }
 
     /** Returns the length of the key's value in bytes, or -1 if the row does not exist. */
     int valueLength(String table, byte[] key) {
-        long hash = RowSizeCache.hash(table, key);
-        int length = sizeCache.get(hash);
-        if (length == RowSizeCache.UNKNOWN) {
-            length = uncachedValueLength(table, key);
-            sizeCache.insert(hash, length);
+        byte[] value = findInMemory(table, key, RowMap.hash(table, key));
+        return value == null ? engine.valueLength(table, key) : Memtable.lengthOf(value);
+    }
+
+    /** Returns the key's value, which may be a tombstone, or null if only the engine knows it. */
+    private byte @Nullable [] findInMemory(String table, byte[] key, int hash) {
+        if (ledger.isSummaryTable(table)) {
+            List<Memtable> corrected = ledger.correctedMemtables(table, memtables(), engine::valueLength);
+            return Memtable.findNewest(corrected, table, key, hash);
         }
-        return length;
-    }
-
-    private int uncachedValueLength(String table, byte[] key) {
-        byte[] value = findInMemtables(table, key);
-        return value == null ? engine.valueLength(table, key) : value == Memtable.TOMBSTONE ? -1 : value.length;
-    }
-
-    /**
-     * Returns the newest value of the key in the memtables, which may be a tombstone, or null if no memtable contains
-     * the key.
-     */
-    private byte @Nullable [] findInMemtables(String table, byte[] key) {
-        byte[] value = getFromMemtable(active, table, key);
-        if (value == null && !frozen.isEmpty()) {
-            for (Iterator<Memtable> each = frozen.iterator(); value == null && each.hasNext(); ) {
-                value = getFromMemtable(each.next(), table, key);
-            }
+        byte[] value = cache.get(table, key, hash);
+        if (value == null) {
+            value = active.get(table, key, hash);
         }
-        return value;
+        return value != null || frozen.isEmpty() ? value : Memtable.findNewest(frozen, table, key, hash);
     }
 
-    private static byte @Nullable [] getFromMemtable(Memtable changes, String table, byte[] key) {
-        var rows = changes.changedRows(table);
-        return rows == null ? null : rows.get(key);
+    /** Returns all memtables, newest first. */
+    private List<Memtable> memtables() {
+        List<Memtable> all = new ArrayList<>(frozen.size() + 1);
+        all.add(active);
+        all.addAll(frozen);
+        return all;
+    }
+
+    /** Implements {@link CountedTable#put}. */
+    int putWithoutReading(
+            String table, byte[] key, byte[] value, String summaryTable, CountedTable.SummaryAdjuster adjuster) {
+        ledger.openAccountIfAbsent(table, summaryTable, adjuster);
+        return store(table, key, value, true);
+    }
+
+    /** Implements {@link CountedTable#replacedRows}. */
+    ReplacedRows replacedRows(String summaryTable, int partition, int maxLookups) {
+        return ledger.replacedRows(summaryTable, partition, memtables(), maxLookups, engine::valueLength);
     }
 
     void put(String table, byte[] key, byte[] value) {
-        sizeCache.updateIfPresent(RowSizeCache.hash(table, key), value.length);
-        active.put(table, key, value);
+        store(table, key, value, false);
+    }
+
+    private int store(String table, byte[] key, byte[] value, boolean isUnread) {
+        int hash = RowMap.hash(table, key);
+        bytesSinceMaintenance += key.length + value.length;
+        cache.update(table, key, hash, value);
+        return active.put(table, key, hash, value, isUnread);
     }
 
     /** Deletes a row. Returns false if the row did not exist. */
     boolean delete(String table, byte[] key) {
-        boolean exists = uncachedValueLength(table, key) >= 0;
+        boolean exists = valueLength(table, key) >= 0;
         if (exists) {
-            sizeCache.updateIfPresent(RowSizeCache.hash(table, key), -1);
-            active.put(table, key, Memtable.TOMBSTONE);
+            store(table, key, RowMap.TOMBSTONE, false);
         }
         return exists;
     }
 
     /** Visits the table's rows in key order, starting at {@code from} (inclusive). The visitor must not write. */
     void scan(String table, byte[] from, RowVisitor visitor) {
-        List<Memtable> changes = new ArrayList<>(frozen);
-        changes.add(0, active);
+        List<Memtable> changes = ledger.correctedMemtables(table, memtables(), engine::valueLength);
         MemtableMergingVisitor.scanMerged(changes, table, from, visitor, engine::scan);
     }
 
@@ -145,7 +172,9 @@ final class StateStore {
     StorageEngine.ReadView openView(String prefix) {
         freezeMemtable();
         List<Memtable> changes = List.copyOf(frozen);
+        changes.forEach(Memtable::markInView);
         StorageEngine.ReadView engineView = engine.openView(prefix);
+        ReplacedRowLedger viewLedger = ledger.copy();
         return new StorageEngine.ReadView() {
             @Override
             public List<String> tableNames() {
@@ -157,7 +186,17 @@ final class StateStore {
 
             @Override
             public void scan(String table, byte[] from, RowVisitor visitor) {
-                MemtableMergingVisitor.scanMerged(changes, table, from, visitor, engineView::scan);
+                List<Memtable> corrected = viewLedger.correctedMemtables(table, changes, this::engineValueLength);
+                MemtableMergingVisitor.scanMerged(corrected, table, from, visitor, engineView::scan);
+            }
+
+            private int engineValueLength(String table, byte[] key) {
+                int[] length = {-1};
+                engineView.scan(table, key, (found, value) -> {
+                    length[0] = Arrays.equals(found, key) ? value.length : -1;
+                    return false;
+                });
+                return length[0];
             }
 
             @Override
@@ -174,11 +213,18 @@ final class StateStore {
      * always flushed together.
      */
     void commit() {
-        completeFlush(false);
+        long bytes = active.sizeBytes();
+        for (Memtable memtable : frozen) {
+            bytes += memtable.sizeBytes();
+        }
+        pool.trimTo(maxMemtableBytes - bytes);
+        long delayRangeBytes = maxMemtableBytes / 4;
+        long excessBytes = bytes - (maxMemtableBytes - delayRangeBytes);
+        if (flushTask != null && excessBytes > 0 && bytes <= maxMemtableBytes) {
+            flushTask.awaitAtMost(MAX_COMMIT_DELAY_NS * excessBytes / delayRangeBytes);
+        }
+        completeFlush(bytes > maxMemtableBytes);
         if (active.sizeBytes() > flushThresholdBytes) {
-            long bytes = active.sizeBytes()
-                    + frozen.stream().mapToLong(Memtable::sizeBytes).sum();
-            completeFlush(bytes > flushThresholdBytes + MAX_BACKLOG_BYTES);
             startFlush();
         }
     }
@@ -196,7 +242,9 @@ final class StateStore {
      */
     void runMaintenance() {
         completeFlush(false);
-        if (active.sizeBytes() <= flushThresholdBytes / LIGHT_LOAD_DIVISOR || ++flushDeferrals >= MAX_FLUSH_DEFERRALS) {
+        boolean isLoadLight = bytesSinceMaintenance <= flushThresholdBytes / LIGHT_LOAD_DIVISOR;
+        bytesSinceMaintenance = 0;
+        if (isLoadLight || ++flushDeferrals >= MAX_FLUSH_DEFERRALS) {
             startFlush();
         }
         // End the read transaction, which on an idle node would otherwise pin files that Xodus's log cleaner has
@@ -217,7 +265,8 @@ final class StateStore {
     private void freezeMemtable() {
         if (!active.isEmpty()) {
             frozen.addFirst(active);
-            active = new Memtable();
+            active = spare == null ? new Memtable(pool) : spare;
+            spare = null;
         }
     }
 
@@ -233,9 +282,11 @@ final class StateStore {
         List<Memtable> changes = new ArrayList<>(frozen);
         flushDeferrals = 0;
         onFlushed = checkpointHook.get();
+        ReplacedRowLedger flushLedger = ledger.copy();
         flushTask = new BackgroundTask<>(() -> {
             for (int i = changes.size() - 1; i >= 0; i--) {
-                engine.write(changes.get(i));
+                Memtable memtable = changes.get(i);
+                engine.write(batch -> flushLedger.flush(memtable, batch));
             }
             engine.sync();
             return changes.size();
@@ -255,7 +306,11 @@ final class StateStore {
         int flushedCount = flushTask.runOrAwait();
         flushTask = null;
         for (int i = 0; i < flushedCount; i++) {
-            frozen.removeLast();
+            Memtable flushed = frozen.removeLast();
+            ledger.onFlushed(flushed);
+            if (flushed.tryClear()) {
+                spare = flushed;
+            }
         }
         engine.refreshReadView();
         onFlushed.run();

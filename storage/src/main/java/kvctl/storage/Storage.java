@@ -222,7 +222,7 @@ public final class Storage implements RaftStore {
             WriteAheadLog wal = new WriteAheadLog(segments, hardStateFile.dataDirectoryIncarnation(), worker);
             boolean isWalIntact = wal.recover(recovery, metadataStore.readSyncedWalPosition())
                     && wal.durablePosition() >= metadataStore.readSyncedWalPosition();
-            logs = new LogManager(wal, metadataStore, state, hardStateFile, groups.values());
+            logs = new LogManager(wal, metadataStore, state, hardStateFile, groups.values(), config);
             recovery.reconcileHardStateAndWal(hardStateFile, !isWalIntact, wal);
             logs.recordSyncedWalPosition();
         }

@@ -3,7 +3,7 @@ package kvctl.storage;
 /**
  * The tuning parameters and limits of a {@link Storage}.
  *
- * @param cacheBytes the size of the page cache, which fills as pages are read; at least 1 MiB
+ * @param cacheBytes the memory for cached rows and pages, which also determines the size of the memtables; at least 1 MiB
  * @param lockWaitMs how long to wait for the directory lock, so that a restart right after a kill succeeds
  * @param snapshotIdleTimeoutMs how long a snapshot may go unread before {@link Storage#runMaintenance} closes it
  *     (HAZARDS D16); a long transfer that makes progress is never forced to restart (S6)
@@ -33,11 +33,28 @@ public record StorageConfig(
      * engine's tree, however few rows it has.
      */
     long flushThresholdBytes() {
-        return Math.max(2 << 20, Math.min(8 << 20, cacheBytes / 4));
+        return Math.max(2 << 20, cacheBytes / 2);
     }
 
-    /** Returns the memory budget of the {@link RowSizeCache}, which avoids many page reads. */
-    long rowSizeCacheBytes() {
-        return cacheBytes / 6;
+    /** Returns the total size of the memtables at which writes wait until the running flush is complete. */
+    long maxMemtableBytes() {
+        return flushThresholdBytes() + Math.max(6 << 20, flushThresholdBytes() * 3 / 2);
+    }
+
+    /** Returns the number of write-ahead log segments after which the memtable is flushed even if it is not full. */
+    int segmentsPerFlush() {
+        return (int) Math.max(1, flushThresholdBytes() / DEFAULT.segmentBytes);
+    }
+
+    long rowCacheBytes() {
+        return cacheBytes * 3 / 4;
+    }
+
+    /**
+     * Returns the size of Xodus's page cache. Xodus allocates a new array for every page that it reads or writes, so
+     * the cache is small enough that pages are evicted before they reach the old generation of the heap.
+     */
+    long pageCacheBytes() {
+        return Math.max(1 << 20, cacheBytes / 12);
     }
 }

@@ -1,6 +1,7 @@
 package kvctl.storage;
 
 import java.util.List;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -32,10 +33,10 @@ interface StorageEngine extends AutoCloseable {
     ReadView openView(String prefix);
 
     /**
-     * Writes a memtable atomically. The write is not durable until {@link #sync}. If a write survives a crash, so do
+     * Performs the writes that {@code changes} makes to its argument, atomically. The write is not durable until {@link #sync}. If a write survives a crash, so do
      * all earlier writes.
      */
-    void write(Memtable changes);
+    void write(Consumer<WriteBatch> changes);
 
     /** Makes all completed writes durable. */
     void sync();
@@ -53,6 +54,24 @@ interface StorageEngine extends AutoCloseable {
 
     @Override
     void close();
+
+    /** The writes of one call to {@link #write}. */
+    interface WriteBatch {
+        /** Opens a table for writing, and creates it if necessary. */
+        TableWriter openTable(String table);
+
+        /** Removes a table, which must be empty. */
+        void dropTable(String table);
+    }
+
+    /** Writes to one table within a {@link WriteBatch}. */
+    interface TableWriter {
+        /** Returns the length of the key's value, including the batch's writes, or -1 if the row does not exist. */
+        int valueLength(byte[] key);
+
+        /** Stores a row, or deletes it if the value is {@link RowMap#TOMBSTONE}. */
+        void write(byte[] key, byte[] value);
+    }
 
     /** A read-only view of the tables as they were when the view was opened. */
     interface ReadView extends AutoCloseable {

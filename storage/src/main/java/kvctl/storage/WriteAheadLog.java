@@ -459,8 +459,11 @@ public final class WriteAheadLog {
     /**
      * Releases old segments for reuse, given that all entries before segment {@code firstNeeded} are durable in the
      * state machine tables.
+     *
+     * @param expectedSegments the number of segments that will probably be filled before the next call. As many unused
+     *     files are kept, because allocating a file while the background thread is flushing stalls the event loop.
      */
-    void releaseSegmentsBefore(long firstNeeded) {
+    void releaseSegmentsBefore(long firstNeeded, long expectedSegments) {
         firstNeededSegment = Math.max(firstNeededSegment, firstNeeded);
         if (segments.firstKey() < firstNeededSegment - RETAINED_SEGMENTS) {
             // Append the hard states and log starts again, because they may have changed since the current segment was
@@ -470,7 +473,8 @@ public final class WriteAheadLog {
         while (segments.firstKey() < firstNeededSegment - RETAINED_SEGMENTS) {
             releasedFiles.add(segments.pollFirstEntry().getValue());
         }
-        while (freeFiles.size() > 1 && freeFiles.remove(files.fileCount() - 1)) {
+        long maxFreeFiles = files.hasAmpleDiskSpace() ? 1 + expectedSegments : 1;
+        while (freeFiles.size() > maxFreeFiles && freeFiles.remove(files.fileCount() - 1)) {
             files.deleteLastFile();
         }
     }

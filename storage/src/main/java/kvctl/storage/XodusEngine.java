@@ -8,6 +8,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import jetbrains.exodus.ArrayByteIterable;
 import jetbrains.exodus.ByteIterable;
@@ -86,12 +87,12 @@ final class XodusEngine implements StorageEngine {
 
     private static EnvironmentConfig createSettings(StorageConfig config, boolean isSpaceLow) {
         return new EnvironmentConfig()
-                .setMemoryUsage(config.cacheBytes())
+                .setMemoryUsage(config.pageCacheBytes())
                 .setLogCacheShared(false)
                 .setLogDurableWrite(false) // Xodus need not sync each commit, because sync() is called explicitly.
                 // Xodus expects the log file size in KiB. A file must have room for a 4 MiB value.
                 .setLogFileSize(XodusLogFiles.FILE_BYTES >> 10)
-                .setLogCachePageSize(ChecksumTrailer.PAGE_BYTES)
+                .setLogCachePageSize(CachePageChecksums.CACHE_PAGE_BYTES)
                 .setManagementEnabled(false)
                 .setEnvGatherStatistics(false)
                 // Disable Xodus's transaction timeout, which would abort an idle node's read transaction.
@@ -219,36 +220,47 @@ final class XodusEngine implements StorageEngine {
     // ---- writer thread
 
     @Override
-    public synchronized void write(Memtable changes) {
+    public synchronized void write(Consumer<WriteBatch> changes) {
         translateErrors(() -> {
-            commitMemtable(changes);
+            Transaction txn = env.beginExclusiveTransaction();
+            changes.accept(new XodusWriteBatch(env, txn));
+            if (!txn.commit()) {
+                throw new IllegalStateException("unexpected commit conflict with a single writer");
+            }
             return null;
         });
         files.checkNotFailed();
     }
 
-    private void commitMemtable(Memtable changes) {
-        Transaction txn = env.beginExclusiveTransaction();
-        changes.tables().forEach((table, rows) -> writeRows(txn, table, rows));
-        for (String table : changes.droppedTables()) {
+    private record XodusWriteBatch(EnvironmentImpl env, Transaction txn) implements WriteBatch {
+        @Override
+        public TableWriter openTable(String table) {
+            return new XodusTableWriter(env.openStore(table, storeConfigFor(table), txn), txn);
+        }
+
+        @Override
+        public void dropTable(String table) {
             if (env.storeExists(table, txn)) {
                 env.removeStore(table, txn);
             }
         }
-        if (!txn.commit()) {
-            throw new IllegalStateException("unexpected commit conflict with a single writer");
-        }
     }
 
-    private void writeRows(Transaction txn, String table, Map<byte[], byte[]> rows) {
-        Store store = env.openStore(table, storeConfigFor(table), txn);
-        rows.forEach((key, value) -> {
-            if (value == Memtable.TOMBSTONE) {
+    private record XodusTableWriter(Store store, Transaction txn) implements TableWriter {
+        @Override
+        public int valueLength(byte[] key) {
+            ByteIterable value = store.get(txn, toByteIterable(key));
+            return value == null ? -1 : value.getLength();
+        }
+
+        @Override
+        public void write(byte[] key, byte[] value) {
+            if (value == RowMap.TOMBSTONE) {
                 store.delete(txn, toByteIterable(key));
             } else {
                 store.put(txn, toByteIterable(key), toByteIterable(value));
             }
-        });
+        }
     }
 
     @Override

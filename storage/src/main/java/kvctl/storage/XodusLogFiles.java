@@ -36,6 +36,7 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
     static final int FILE_BYTES = 9 << 19;
 
     private static final int PAGE_BYTES = ChecksumTrailer.PAGE_BYTES;
+    private static final int CACHE_PAGE_BYTES = CachePageChecksums.CACHE_PAGE_BYTES;
 
     /** The name of the marker file that records the location of a corrupt page. */
     private static final String CORRUPTION_MARKER_FILE = "damaged";
@@ -49,6 +50,7 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
     private final Path dir;
     private final Map<Long, RandomAccessFile> openForRead = new ConcurrentHashMap<>();
     private final Map<Long, ChecksumTrailer> trailers = new ConcurrentHashMap<>();
+    private final CachePageChecksums cachePages = new CachePageChecksums();
     private volatile long freeSpaceCheckedNs = System.nanoTime() - FREE_SPACE_CACHE_NS - 1;
     private volatile long freeBytes;
     private volatile @Nullable RuntimeException failure;
@@ -67,6 +69,9 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
 
     /** The running checksum of the partially written last page of the Xodus log. */
     private final CRC32C pageCrc = new CRC32C();
+
+    /** The running checksum of the partially written last cache page. */
+    private final CRC32C cachePageCrc = new CRC32C();
 
     private final AtomicLong removedBytes = new AtomicLong();
     private boolean hasCorruptTail;
@@ -304,10 +309,36 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
         }
     }
 
-    private void verifyPage(long address, byte[] page, int offset, long position) {
-        if (!checksumTrailerOf(address).pageChecksumMatches((int) (position / PAGE_BYTES), page, offset)) {
-            throw failOnCorruptPage(address, position);
+    /**
+     * Verifies a cache page that has just been read into {@code output}. If its own checksum is not known, the enclosing
+     * page is read and verified against the trailer, and supplies the content.
+     */
+    private void verifyCachePage(long address, byte[] output, int offset, long position) {
+        CachePageChecksums.Verdict verdict = cachePages.verify(address, position, output, offset);
+        if (verdict == CachePageChecksums.Verdict.INTACT) {
+            return;
         }
+        long pageStart = position - position % PAGE_BYTES;
+        if (address + pageStart + PAGE_BYTES > endAddress) {
+            // The last page of the log is incomplete. Its checksums are unknown only until the file is opened for
+            // writing, and recovery has just verified it.
+            if (verdict == CachePageChecksums.Verdict.CORRUPT) {
+                throw failOnCorruption(logFilePath(address) + " is corrupt near byte " + position);
+            }
+            return;
+        }
+        byte[] page = new byte[PAGE_BYTES];
+        if (verdict == CachePageChecksums.Verdict.CORRUPT || !readAndVerifyPage(address, pageStart, page)) {
+            throw failOnCorruptPage(address, pageStart);
+        }
+        cachePages.recordVerified(address, pageStart, page);
+        System.arraycopy(page, (int) (position - pageStart), output, offset, CACHE_PAGE_BYTES);
+    }
+
+    /** Reads a page into {@code page}, and returns whether it is complete and matches the file's trailer. */
+    private boolean readAndVerifyPage(long address, long position, byte[] page) {
+        return readFully(address, page, position, 0, PAGE_BYTES) == PAGE_BYTES
+                && checksumTrailerOf(address).pageChecksumMatches((int) (position / PAGE_BYTES), page, 0);
     }
 
     // ---- corruption
@@ -346,11 +377,7 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
         if (fields.length == 2 && fields[0].matches("[0-9]{1,18}") && fields[1].matches("[0-9]{1,9}")) {
             long address = Long.parseLong(fields[0]);
             long position = Long.parseLong(fields[1]);
-            byte[] page = new byte[PAGE_BYTES];
-            if (Files.exists(logFilePath(address))
-                    && (readFully(address, page, position, 0, PAGE_BYTES) < PAGE_BYTES
-                            || !checksumTrailerOf(address)
-                                    .pageChecksumMatches((int) (position / PAGE_BYTES), page, 0))) {
+            if (Files.exists(logFilePath(address)) && !readAndVerifyPage(address, position, new byte[PAGE_BYTES])) {
                 closeReaders();
                 throw failOnCorruptPage(address, position);
             }
@@ -364,21 +391,28 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
     public Block write(byte[] bytes, int off, int len) {
         runIoRecordingFailure("write", () -> {
             file.write(bytes, off, len);
-            updatePageChecksums(bytes, off, len);
+            updatePageChecksums(endAddress, bytes, off, len);
         });
         return block;
     }
 
-    private void updatePageChecksums(byte[] bytes, int off, int len) {
-        long end = endAddress;
+    /** Adds the bytes at address {@code start} to the running checksums, and advances the end of the log past them. */
+    private void updatePageChecksums(long start, byte[] bytes, int off, int len) {
+        long end = start;
         int from = off;
         int remaining = len;
         while (remaining > 0) {
-            int n = Math.min(remaining, PAGE_BYTES - (int) (end % PAGE_BYTES));
+            int n = Math.min(remaining, CACHE_PAGE_BYTES - (int) (end % CACHE_PAGE_BYTES));
             pageCrc.update(bytes, from, n);
+            cachePageCrc.update(bytes, from, n);
             end += n;
             from += n;
             remaining -= n;
+            if (end % CACHE_PAGE_BYTES == 0) {
+                long position = end - CACHE_PAGE_BYTES - block.getAddress();
+                cachePages.recordWritten(block.getAddress(), position, (int) cachePageCrc.getValue());
+                cachePageCrc.reset();
+            }
             if (end % PAGE_BYTES == 0) {
                 trailer.setPageChecksum((int) ((end - 1 - block.getAddress()) / PAGE_BYTES), (int) pageCrc.getValue());
                 pageCrc.reset();
@@ -404,6 +438,7 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
 
     @Override
     protected Block openOrCreateBlockImpl(long address, long length) {
+        block = new LogFileBlock(address);
         runIoRecordingFailure("open", () -> {
             file = new RandomAccessFile(logFilePath(address).toFile(), "rw");
             trailerFile = new RandomAccessFile(logFilePath(address).toFile(), "rw");
@@ -413,10 +448,10 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
             }
             trailer = checksumTrailerOf(address);
             pageCrc.reset();
-            pageCrc.update(readPartialPage(file, length));
-            endAddress = address + length;
+            cachePageCrc.reset();
+            byte[] tail = readPartialPage(file, length);
+            updatePageChecksums(address + length - tail.length, tail, 0, tail.length);
         });
-        block = new LogFileBlock(address);
         return block;
     }
 
@@ -450,6 +485,7 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
             removedBytes.addAndGet(logFilePath(blockAddress).toFile().length());
             Files.deleteIfExists(logFilePath(blockAddress));
             trailers.remove(blockAddress);
+            cachePages.removeFile(blockAddress);
         });
     }
 
@@ -465,6 +501,7 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
                         .writeNextVersion(logFile, (int) length, ChecksumTrailer.computeChecksum(tail, 0, tail.length));
                 logFile.getFD().sync();
             }
+            cachePages.removeFile(blockAddress);
             endAddress = blockAddress + length;
         });
     }
@@ -551,8 +588,8 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
             if (bytesRead < available) {
                 throw failOnCorruption(logFilePath(address) + " is truncated near byte " + (position + bytesRead));
             }
-            if (bytesRead == PAGE_BYTES && position % PAGE_BYTES == 0) {
-                verifyPage(address, output, offset, position);
+            if (bytesRead == CACHE_PAGE_BYTES && position % CACHE_PAGE_BYTES == 0) {
+                verifyCachePage(address, output, offset, position);
             }
             return bytesRead;
         }

@@ -1,5 +1,6 @@
 package kvctl.storage;
 
+import static kvctl.storage.StorageContract.DELHI_IDENTITY;
 import static kvctl.storage.StorageContract.bytes;
 import static kvctl.storage.StorageContract.describeLog;
 import static kvctl.storage.StorageContract.entries;
@@ -426,6 +427,24 @@ class DiskCorruptionTest extends DiskFixture {
                 .hasMessageContaining(first + " is corrupt near byte " + (3 << 20));
         flipBit(first, 3 << 20);
         assertThat(openStorage(dir).loadRaftState(1).recovering()).isFalse();
+    }
+
+    @Test
+    void D5_cachePageThatBecomesCorruptAfterItWasWrittenIsDetected() throws IOException {
+        try (Storage storage = Storage.open(dir, DELHI_IDENTITY, new StorageConfig(1 << 20, 0, 1_000, 64, 6 << 20))) {
+            GroupTables.Table rows = storage.groupTables(1).table("rows");
+            storage.applyAtomically(() -> {
+                for (int i = 0; i < 4_000; i++) {
+                    rows.put(bytes("key" + i), new byte[1000]);
+                }
+            });
+            storage.flushTables();
+            Path first = dir.resolve("env/00000000000.xd");
+            flipBit(first, (1 << 20) + 5 * CachePageChecksums.CACHE_PAGE_BYTES);
+            assertThatThrownBy(() -> rows.scan(new byte[0], (key, value) -> true))
+                    .isInstanceOf(StorageException.class)
+                    .hasMessageContaining(first + " is corrupt near byte " + (1 << 20));
+        }
     }
 
     /**

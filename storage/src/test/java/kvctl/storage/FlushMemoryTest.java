@@ -22,10 +22,10 @@ class FlushMemoryTest extends DiskFixture {
     private static final int VALUE_BYTES = 1_000;
 
     /**
-     * The distance in key order that guarantees that two rows are on different Xodus pages, because a page holds fewer
+     * The distance in key order that guarantees that two rows are on different Xodus pages, because a page holds no more
      * rows than this.
      */
-    private static final int STRIDE = 64;
+    private static final int STRIDE = 4;
 
     /**
      * Reports low disk space, which makes Xodus's log cleaner start at once and clean every file with more than 15 %
@@ -133,7 +133,7 @@ class FlushMemoryTest extends DiskFixture {
         for (int i = 0; i < count; i++) {
             byte[] key = keys.apply(i);
             storage.applyAtomically(() -> rowsTable(storage).put(key, new byte[valueBytes]));
-            if (i % 1_000 == 999) {
+            if (valueBytes == VALUE_BYTES && i % 1_000 == 999) {
                 storage.flushTables();
             }
         }

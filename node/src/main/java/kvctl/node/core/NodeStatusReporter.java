@@ -220,6 +220,7 @@ final class NodeStatusReporter {
     List<ShardStatus> shardStatuses() {
         List<ShardStatus> shards = new ArrayList<>();
         replicaManager.stateMachinesByGroup().forEach((groupId, machine) -> {
+            machine.refreshReportedCounts();
             for (ShardState state : machine.shardStates()) {
                 boolean receiving = state.status() == ShardState.Status.RECEIVING;
                 shards.add(new ShardStatus(

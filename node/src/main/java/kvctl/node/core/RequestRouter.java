@@ -524,8 +524,7 @@ final class RequestRouter {
         } else if (request instanceof Request.Watch watch) {
             watches.add(pending, watch, callback.groupId(), nowMs);
         } else if (request instanceof Request.Scan scan) {
-            Response result = scan.limit() == Request.Scan.COUNT ? machine.countKeys(scan) : machine.scan(scan);
-            pending.respond(consistency.finishRelaxedRead(callback, scan.shardId(), result, nowMs));
+            serveScan(callback, scan, machine);
         } else if (request instanceof Request.ReadView view) {
             pending.respond(views.open(machine, view.shardId(), nowMs));
         } else if (request instanceof Request.GetConfiguration get) {
@@ -538,6 +537,17 @@ final class RequestRouter {
                             ? response
                             : new Response.Accepted((Long) reply, callback.groupId(), index));
         }
+    }
+
+    private void serveScan(RequestCallback callback, Request.Scan scan, KvStateMachine machine) {
+        boolean isCount = scan.limit() == Request.Scan.COUNT;
+        if (isCount && consistency.isLinearizableLeaderRead(callback.pending()) && !machine.prepareCount(scan)) {
+            // Repeating the read takes a round of heartbeats, during which the event loop does other work.
+            startRead(callback.pending(), scan.shardId());
+            return;
+        }
+        Response result = isCount ? machine.countKeys(scan) : machine.scan(scan);
+        callback.pending().respond(consistency.finishRelaxedRead(callback, scan.shardId(), result, nowMs));
     }
 
     /** Returns the shard that a get, scan or watch reads, or -1 for any other request. */

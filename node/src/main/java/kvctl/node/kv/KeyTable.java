@@ -29,8 +29,12 @@ final class KeyTable {
      */
     private static final int MAX_SWEEP_BYTES = 4 << 20;
 
+    /** The number of keys that each put adds to an incomplete {@link ExpiringKeyFilter}. */
+    private static final int FILTER_KEYS_PER_PUT = 16;
+
     private final GroupTables.Table kv;
     private final GroupTables.Table expiryIndex;
+    private final ShardCounts counts;
     private final KvRowCodec rows;
     private final MigrationChangeLog changeLog;
     private final WatchEventBuffer events;
@@ -41,9 +45,15 @@ final class KeyTable {
      */
     long totalBytesRead;
 
-    KeyTable(GroupTables tables, KvRowCodec rows, MigrationChangeLog changeLog, WatchEventBuffer events) {
+    KeyTable(
+            GroupTables tables,
+            ShardCounts counts,
+            KvRowCodec rows,
+            MigrationChangeLog changeLog,
+            WatchEventBuffer events) {
         this.kv = tables.table("kv");
         this.expiryIndex = tables.table("ends");
+        this.counts = counts;
         this.rows = rows;
         this.changeLog = changeLog;
         this.events = events;
@@ -75,18 +85,60 @@ final class KeyTable {
     }
 
     /**
-     * Writes a value without a TTL and gives it the shard's next version. The old row is read only if the shard may
-     * contain keys with a TTL.
+     * Writes a value without a TTL and gives it the shard's next version. The old row is read only if it may have a
+     * TTL.
      */
     void put(ShardMetadata shard, byte[] key, byte[] value) {
-        if (shard.hasExpiringKeys()) {
+        if (mayHaveTtl(shard, key)) {
             byte[] old = readForUpdate(shard, key);
             shard.version++;
             replaceValue(shard, key, old, value, KvRowCodec.NO_EXPIRY);
         } else {
             shard.version++;
-            writeRowAndPublishEvent(shard, key, kv.valueLength(key), value, KvRowCodec.NO_EXPIRY);
+            byte[] row = rows.encodeRow(key, shard.version, KvRowCodec.NO_EXPIRY, value);
+            counts.putUnread(shard, key, row);
+            publishPut(shard, key, row);
         }
+    }
+
+    /** Returns false if the key certainly has no TTL, and advances the filter that answers this question. */
+    private boolean mayHaveTtl(ShardMetadata shard, byte[] key) {
+        if (!shard.hasExpiringKeys()) {
+            shard.expiringKeys = null;
+            return false;
+        }
+        ExpiringKeyFilter old = shard.expiringKeys;
+        if (old == null || old.isWorthReplacing()) {
+            shard.expiringKeys = new ExpiringKeyFilter(old == null ? 0 : old.initialKeyCount(), firstIndexKey(shard));
+        }
+        if (shard.expiringKeys.nextIndexKey() != null) {
+            fillFilter(shard, shard.expiringKeys);
+        }
+        return shard.expiringKeys.mayContain(key, ShardMetadata.PREFIX_BYTES);
+    }
+
+    private void fillFilter(ShardMetadata shard, ExpiringKeyFilter filter) {
+        List<byte[]> indexKeys = new ArrayList<>();
+        expiryIndex.scan(filter.nextIndexKey(), FILTER_KEYS_PER_PUT + 1, (indexKey, row) -> {
+            if (!shard.containsRowKey(indexKey)) {
+                return false;
+            }
+            rows.verifyChecksum(indexKey, row);
+            return indexKeys.add(indexKey);
+        });
+        byte[] next = indexKeys.size() > FILTER_KEYS_PER_PUT ? indexKeys.remove(FILTER_KEYS_PER_PUT) : null;
+        indexKeys.forEach(indexKey -> filter.add(indexKey, KEY_OFFSET));
+        filter.setNextIndexKey(next);
+    }
+
+    /**
+     * Returns a lower bound on the shard's keys in the expiry index. It is where the last sweep stopped, because a scan
+     * from the first key with that expiry time would have to skip all the rows that were just deleted (HAZARDS T3).
+     */
+    private static byte[] firstIndexKey(ShardMetadata shard) {
+        return shard.nextExpiryKey != null
+                ? shard.nextExpiryKey
+                : expiryIndexKey(shard.keyPrefix(), shard.nextExpiryMs);
     }
 
     /**
@@ -96,14 +148,14 @@ final class KeyTable {
      */
     void replaceValue(ShardMetadata shard, byte[] key, byte @Nullable [] old, byte[] value, long expiryMs) {
         updateExpiryIndex(shard, key, KvRowCodec.expiryMs(old), expiryMs);
-        writeRowAndPublishEvent(shard, key, old == null ? -1 : old.length, value, expiryMs);
-    }
-
-    private void writeRowAndPublishEvent(ShardMetadata shard, byte[] key, int oldBytes, byte[] value, long expiryMs) {
         byte[] row = rows.encodeRow(key, shard.version, expiryMs, value);
         kv.put(key, row);
-        updateKeyCountAndSize(shard, key, oldBytes, -1);
-        updateKeyCountAndSize(shard, key, row.length, 1);
+        ShardCounts.remove(shard, key, old == null ? -1 : old.length);
+        ShardCounts.add(shard, key, row.length);
+        publishPut(shard, key, row);
+    }
+
+    private void publishPut(ShardMetadata shard, byte[] key, byte[] row) {
         events.add(shard, KeyEvent.Kind.PUT, key, row, KvRowCodec.valueOffset(row), shard.version);
     }
 
@@ -115,7 +167,7 @@ final class KeyTable {
     private void delete(ShardMetadata shard, byte[] key, byte[] old, KeyEvent.Kind eventKind) {
         kv.delete(key);
         updateExpiryIndex(shard, key, KvRowCodec.expiryMs(old), KvRowCodec.NO_EXPIRY);
-        updateKeyCountAndSize(shard, key, old.length, -1);
+        ShardCounts.remove(shard, key, old.length);
         events.add(shard, eventKind, key, EMPTY, 0, shard.version);
     }
 
@@ -132,8 +184,11 @@ final class KeyTable {
         if (restore.version() > shard.version) {
             shard.skipAheadToVersion(restore.version());
         }
-        if (restore.rows().isEmpty() && shard.keyCount > 0) {
-            return new CachedWriteResult(CachedWriteResult.UNCHANGED, shard.keyCount, index, shard.version);
+        if (restore.rows().isEmpty()) {
+            counts.settleFully(shard);
+            if (shard.keyCount > 0) {
+                return new CachedWriteResult(CachedWriteResult.UNCHANGED, shard.keyCount, index, shard.version);
+            }
         }
         int added = 0;
         for (Response.Row saved : restore.rows()) {
@@ -159,7 +214,7 @@ final class KeyTable {
         byte[] row = rows.encodeRow(key, saved.version(), shard.expiryForTtl(saved.ttlMs()), saved.value());
         kv.put(key, row);
         updateExpiryIndex(shard, key, KvRowCodec.NO_EXPIRY, KvRowCodec.expiryMs(row));
-        updateKeyCountAndSize(shard, key, row.length, 1);
+        ShardCounts.add(shard, key, row.length);
     }
 
     /**
@@ -188,18 +243,6 @@ final class KeyTable {
         }
     }
 
-    /**
-     * Adds a row to the shard's key count and size ({@code sign} is 1), or subtracts it ({@code sign} is -1).
-     *
-     * @param rowBytes the size of the row, or -1 if there is no row
-     */
-    private static void updateKeyCountAndSize(ShardMetadata shard, byte[] key, int rowBytes, int sign) {
-        if (rowBytes >= 0) {
-            shard.keyCount += sign;
-            shard.sizeBytes += sign * KvRowCodec.sizeBytes(key, rowBytes);
-        }
-    }
-
     private void updateExpiryIndex(ShardMetadata shard, byte[] key, long oldExpiryMs, long newExpiryMs) {
         if (oldExpiryMs != newExpiryMs && oldExpiryMs != KvRowCodec.NO_EXPIRY) {
             expiryIndex.delete(expiryIndexKey(key, oldExpiryMs));
@@ -208,6 +251,9 @@ final class KeyTable {
             byte[] indexKey = expiryIndexKey(key, newExpiryMs);
             rows.startRow();
             expiryIndex.put(indexKey, rows.finishRow(indexKey));
+            if (shard.expiringKeys != null) {
+                shard.expiringKeys.add(indexKey, KEY_OFFSET);
+            }
             if (newExpiryMs <= shard.nextExpiryMs) {
                 shard.nextExpiryMs = newExpiryMs;
                 shard.nextExpiryKey = null;
@@ -232,12 +278,7 @@ final class KeyTable {
             return;
         }
         List<byte[]> earliest = new ArrayList<>();
-        // Resume where the last sweep stopped. A scan from the first key with that expiry time would have to skip all
-        // the rows that were just deleted (HAZARDS T3).
-        byte[] from = shard.nextExpiryKey != null
-                ? shard.nextExpiryKey
-                : expiryIndexKey(shard.keyPrefix(), shard.nextExpiryMs);
-        expiryIndex.scan(from, (indexKey, row) -> {
+        expiryIndex.scan(firstIndexKey(shard), (indexKey, row) -> {
             if (!shard.containsRowKey(indexKey)) {
                 return false;
             }

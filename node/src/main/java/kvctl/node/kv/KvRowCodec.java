@@ -7,6 +7,7 @@ import java.util.Arrays;
 import java.util.HexFormat;
 import kvctl.protocol.BytesReader;
 import kvctl.protocol.BytesWriter;
+import kvctl.storage.ReplacedRows;
 import kvctl.storage.RowChecksum;
 import org.jspecify.annotations.Nullable;
 
@@ -69,6 +70,11 @@ final class KvRowCodec {
      */
     static long sizeBytes(byte[] key, int rowBytes) {
         return (long) key.length - ShardMetadata.PREFIX_BYTES + rowBytes - HEADER_BYTES;
+    }
+
+    /** Returns the sum of {@link #sizeBytes(byte[], int)} over the given key-value rows. */
+    static long sizeBytes(ReplacedRows replaced) {
+        return replaced.bytes() - replaced.rows() * (ShardMetadata.PREFIX_BYTES + HEADER_BYTES);
     }
 
     /**

@@ -70,6 +70,12 @@ public final class KvStateMachine implements StateMachine {
      */
     private static final int MAX_BATCH_READ_BYTES = 4 << 20;
 
+    /** The number of lookups in one step towards an exact key count, which takes about a millisecond. */
+    private static final int LOOKUPS_PER_SETTLE_STEP = 128;
+
+    /** The number of lookups, divided among the shards, from which a status report estimates their key counts. */
+    private static final int LOOKUPS_PER_ESTIMATE = 512;
+
     private final int groupId;
     private final GroupTables tables;
     private final GroupTables.Table kv;
@@ -81,6 +87,7 @@ public final class KvStateMachine implements StateMachine {
     private final MigrationApplier migrations;
     private final MigrationChunkReader chunkReader;
     private final KeyTable keys;
+    private final ShardCounts counts;
     private final WatchEventBuffer events;
     private final LongSupplier nowMs;
 
@@ -136,8 +143,9 @@ public final class KvStateMachine implements StateMachine {
         shards = new ShardMetadataTable(tables.table("shards"), rows);
         sessions = new SessionTable(sessionTable, rows, sessionsPerShard);
         changeLog = new MigrationChangeLog(tables, rows);
-        keys = new KeyTable(tables, rows, changeLog, events);
-        migrations = new MigrationApplier(tables, shards, keys, sessions);
+        counts = new ShardCounts(tables);
+        keys = new KeyTable(tables, counts, rows, changeLog, events);
+        migrations = new MigrationApplier(tables, shards, keys, counts, sessions);
         chunkReader = new MigrationChunkReader(kv, sessionTable, changeLog, rows);
         reloadIfTablesReplaced();
     }
@@ -203,6 +211,7 @@ public final class KvStateMachine implements StateMachine {
         lastAppliedTerm = tables.lastAppliedTerm();
         sessions.clearCache();
         shards.load(nowMs.getAsLong());
+        shards.all().forEach(counts::onLoaded);
         if (lastApplied == 0) {
             shards.createInitialShards(initialShards, nowMs.getAsLong());
         }
@@ -498,10 +507,32 @@ public final class KvStateMachine implements StateMachine {
         }
         shard.reads++;
         if (scan.prefix().length == 0 && scan.from().length == 0) {
+            counts.settleFully(shard);
             return new Response.Counted(shard.keyCount, EMPTY, shard.version, groupId, lastApplied);
         }
         ScanPageReader page = readPage(shard, scan, Limits.MAX_PAGE_ROWS, true);
         return new Response.Counted(page.count, page.nextKey, shard.version, groupId, lastApplied);
+    }
+
+    /**
+     * Does a bounded part of the work that {@link #countKeys} needs after many recent puts. Calling this until it
+     * returns true spreads that work over several iterations of the event loop.
+     */
+    public boolean prepareCount(Request.Scan scan) {
+        reloadIfTablesReplaced();
+        boolean isWholeShard = scan.prefix().length == 0 && scan.from().length == 0;
+        return !isWholeShard || counts.settleStepwise(shards.getOrDefault(scan.shardId()), LOOKUPS_PER_SETTLE_STEP);
+    }
+
+    /**
+     * Updates the key counts and sizes that {@link #shardStates} reports. They are estimates
+     * while a shard has many puts that are not flushed yet.
+     */
+    public void refreshReportedCounts() {
+        reloadIfTablesReplaced();
+        int lookupsPerShard =
+                1 + LOOKUPS_PER_ESTIMATE / Math.max(1, shards.all().size());
+        shards.all().forEach(shard -> counts.settle(shard, lookupsPerShard));
     }
 
     /**
@@ -674,6 +705,11 @@ public final class KvStateMachine implements StateMachine {
         if (!isOutgoing || shard.dropping || shard.configNumber != configNumber) {
             return null;
         }
+        if (shard.status == ShardState.Status.FROZEN) {
+            counts.settleFully(shard); // The last chunk carries the counts.
+        } else {
+            counts.settleStepwise(shard, LOOKUPS_PER_SETTLE_STEP);
+        }
         try {
             return chunkReader.read(shard, MigrationCursor.fromBytes(cursor), cursor, maxBytes);
         } catch (ProtocolException e) {
@@ -707,25 +743,31 @@ public final class KvStateMachine implements StateMachine {
         return shards.getOrDefault(shardId).version;
     }
 
-    /** Returns the number of keys in all shards that the group serves. */
+    /** Returns the number of keys in all shards that the group serves. It is an estimate during heavy writes. */
     public long keyCount() {
-        reloadIfTablesReplaced();
+        refreshReportedCounts();
         return shards.all().stream()
                 .filter(ShardMetadata::isServed)
-                .mapToLong(shard -> shard.keyCount)
+                .mapToLong(ShardMetadata::estimatedKeyCount)
                 .sum();
     }
 
     /** Returns the number of keys in one shard. */
     public long keyCount(int shardId) {
         reloadIfTablesReplaced();
-        return shards.getOrDefault(shardId).keyCount;
+        return settledShard(shardId).keyCount;
     }
 
     /** Returns the total size of the keys and values in one shard, in bytes. */
     public long shardSizeBytes(int shardId) {
         reloadIfTablesReplaced();
-        return shards.getOrDefault(shardId).sizeBytes;
+        return settledShard(shardId).sizeBytes;
+    }
+
+    private ShardMetadata settledShard(int shardId) {
+        ShardMetadata shard = shards.getOrDefault(shardId);
+        counts.settleFully(shard);
+        return shard;
     }
 
     /**

@@ -36,13 +36,16 @@ final class MigrationApplier {
     private static final Response OK = new Response.Ok();
 
     private final KeyTable keys;
+    private final ShardCounts counts;
     private final GroupTables.Table sessionTable;
     private final List<GroupTables.Table> tables;
     private final ShardMetadataTable shards;
     private final SessionTable sessions;
 
-    MigrationApplier(GroupTables tables, ShardMetadataTable shards, KeyTable keys, SessionTable sessions) {
+    MigrationApplier(
+            GroupTables tables, ShardMetadataTable shards, KeyTable keys, ShardCounts counts, SessionTable sessions) {
         this.keys = keys;
+        this.counts = counts;
         this.sessionTable = tables.table("sessions");
         this.tables = Stream.of("kv", "sessions", "changes", "touched", "ends")
                 .map(tables::table)
@@ -186,6 +189,7 @@ final class MigrationApplier {
                     Response.Code.BUSY, "Shard " + shard.id + " has more rows to delete: drop it again.", 0);
         }
         shard.transitionTo(ShardState.Status.GONE, drop.configNumber());
+        counts.settleFully(shard);
         shard.resetToEmpty();
         return OK;
     }

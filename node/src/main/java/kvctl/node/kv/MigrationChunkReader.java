@@ -77,8 +77,8 @@ final class MigrationChunkReader {
             MigrationChunkCodec.writeShardMetadata(out, shard);
         }
         long copied = cursor.phase() == MigrationCursor.Phase.KEYS
-                ? Math.min(cursor.copiedBytes(), shard.sizeBytes)
-                : shard.sizeBytes;
+                ? Math.min(cursor.copiedBytes(), shard.estimatedSizeBytes())
+                : shard.estimatedSizeBytes();
         return new ShardChunk(
                         shard.id,
                         shard.configNumber,
@@ -88,7 +88,7 @@ final class MigrationChunkReader {
                         last,
                         (int) Math.min(Integer.MAX_VALUE, changesLeft),
                         copied,
-                        shard.sizeBytes)
+                        shard.estimatedSizeBytes())
                 .fillChecksum();
     }
 

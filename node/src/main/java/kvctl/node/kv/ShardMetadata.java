@@ -3,6 +3,7 @@ package kvctl.node.kv;
 import kvctl.protocol.BytesReader;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.ProtocolException;
+import kvctl.storage.ReplacedRows;
 import org.jspecify.annotations.Nullable;
 
 /** The mutable metadata of a shard, that is, everything except its keys and sessions. It is stored in one small row. */
@@ -74,10 +75,17 @@ final class ShardMetadata {
      */
     long versionFloor;
 
+    /** The number of keys. Like {@link #sizeBytes}, it is exact only after {@link ShardCounts} has settled it. */
     long keyCount;
 
     /** The total size of all keys and values, in bytes. */
     long sizeBytes;
+
+    /** The replaced rows that have been subtracted from the key count and the size so far. Not persisted. */
+    ReplacedRows subtracted = ReplacedRows.NONE;
+
+    /** The number of further puts that read their old row, so that a pending count can be settled. Not persisted. */
+    int readingPutsLeft;
 
     long sessionCount;
 
@@ -103,6 +111,10 @@ final class ShardMetadata {
      * it. Not persisted.
      */
     byte @Nullable [] nextExpiryKey;
+
+    /** The keys that may have a TTL, or null until a put needs to know them. Not persisted. */
+    @Nullable
+    ExpiringKeyFilter expiringKeys;
 
     /** A lower bound on how far the shard clock is ahead of this node's clock. Not persisted. */
     long clockOffsetMs;
@@ -196,12 +208,21 @@ final class ShardMetadata {
                 configNumber,
                 peerGroupId,
                 cursor,
-                keyCount,
-                sizeBytes,
+                estimatedKeyCount(),
+                estimatedSizeBytes(),
                 reads,
                 writes,
                 copiedBytes,
-                isOutgoing ? sizeBytes : totalBytes);
+                isOutgoing ? estimatedSizeBytes() : totalBytes);
+    }
+
+    /** Returns the key count for reports. An estimate can be too low, but is never reported as negative. */
+    long estimatedKeyCount() {
+        return Math.max(0, keyCount);
+    }
+
+    long estimatedSizeBytes() {
+        return Math.max(0, sizeBytes);
     }
 
     byte[] keyPrefix() {
@@ -232,7 +253,8 @@ final class ShardMetadata {
         out.varint(totalBytes);
         out.varint(lastChangeNumber);
         out.bool(dropping);
-        encodeMigratedCounters(out);
+        // The storage subtracts all replaced rows from this row, including those that were already subtracted here.
+        encodeCounters(out, keyCount + subtracted.rows(), sizeBytes + KvRowCodec.sizeBytes(subtracted));
         if (isUpgraded || hasUsedTimestampsOrTtls()) {
             out.varint(timeMs);
             out.varint(nextExpiryMs);
@@ -271,9 +293,13 @@ final class ShardMetadata {
 
     /** Encodes the shard's counters and its highest evicted session id, which migrate with the shard (HAZARDS E7). */
     void encodeMigratedCounters(BytesWriter out) {
+        encodeCounters(out, keyCount, sizeBytes);
+    }
+
+    private void encodeCounters(BytesWriter out, long keys, long bytes) {
         out.varint(version);
-        out.varint(keyCount);
-        out.varint(sizeBytes);
+        out.varint(keys);
+        out.varint(bytes);
         out.varint(sessionCount);
         out.varint(sessionFloorMs);
         out.u64(sessionFloorRandom);
@@ -299,5 +325,6 @@ final class ShardMetadata {
         sessionFloorRandom = 0;
         timeMs = 0;
         nextExpiryMs = KvRowCodec.NO_EXPIRY;
+        expiringKeys = null;
     }
 }

@@ -19,7 +19,7 @@ import jetbrains.exodus.tree.patricia.PatriciaTree;
  *
  * <p>Xodus keeps every modified tree node in memory until the commit. A node whose old key or value has 16 bytes or more also
  * retains the whole page that it was read from, even after the page cache has evicted that page. A transaction that touches
- * scattered rows, whether it is a memtable flush or the cleaner's, would therefore need 64 KiB per row. Splitting a flush into
+ * scattered rows, whether it is a memtable flush or the cleaner's, would therefore need a page per row. Splitting a flush into
  * several commits is not an option: Xodus syncs whenever a file is full, so a crash could leave half of the flush, and applying the
  * Raft log to that state would repeat increments and appends.
  *
@@ -32,10 +32,10 @@ import jetbrains.exodus.tree.patricia.PatriciaTree;
 public final class DiskSpillingEnvironment extends EnvironmentImpl {
     /**
      * The number of modified rows, or of inner tree nodes that keep a page in memory, after which a transaction spills
-     * (writes its modified nodes to disk): about 8 MiB of pages. It also bounds each step of Xodus's log cleaner, which
+     * (writes its modified nodes to disk): a few MiB of pages. It also bounds each step of Xodus's log cleaner, which
      * moves the live nodes of one saved tree and cannot spill while doing so.
      */
-    private static final int SPILL_THRESHOLD = 128;
+    private static final int SPILL_THRESHOLD = 512;
 
     /**
      * The Xodus stores that the running transaction has modified since it last spilled (wrote its modified tree nodes
