@@ -80,6 +80,7 @@ public final class KvStateMachine implements StateMachine {
     private final GroupTables tables;
     private final GroupTables.Table kv;
     private final KvRowCodec rows = new KvRowCodec();
+    private final WriteFingerprints fingerprints = new WriteFingerprints();
     private final SortedSet<Integer> initialShards;
     private final ShardMetadataTable shards;
     private final SessionTable sessions;
@@ -333,7 +334,7 @@ public final class KvStateMachine implements StateMachine {
             return sessionExpiredResponse(shard, "Write " + tag.seq() + " of its session");
         } else {
             CachedWriteResult cached = session.findResult(tag.seq());
-            if (cached != null && !WriteFingerprints.matchesCachedWrite(command, cached)) {
+            if (cached != null && !fingerprints.matchesCachedWrite(command, cached)) {
                 return REQUEST_ID_REUSED;
             } else if (cached != null) {
                 return cached.toResponse(groupId);
@@ -347,7 +348,7 @@ public final class KvStateMachine implements StateMachine {
             failedConditionIndexes[(int) (index % failedConditionIndexes.length)] = index;
         }
         sessions.cacheResult(
-                session, tag, shard.isUpgraded ? result.withFingerprint(WriteFingerprints.of(command)) : result);
+                session, tag, shard.isUpgraded ? result.withFingerprint(fingerprints.of(command)) : result);
         if (shard.status == ShardState.Status.COPYING) {
             if (result.tookEffect()) {
                 command.keys().forEach(key -> changeLog.recordKeyChange(shard, key));

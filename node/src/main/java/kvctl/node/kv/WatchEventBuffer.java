@@ -9,6 +9,7 @@ import kvctl.protocol.KeyEvent;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A bounded buffer of the recent key events of all shards on a node, from which watches are served. The events are held
@@ -23,26 +24,56 @@ public final class WatchEventBuffer {
     /** The factor by which the buffer's capacity grows once a client has started a watch on this node. */
     private static final int WATCHED_CAPACITY_FACTOR = 4;
 
+    private static final int CHUNK_BYTES = 32 << 10;
+    private static final int MAX_UNUSED_EVENTS = 256;
+
+    /** A larger event is not copied to a chunk, but shares the arrays that the write has already allocated. */
+    private static final int MAX_COPIED_BYTES = 4 << 10;
+
     private final ArrayDeque<BufferedEvent> allEvents = new ArrayDeque<>();
     private final long baseCapacityBytes;
     private boolean isWatched;
     private long bytes;
 
-    /**
-     * A buffered event. To avoid copying, it shares the arrays that the write has already allocated.
-     *
-     * @param rowKey the key, including the shard prefix
-     * @param row an array that contains the value, starting at {@code valueOffset}
-     */
-    private record BufferedEvent(
-            ShardEventBuffer shard, KeyEvent.Kind kind, byte[] rowKey, byte[] row, int valueOffset, long version) {
-        int sizeBytes() {
-            return EVENT_OVERHEAD_BYTES + rowKey.length + row.length;
+    // Events and chunks are reused. Otherwise every young garbage collection would have to copy the whole buffer.
+    private final ArrayDeque<BufferedEvent> unusedEvents = new ArrayDeque<>();
+    private Chunk currentChunk = new Chunk(0);
+    private @Nullable Chunk unusedChunk;
+
+    /** An array with the keys and values of consecutive events. */
+    private static final class Chunk {
+        final byte[] bytes;
+        int usedBytes;
+        int eventCount;
+
+        Chunk(int capacity) {
+            bytes = new byte[capacity];
+        }
+    }
+
+    /** A buffered event, whose key and value are ranges of arrays. The key excludes the shard prefix. */
+    private static final class BufferedEvent {
+        ShardEventBuffer shard;
+        KeyEvent.Kind kind;
+        long version;
+        int sizeBytes;
+
+        @Nullable
+        Chunk chunk;
+
+        byte[] keyArray;
+        int keyStart;
+        int keyEnd;
+        byte[] valueArray;
+        int valueStart;
+        int valueEnd;
+
+        byte[] key() {
+            return Arrays.copyOfRange(keyArray, keyStart, keyEnd);
         }
 
         KeyEvent toKeyEvent() {
-            byte[] key = Arrays.copyOfRange(rowKey, ShardMetadata.PREFIX_BYTES, rowKey.length);
-            return new KeyEvent(kind, key, Arrays.copyOfRange(row, valueOffset, row.length), version);
+            return new KeyEvent(kind, key(), Arrays.copyOfRange(valueArray, valueStart, valueEnd), version);
         }
     }
 
@@ -65,17 +96,70 @@ public final class WatchEventBuffer {
     /**
      * Records an event, and evicts the node's oldest events if the buffer is over capacity. The newest event is always
      * retained, however large it is.
+     *
+     * @param rowKey the key, including the shard prefix
+     * @param row an array that contains the value, starting at {@code valueOffset}
      */
     void add(ShardMetadata shard, KeyEvent.Kind kind, byte[] rowKey, byte[] row, int valueOffset, long version) {
-        BufferedEvent buffered = new BufferedEvent(shard.events, kind, rowKey, row, valueOffset, version);
+        BufferedEvent buffered = unusedEvents.isEmpty() ? new BufferedEvent() : unusedEvents.pop();
+        buffered.shard = shard.events;
+        buffered.kind = kind;
+        buffered.version = version;
+        buffered.sizeBytes = EVENT_OVERHEAD_BYTES + rowKey.length + row.length;
+        buffered.keyArray = rowKey;
+        buffered.keyStart = ShardMetadata.PREFIX_BYTES;
+        buffered.keyEnd = rowKey.length;
+        buffered.valueArray = row;
+        buffered.valueStart = valueOffset;
+        buffered.valueEnd = row.length;
+        if (rowKey.length + row.length <= MAX_COPIED_BYTES) {
+            moveToChunk(buffered);
+        }
         shard.events.buffered.add(buffered);
         shard.events.lastVersion = version;
         allEvents.add(buffered);
-        bytes += buffered.sizeBytes();
+        bytes += buffered.sizeBytes;
         while (bytes > (isWatched ? WATCHED_CAPACITY_FACTOR : 1) * baseCapacityBytes && allEvents.size() > 1) {
-            BufferedEvent oldest = allEvents.remove();
-            bytes -= oldest.sizeBytes();
-            oldest.shard.completeAfter = oldest.shard.buffered.remove().version;
+            evictOldest();
+        }
+    }
+
+    private void moveToChunk(BufferedEvent event) {
+        int keyBytes = event.keyEnd - event.keyStart;
+        int valueBytes = event.valueEnd - event.valueStart;
+        if (currentChunk.usedBytes + keyBytes + valueBytes > currentChunk.bytes.length) {
+            currentChunk = unusedChunk == null ? new Chunk(CHUNK_BYTES) : unusedChunk;
+            currentChunk.usedBytes = 0;
+            unusedChunk = null;
+        }
+        Chunk chunk = currentChunk;
+        System.arraycopy(event.keyArray, event.keyStart, chunk.bytes, chunk.usedBytes, keyBytes);
+        System.arraycopy(event.valueArray, event.valueStart, chunk.bytes, chunk.usedBytes + keyBytes, valueBytes);
+        event.chunk = chunk;
+        event.keyArray = chunk.bytes;
+        event.keyStart = chunk.usedBytes;
+        event.keyEnd = event.keyStart + keyBytes;
+        event.valueArray = chunk.bytes;
+        event.valueStart = event.keyEnd;
+        event.valueEnd = event.valueStart + valueBytes;
+        chunk.usedBytes = event.valueEnd;
+        chunk.eventCount++;
+    }
+
+    private void evictOldest() {
+        BufferedEvent oldest = allEvents.remove();
+        bytes -= oldest.sizeBytes;
+        oldest.shard.completeAfter = oldest.shard.buffered.remove().version;
+        Chunk chunk = oldest.chunk;
+        if (chunk == null) {
+            return; // Reusing this event would keep its large arrays in memory.
+        }
+        if (--chunk.eventCount == 0 && chunk != currentChunk) {
+            unusedChunk = chunk;
+        }
+        if (unusedEvents.size() < MAX_UNUSED_EVENTS) {
+            oldest.chunk = null;
+            unusedEvents.push(oldest);
         }
     }
 
@@ -133,9 +217,9 @@ public final class WatchEventBuffer {
                     break;
                 }
                 upTo = each.version;
-                if (watch.scope().covers(watch.watched(), each.kind, each.rowKey, ShardMetadata.PREFIX_BYTES)) {
+                if (watch.scope().covers(watch.watched(), each.kind, each.key(), 0)) {
                     events.add(each.toKeyEvent());
-                    pageBytes += each.sizeBytes();
+                    pageBytes += each.sizeBytes;
                 }
             }
             return new Response.Events(events, upTo, groupId, index);
@@ -164,7 +248,7 @@ public final class WatchEventBuffer {
             long remainingBytes = maxBytes;
             for (Iterator<BufferedEvent> iterator = buffered.descendingIterator(); iterator.hasNext(); ) {
                 BufferedEvent each = iterator.next();
-                remainingBytes -= each.sizeBytes();
+                remainingBytes -= each.sizeBytes;
                 if (each.version <= afterVersion || remainingBytes < 0) {
                     break;
                 }

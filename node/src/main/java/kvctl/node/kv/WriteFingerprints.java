@@ -21,11 +21,12 @@ final class WriteFingerprints {
      */
     static final int NONE = 0;
 
-    private WriteFingerprints() {}
+    /** The stream is reused, because creating one costs more than hashing a small write. */
+    private final HashStream64 hash = Hashing.xxh3_64().hashStream();
 
     /** Returns the fingerprint of a command, which is never {@link #NONE}. */
-    static int of(DeduplicatedCommand command) {
-        HashStream64 hash = Hashing.xxh3_64().hashStream();
+    int of(DeduplicatedCommand command) {
+        hash.reset();
         if (command instanceof WriteCommand wrapped) {
             Request.Write write = wrapped.write();
             hash.putInt(write.op().logCode()).putByteArray(write.key());
@@ -49,7 +50,7 @@ final class WriteFingerprints {
     }
 
     /** Returns whether the command can be a retry of the one that produced the stored result. */
-    static boolean matchesCachedWrite(DeduplicatedCommand command, CachedWriteResult cached) {
+    boolean matchesCachedWrite(DeduplicatedCommand command, CachedWriteResult cached) {
         return cached.fingerprint() == NONE
                 ? couldHaveProducedResult(command, cached)
                 : cached.fingerprint() == of(command);

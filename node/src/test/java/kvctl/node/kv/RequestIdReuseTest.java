@@ -140,7 +140,7 @@ class RequestIdReuseTest {
     void fingerprintsAreStable() {
         assertThat(differentWrites(ID, 1).stream()
                         .map(DeduplicatedCommand::decode)
-                        .map(WriteFingerprints::of))
+                        .map(new WriteFingerprints()::of))
                 .startsWith(-952563550)
                 .endsWith(-464363654);
     }

@@ -1,0 +1,38 @@
+package kvctl.node.kv;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
+import kvctl.protocol.KeyEvent;
+import org.junit.jupiter.api.Test;
+
+class WatchEventBufferTest {
+    @Test
+    void T5_retainedEventsAreIntactWhileTheirMemoryIsReused() {
+        Random random = new Random(1);
+        WatchEventBuffer buffer = new WatchEventBuffer(200_000);
+        List<ShardMetadata> shards = List.of(new ShardMetadata(0), new ShardMetadata(1));
+        List<List<KeyEvent>> published = List.of(new ArrayList<>(), new ArrayList<>());
+        for (int step = 1; step <= 10_000; step++) {
+            ShardMetadata shard = shards.get(random.nextInt(5) == 0 ? 0 : 1);
+            byte[] key = KvFixture.bytes("key" + step);
+            byte[] value = new byte[random.nextInt(random.nextInt(40) == 0 ? 9_000 : 200)];
+            random.nextBytes(value);
+            List<KeyEvent> all = published.get(shard.id);
+            all.add(new KeyEvent(KeyEvent.Kind.PUT, key, value, all.size() + 1));
+            buffer.add(shard, KeyEvent.Kind.PUT, ShardMetadata.rowKey(shard.id, key), value, 0, all.size());
+            if (step % 250 == 0) {
+                WatchEventBuffer.RecentEventBatch recent = shard.events.eventsForMigration(Integer.MAX_VALUE);
+                assertThat(recent.events()).hasSize(all.size() - (int) recent.completeAfter());
+                for (KeyEvent event : recent.events()) {
+                    KeyEvent expected = all.get((int) event.version() - 1);
+                    assertThat(event.key()).isEqualTo(expected.key());
+                    assertThat(event.value()).isEqualTo(expected.value());
+                }
+            }
+        }
+        assertThat(shards.get(1).events.historyStartVersion()).isBetween(7_000L, 7_900L);
+    }
+}
