@@ -12,11 +12,13 @@ import java.util.List;
  */
 final class LogOrderChecker {
     /**
-     * Orders operations by log index, then writes before reads, then by invocation time. An index belongs to one write
-     * (possibly a CAS or delete that changed nothing) and to all reads that saw it as the last applied entry.
+     * Orders operations by log index, then writes before reads, then by version, then by invocation time. An index belongs
+     * to one write (possibly a CAS or delete that changed nothing) or to a batch of puts, and to all reads that saw it as
+     * the last applied entry.
      */
     private static final Comparator<Operation> LOG_ORDER = Comparator.comparingLong(Operation::index)
             .thenComparing(Operation::isWrite, Comparator.reverseOrder())
+            .thenComparingLong(Operation::version)
             .thenComparingLong(Operation::startNs);
 
     private LogOrderChecker() {}

@@ -66,6 +66,9 @@ public record Hello(
     /** The first protocol version that supports {@code placement: ring}. */
     public static final int RING_VERSION = 7;
 
+    /** The first protocol version in which one log entry can contain several puts. */
+    public static final int PUT_BATCH_VERSION = 7;
+
     /** The oldest protocol version that this build still supports. */
     public static final int OLDEST_VERSION = 1;
 

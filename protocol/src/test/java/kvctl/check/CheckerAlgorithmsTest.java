@@ -116,6 +116,15 @@ class CheckerAlgorithmsTest {
     }
 
     @Test
+    void putsThatShareALogEntryAreOrderedByVersion() {
+        List<Operation> history = List.of(
+                Call.put(1, "k", "second", 0).written(20, 2).at(1, 5),
+                Call.put(2, "k", "first", 1).written(20, 1).at(1, 5),
+                Call.get(1, "k", 30).read(40, "second", 2).at(1, 5));
+        assertThat(LogOrderChecker.isValidLinearization(history)).isTrue();
+    }
+
+    @Test
     void observedIndeterminateWriteGetsEndTimeOfRead() {
         Operation indeterminate = Call.append(1, "k", "b", 5).unknown();
         Operation read = Call.get(2, "k", 30).read(40, "abc", Operation.NOT_TOLD);

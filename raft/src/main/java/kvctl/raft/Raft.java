@@ -564,12 +564,9 @@ final class Raft {
         return log.slice(lastApplied + 1, to, config.limits().maxApplyBytes());
     }
 
-    /** Discards a prefix of applied entries if the log has grown beyond its limits. */
-    void maybeCompactLog(long lastApplied) {
-        long upTo = newLogStart == null
-                ? log.lastCompactableIndex(lastApplied, config.limits())
-                : log.logStart().index();
-        if (upTo > log.logStart().index()) {
+    /** Discards the applied entries up to an index, unless an earlier change of the log start is still unsaved. */
+    void maybeCompactLog(long upTo) {
+        if (newLogStart == null && upTo > log.logStart().index()) {
             newLogStart = new RaftStore.LogStart(upTo, log.termAt(upTo));
             log.moveStartTo(newLogStart);
         }

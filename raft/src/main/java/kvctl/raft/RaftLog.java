@@ -250,24 +250,4 @@ final class RaftLog {
     boolean isCandidateLogUpToDate(long otherLastIndex, long otherLastTerm) {
         return otherLastTerm > lastTerm() || (otherLastTerm == lastTerm() && otherLastIndex >= lastIndex());
     }
-
-    /**
-     * Returns the last index that compaction may discard now, or the index of the log start while the log is within its
-     * limits. The most recent applied entries are retained for slightly lagging followers.
-     */
-    long lastCompactableIndex(long lastApplied, RaftConfig.Limits limits) {
-        if (lastApplied - start.index() <= limits.snapshotEntries() && bytes <= limits.snapshotBytes()) {
-            return start.index();
-        }
-        long upTo = lastApplied;
-        long retainedBytes = 0;
-        while (upTo > start.index() && lastApplied - upTo < limits.retainedEntries()) {
-            retainedBytes += get(upTo).sizeBytes();
-            if (retainedBytes > limits.snapshotBytes() / 2) {
-                break;
-            }
-            upTo--;
-        }
-        return upTo;
-    }
 }

@@ -22,6 +22,7 @@ final class Replica {
     private final StateMachine machine;
     private final RaftStore store;
     private final RaftConfig config;
+    private final LogCompactionPolicy compaction;
     private final ArrayDeque<PendingProposal> proposals = new ArrayDeque<>();
     /**
      * Proposals that need only the leader's acknowledgement, and so complete as soon as their entries are durable
@@ -52,6 +53,7 @@ final class Replica {
         this.machine = machine;
         this.store = store;
         this.reads = reads;
+        this.compaction = new LogCompactionPolicy(raft.log, machine, config.limits());
         loadMembers();
     }
 
@@ -249,10 +251,10 @@ final class Replica {
      */
     void maybeCompactLog() {
         long first = raft.log.firstIndex();
-        long upTo = raft.log.lastCompactableIndex(machine.lastApplied(), config.limits());
+        long upTo = compaction.lastCompactableIndex();
         if (upTo >= first) {
             List<Entry> dropped = outgoingSnapshots.isEmpty() ? List.of() : raft.log.slice(first, upTo, Long.MAX_VALUE);
-            raft.maybeCompactLog(machine.lastApplied());
+            raft.maybeCompactLog(upTo);
             if (raft.log.firstIndex() > first) {
                 outgoingSnapshots.values().forEach(transfer -> transfer.retainEntries(dropped, config.limits()));
             }

@@ -28,6 +28,14 @@ public interface StateMachine {
     List<Object> apply(List<Entry> entries);
 
     /**
+     * Returns the number of commands that the command of one entry combines. Log compaction counts the entry that many
+     * times, so that its thresholds do not depend on batching.
+     */
+    default int countCommands(byte[] command) {
+        return 1;
+    }
+
+    /**
      * Opens an immutable point-in-time view of the state to send to a follower. This must be cheap. The caller closes
      * the view.
      */

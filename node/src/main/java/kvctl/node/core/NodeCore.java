@@ -233,6 +233,7 @@ public final class NodeCore {
     /** Fires due timers and sends the messages that do not depend on unsaved state. */
     public void beginIteration(long nowMs) {
         router.setNowMs(nowMs);
+        router.proposeQueuedPuts();
         watermarks.updateLocalSpaceLevel(storage.freeBytes(), mapCache.shardMap(), nowMs);
         router.keyVersionFloorEnforcer().proposeVersionRaiseWhereNeeded();
         raft.tickAndCollectSaves(nowMs);
@@ -354,6 +355,7 @@ public final class NodeCore {
 
     /** Fails all pending requests. No response is sent after this method returns (HAZARDS A9). */
     public void stop() {
+        router.proposeQueuedPuts();
         raft.stop();
         router.stop();
         views.close();

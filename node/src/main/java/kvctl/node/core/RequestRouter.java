@@ -40,6 +40,7 @@ final class RequestRouter {
     private final ConsistencyLevelHandler consistency;
     private final ShardFormatUpgradePolicy upgrades;
     private final KeyVersionFloorEnforcer versionFloor;
+    private final PutBatcher batcher;
     private final Supplier<ShardMap> latestMap;
     private long nowMs;
 
@@ -69,6 +70,7 @@ final class RequestRouter {
         this.consistency = new ConsistencyLevelHandler(raft, replicaManager, leaders);
         this.upgrades = new ShardFormatUpgradePolicy(replicaManager, reporter);
         this.versionFloor = new KeyVersionFloorEnforcer(raft, replicaManager);
+        this.batcher = new PutBatcher(raft, () -> reporter.allNodesSupportProtocolVersion(Hello.PUT_BATCH_VERSION));
         this.latestMap = latestMap;
     }
 
@@ -96,6 +98,9 @@ final class RequestRouter {
         }
         setNowMs(replicaMs);
         Request request = pending.request();
+        if (!isBatchablePut(pending) && !(request instanceof Request.Get)) {
+            batcher.proposeQueued();
+        }
         if (request instanceof Request.Write write) {
             handleWrite(pending, write);
         } else if (request instanceof Request.Get get) {
@@ -113,6 +118,19 @@ final class RequestRouter {
         } else {
             handleNonKeyRequest(pending, request);
         }
+    }
+
+    /** Proposes the puts that have been queued in this event-loop iteration. */
+    void proposeQueuedPuts() {
+        batcher.proposeQueued();
+    }
+
+    /** Returns whether the request is a put that may share its log entry. Tracing follows the entry of a single write. */
+    private static boolean isBatchablePut(PendingRequest pending) {
+        return pending.request() instanceof Request.Write write
+                && write.op() == Op.PUT
+                && pending.ack() != Ack.LEADER
+                && pending.traceId() == 0;
     }
 
     private void handleNonKeyRequest(PendingRequest pending, Request request) {
@@ -279,10 +297,14 @@ final class RequestRouter {
         if (write.op() != Op.PUT) {
             expiryScheduler.expireKeyBeforeWrite(groupId, shardId, write.key());
         }
-        if (consistency.canAckWithoutQuorum(
-                pending, write, replicaManager.stateMachinesByGroup().get(groupId), shardId)) {
+        KvStateMachine machine = replicaManager.stateMachinesByGroup().get(groupId);
+        // A shard in the old format can still be read by an older release, which a batch in the log would prevent.
+        if (isBatchablePut(pending) && machine.isShardFormatUpgraded(shardId)) {
+            batcher.add(groupId, command, newRequestCallback(pending, groupId));
+        } else if (consistency.canAckWithoutQuorum(pending, write, machine, shardId)) {
             raft.proposeWithLeaderOnlyAck(groupId, command, newRequestCallback(pending, groupId));
         } else {
+            batcher.proposeQueued();
             raft.propose(groupId, command, newRequestCallback(pending, groupId));
         }
     }

@@ -12,6 +12,7 @@ import java.util.function.LongSupplier;
 import kvctl.node.kv.command.ClockTickCommand;
 import kvctl.node.kv.command.DeduplicatedCommand;
 import kvctl.node.kv.command.MigrationCommand;
+import kvctl.node.kv.command.PutBatchCommand;
 import kvctl.node.kv.command.RaiseKeyVersionsCommand;
 import kvctl.node.kv.command.RestoreCommand;
 import kvctl.node.kv.command.ShardChunk;
@@ -249,7 +250,19 @@ public final class KvStateMachine implements StateMachine {
         return replies;
     }
 
-    private Response applyCommand(long index, byte[] command) {
+    @Override
+    public int countCommands(byte[] command) {
+        return PutBatchCommand.matchesOpcode(command) ? PutBatchCommand.countPuts(command) : 1;
+    }
+
+    /** Returns the response to a command, or for a batch the list of responses. */
+    private Object applyCommand(long index, byte[] command) {
+        if (PutBatchCommand.matchesOpcode(command)) {
+            List<WriteCommand> puts = PutBatchCommand.decode(command);
+            List<Response> responses = new ArrayList<>(puts.size());
+            puts.forEach(put -> responses.add(applyWrite(index, put)));
+            return responses;
+        }
         if (MigrationCommand.matchesOpcode(command)) {
             migrationStepCount++;
             return migrations.apply(MigrationCommand.decode(command), nowMs.getAsLong());

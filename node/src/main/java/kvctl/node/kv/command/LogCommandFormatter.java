@@ -46,6 +46,8 @@ public final class LogCommandFormatter {
             return "raise versions";
         } else if (ClockTickCommand.matchesOpcode(command)) {
             return "time passes";
+        } else if (PutBatchCommand.matchesOpcode(command)) {
+            return PutBatchCommand.countPuts(command) + " puts";
         } else if (TxnCommand.matchesOpcode(command)) {
             return summarize(TxnCommand.decode(command).txn());
         }

@@ -56,7 +56,7 @@ public record WriteCommand(int shardId, Request.Write write) implements Deduplic
         }
     }
 
-    private static WriteCommand read(BytesReader in) throws ProtocolException {
+    static WriteCommand read(BytesReader in) throws ProtocolException {
         int code = in.u8();
         Op op = Op.ofLog(code);
         if (op == null) {

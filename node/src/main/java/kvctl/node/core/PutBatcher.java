@@ -1,0 +1,87 @@
+package kvctl.node.core;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.function.BooleanSupplier;
+import kvctl.node.kv.command.PutBatchCommand;
+import kvctl.raft.CompletionCallback;
+import kvctl.raft.MultiRaft;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Combines the puts that a group's leader receives in one event-loop iteration into one log entry, so that they share
+ * the cost of replicating and storing an entry. No put waits for another, and a put that arrives alone gets an ordinary
+ * entry.
+ */
+final class PutBatcher {
+    /** The limit on the puts in one entry. Beyond this size, the cost of an entry is negligible. */
+    static final int MAX_BATCH_BYTES = 64 << 10;
+
+    private final MultiRaft raft;
+    private final BooleanSupplier doAllNodesSupportBatches;
+    private final Map<Integer, Batch> batchesByGroup = new TreeMap<>();
+
+    /** The puts of one future entry. It passes the entry's outcome on to the callback of each put. */
+    private static final class Batch implements CompletionCallback {
+        final List<byte[]> commands = new ArrayList<>();
+        final List<CompletionCallback> callbacks = new ArrayList<>();
+        int bytes;
+
+        @Override
+        public void onSuccess(long index, @Nullable Object reply) {
+            List<?> replies = (List<?>) reply;
+            for (int i = 0; i < callbacks.size(); i++) {
+                callbacks.get(i).onSuccess(index, replies.get(i));
+            }
+        }
+
+        @Override
+        public void onFailure(Failure reason) {
+            callbacks.forEach(callback -> callback.onFailure(reason));
+        }
+    }
+
+    PutBatcher(MultiRaft raft, BooleanSupplier doAllNodesSupportBatches) {
+        this.raft = raft;
+        this.doAllNodesSupportBatches = doAllNodesSupportBatches;
+    }
+
+    /** Queues an encoded put until the next call of {@link #proposeQueued}. */
+    void add(int groupId, byte[] command, CompletionCallback callback) {
+        Batch batch = batchesByGroup.get(groupId);
+        if (batch == null || batch.bytes + command.length > MAX_BATCH_BYTES) {
+            if (batch != null) {
+                propose(groupId, batch);
+            }
+            batch = new Batch();
+            batchesByGroup.put(groupId, batch);
+        }
+        batch.commands.add(command);
+        batch.callbacks.add(callback);
+        batch.bytes += command.length;
+    }
+
+    /**
+     * Proposes all queued puts. It must precede the proposal of any other write, because pipelining clients rely on the
+     * log having their writes in the order of arrival.
+     */
+    void proposeQueued() {
+        if (!batchesByGroup.isEmpty()) {
+            batchesByGroup.forEach(this::propose);
+            batchesByGroup.clear();
+        }
+    }
+
+    private void propose(int groupId, Batch batch) {
+        if (batch.commands.size() > 1 && doAllNodesSupportBatches.getAsBoolean()) {
+            raft.propose(groupId, PutBatchCommand.encode(batch.commands), batch);
+            batch.commands.clear();
+        } else {
+            for (int i = 0; i < batch.commands.size(); i++) {
+                raft.propose(groupId, batch.commands.get(i), batch.callbacks.get(i));
+            }
+        }
+    }
+}

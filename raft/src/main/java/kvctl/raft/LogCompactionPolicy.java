@@ -1,0 +1,61 @@
+package kvctl.raft;
+
+/** Decides how much of a replica's log to discard, from the log's size and its number of applied commands. */
+final class LogCompactionPolicy {
+    private final RaftLog log;
+    private final StateMachine machine;
+    private final RaftConfig.Limits limits;
+
+    /** The number of commands in the entries after {@link #countedAfter} up to {@link #countedTo}. */
+    private long appliedCommands;
+
+    private long countedAfter = -1;
+    private long countedTo;
+
+    LogCompactionPolicy(RaftLog log, StateMachine machine, RaftConfig.Limits limits) {
+        this.log = log;
+        this.machine = machine;
+        this.limits = limits;
+    }
+
+    /**
+     * Returns the last index that compaction may discard now, or the index of the log start while the log is within its
+     * limits. The most recent applied entries are retained for slightly lagging followers.
+     */
+    long lastCompactableIndex() {
+        long start = log.logStart().index();
+        long lastApplied = machine.lastApplied();
+        countAppliedCommands(start, Math.min(lastApplied, log.lastIndex()));
+        if (appliedCommands <= limits.snapshotEntries() && log.sizeBytes() <= limits.snapshotBytes()) {
+            return start;
+        }
+        long upTo = lastApplied;
+        long retainedCommands = 0;
+        long retainedBytes = 0;
+        while (upTo > start) {
+            retainedCommands += countCommands(upTo);
+            retainedBytes += log.get(upTo).sizeBytes();
+            if (retainedCommands > limits.retainedEntries() || retainedBytes > limits.snapshotBytes() / 2) {
+                break;
+            }
+            upTo--;
+        }
+        return upTo;
+    }
+
+    private void countAppliedCommands(long start, long lastApplied) {
+        if (countedAfter != start) {
+            countedAfter = start;
+            countedTo = start;
+            appliedCommands = 0;
+        }
+        while (countedTo < lastApplied) {
+            appliedCommands += countCommands(++countedTo);
+        }
+    }
+
+    private int countCommands(long index) {
+        Entry entry = log.get(index);
+        return entry.kind() == Entry.EntryKind.COMMAND ? machine.countCommands(entry.command()) : 1;
+    }
+}
