@@ -41,18 +41,31 @@ public final class NodeLauncher {
     private static final String HEAP_OPTION_PATTERN = "-Xm[nsx].*|-XX:\\w*HeapSize=.*";
     private static final String GC_OPTION_PATTERN = "-XX:[+-]Use\\w*GC|-XX:\\+AggressiveHeap";
 
-    /**
-     * With this many CPUs or fewer, the C2 compiler and its profiling take CPU time that the nodes need, so C2 is
-     * disabled.
-     */
-    private static final int MAX_CPUS_FOR_C1_ONLY = 4;
+    /** With this many CPUs or fewer, the C2 compiler and its profiling take CPU time that the nodes need. */
+    private static final int MAX_CPUS_FOR_QUICK_COMPILATION = 4;
 
-    /**
-     * JVM options that disable C2 and raise the compile threshold. Most code that runs a few hundred times during
-     * startup never runs again and is not worth compiling.
-     */
-    private static final List<String> C1_ONLY_FLAGS =
-            List.of("-XX:TieredStopAtLevel=1", "-XX:CompileThresholdScaling=2");
+    /** JVM options that keep a node fast while it warms up, and still let C2 compile its hottest methods. */
+    private static final List<String> QUICK_COMPILATION_FLAGS = List.of(
+            // Most code that runs a few hundred times during startup never runs again and is not worth compiling.
+            "-XX:Tier3InvocationThreshold=400",
+            "-XX:Tier3MinInvocationThreshold=200",
+            "-XX:Tier3CompileThreshold=4000",
+            // Collecting a profile for C2 halves the speed of all code that C2 has not compiled yet.
+            "-XX:+UnlockDiagnosticVMOptions",
+            "-XX:-C1ProfileBranches",
+            "-XX:-C1ProfileCalls",
+            "-XX:-C1ProfileCheckcasts",
+            // Less inlining, few loop optimizations and no speculation cut C2's own work to a fraction.
+            "-XX:FreqInlineSize=70",
+            "-XX:InlineSmallCode=700",
+            "-XX:MaxInlineLevel=7",
+            "-XX:LoopOptsCount=5",
+            "-XX:LoopUnrollLimit=0",
+            "-XX:-UseLoopPredicate",
+            "-XX:-PartialPeelLoop",
+            "-XX:-UseSuperWord",
+            "-XX:PerMethodTrapLimit=0",
+            "-XX:PerBytecodeTrapLimit=0");
 
     /**
      * The heap limit of the program host, the process that runs a user's external programs and buffers all of their
@@ -109,10 +122,8 @@ public final class NodeLauncher {
         if (topology.program() != null) {
             args.add(PROGRAM_HOST_HEAP_FLAG);
         }
-        // Keep C2 when TLS is on, because only C2 uses the CPU's cryptographic instructions.
-        if (Runtime.getRuntime().availableProcessors() <= MAX_CPUS_FOR_C1_ONLY
-                && topology.service().tls().isEmpty()) {
-            args.addAll(C1_ONLY_FLAGS);
+        if (Runtime.getRuntime().availableProcessors() <= MAX_CPUS_FOR_QUICK_COMPILATION) {
+            args.addAll(QUICK_COMPILATION_FLAGS);
         }
         if (launch.jvmArgs().stream().anyMatch(arg -> arg.matches(HEAP_OPTION_PATTERN))) {
             // Drop the default initial heap size (-Xms), because it may exceed the maximum heap size that the user set.

@@ -257,15 +257,15 @@ public record Topology(
         public List<String> jvmFlags() {
             return List.of(
                     // Start with a large heap, because growing it takes a full GC.
-                    "-Xms" + Math.min(heapBytes, 96L << 20),
+                    "-Xms" + Math.min(heapBytes, 128L << 20),
                     "-Xmx" + heapBytes,
                     "-XX:MaxDirectMemorySize=" + Math.max(64L << 20, heapBytes / 2),
                     "-Xss512k",
                     "-XX:+UseSerialGC",
-                    // Log entries and table rows that survive one garbage collection live for seconds, so promote them
-                    // to the old generation at once and copy them only once.
-                    "-XX:MaxTenuringThreshold=0",
-                    "-XX:SurvivorRatio=64",
+                    // Recent log entries and cached pages survive a few young collections. Survivor spaces that can
+                    // hold them keep them out of the old generation, which then needs no collection.
+                    "-XX:SurvivorRatio=3",
+                    "-XX:TargetSurvivorRatio=100",
                     // Restrict the C2 compiler to very hot code. Otherwise it would use half of the CPU during the
                     // first minute.
                     "-XX:Tier4InvocationThreshold=200000",
