@@ -1,0 +1,99 @@
+#!/bin/sh
+# Measures kvctl for cli/docs/benchmarks.md on new three-node clusters, and prints one tab-separated row per measurement.
+#
+#   benchmark.sh [comparison]    kvctl's column of the comparison with other stores (about 5 minutes)
+#   benchmark.sh size KEYS...    puts and gets on a cluster that holds this many keys
+#   benchmark.sh features        puts with a TTL in every shard, with a watcher, and while a million keys expire
+#
+# KVCTL is the executable, WARMUP and DURATION are seconds per measurement, and BASE_PORT is the first of three ports.
+set -eu
+KVCTL=${KVCTL:-kvctl} WARMUP=${WARMUP:-30} DURATION=${DURATION:-6} BASE_PORT=${BASE_PORT:-7101}
+KVCTL_HOME=$(mktemp -d)
+export KVCTL_HOME
+watcher=
+
+stop_cluster() {
+  "$KVCTL" -q cluster down --purge --yes >/dev/null 2>&1 || true
+}
+trap '[ -z "$watcher" ] || kill "$watcher" 2>/dev/null; stop_cluster; rm -rf "$KVCTL_HOME"' EXIT
+trap 'exit 130' INT TERM
+
+new_cluster() {
+  stop_cluster
+  "$KVCTL" -q cluster up --detach --base-port "$BASE_PORT" >/dev/null
+}
+
+# Prints the named column of tab-separated input that has a header.
+column() {
+  awk -F '\t' -v name="$1" 'NR == 1 { for (i = 1; i <= NF; i++) if ($i == name) c = i; next } { print $c }'
+}
+
+# Prints the resident memory of the largest node, in MB.
+largest_node_mb() {
+  "$KVCTL" status -o json | grep -o '"rss_bytes": *[0-9]*' | awk -F : '$2 > max { max = $2 } END { printf "%d", max / 1e6 }'
+}
+
+# Usage: measure NAME put|get CLIENTS KEYS [BENCH_OPTION...]
+measure() {
+  name=$1 operation=$2 clients=$3 keys=$4
+  shift 4
+  if [ "$operation" = put ]; then mix=0/100; else mix=100/0; fi
+  result=$("$KVCTL" -q bench --mix "$mix" --clients "$clients" --keys "$keys" \
+    --warmup "${WARMUP}s" --duration "${DURATION}s" -o tsv "$@")
+  printf '%s\t%s\t%s\t%s' "$name" "$operation" "$clients" "$keys"
+  for field in ops_per_s p50_us p99_us longest_gap_ms errors unknown; do
+    printf '\t%s' "$(printf '%s\n' "$result" | column "$field" | tail -n 1)"
+  done
+  printf '\t%s\n' "$(largest_node_mb)"
+}
+
+fill() {
+  "$KVCTL" -q bench --fill --keys "$1" --clients 1024 >/dev/null
+}
+
+# Usage: import_with_ttl PREFIX COUNT TTL_MS
+import_with_ttl() {
+  awk -v prefix="$1" -v count="$2" -v ttl="$3" \
+    'BEGIN { print "key,value,ttl_ms"; for (i = 0; i < count; i++) printf "%s%d,%0100d,%d\n", prefix, i, 0, ttl }' |
+    "$KVCTL" -q import - >/dev/null
+}
+
+printf 'name\toperation\tclients\tkeys\tops_per_s\tp50_us\tp99_us\tlongest_gap_ms\terrors\tunknown\tnode_mb\n'
+case ${1:-comparison} in
+  comparison)
+    new_cluster
+    measure shared put 256 100000
+    measure shared put 64 100000
+    measure shared get 256 100000
+    measure separate put 64 100000 --connections 64
+    measure shared put 1 100000
+    fill 1000000
+    measure shared put 64 1000000
+    ;;
+  size)
+    shift
+    for size in "$@"; do
+      new_cluster
+      fill "$size"
+      measure size put 64 "$size"
+      measure size get 64 "$size"
+    done
+    ;;
+  features)
+    new_cluster
+    measure plain put 64 100000
+    "$KVCTL" -q watch --prefix bench: >/dev/null &
+    watcher=$!
+    measure watched put 64 100000
+    kill "$watcher"
+    watcher=
+    import_with_ttl lease: 1000 3600000
+    measure ttl-shards put 64 100000
+    import_with_ttl session: 1000000 60000
+    measure expiring put 64 100000
+    ;;
+  *)
+    echo "usage: $0 [comparison | size KEYS... | features]" >&2
+    exit 2
+    ;;
+esac
