@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
@@ -282,7 +283,7 @@ public final class RaftGroupFixture {
 
     /**
      * Performs {@code writeCount} concurrent writes to one key. Asserts that at least {@code replicaCount} members
-     * apply them in time, and that the key then holds the value of the write with the highest log index.
+     * apply them in time, and that the key then holds the value of the write that is last in the log.
      *
      * @return the highest log index of the writes
      */
@@ -290,17 +291,15 @@ public final class RaftGroupFixture {
         long startNs = context.nowNs();
         int first = nextWriteId;
         nextWriteId += writeCount;
-        List<Long> indexes = context
-                .awaitAll(
-                        IntStream.range(first, nextWriteId)
-                                .mapToObj(i ->
-                                        context.client().putAsync(keyInGroup("agree"), TestContext.toBytes("v" + i)))
-                                .toList(),
-                        "a put in " + group.name())
-                .stream()
-                .map(Result::index)
-                .toList();
-        long index = Collections.max(indexes);
+        List<Result> results = context.awaitAll(
+                IntStream.range(first, nextWriteId)
+                        .mapToObj(i -> context.client().putAsync(keyInGroup("agree"), TestContext.toBytes("v" + i)))
+                        .toList(),
+                "a put in " + group.name());
+        // Puts that share a log entry are applied in the order of their versions.
+        Result lastWrite =
+                Collections.max(results, Comparator.comparingLong(Result::index).thenComparingLong(Result::version));
+        long index = lastWrite.index();
         long remainingMs = context.scaleTimeLimitMs(AGREEMENT_TIMEOUT_MS) - context.msSince(startNs);
         int[] applied = {0};
         context.awaitCondition(
@@ -311,7 +310,7 @@ public final class RaftGroupFixture {
                 applied[0] + ": " + describeAppliedIndexes());
         long ms = context.msSince(startNs);
         context.assertWithinLimit("agreement", ms, context.scaleTimeLimitMs(AGREEMENT_TIMEOUT_MS));
-        String last = "v" + (first + indexes.indexOf(index));
+        String last = "v" + (first + results.indexOf(lastWrite));
         String value = context.get(keyInGroup("agree"));
         context.assertSafety(last.equals(value), last + ", written at index " + index, value);
         context.logStep(
@@ -350,12 +349,12 @@ public final class RaftGroupFixture {
 
     /**
      * Sends writes from a client that is co-located with the given node, so that the client is cut off whenever the
-     * node is.
+     * node is. They are appends, so that each gets its own log entry.
      */
     private List<CompletableFuture<Result>> submitWrites(String node, int count, long timeoutMs) {
         KvClient client = context.newColocatedClient(node, timeoutMs);
         return IntStream.range(0, count)
-                .mapToObj(i -> client.putAsync(keyInGroup("submitted"), TestContext.toBytes("s" + nextWriteId++)))
+                .mapToObj(i -> client.appendAsync(keyInGroup("submitted"), TestContext.toBytes("s" + nextWriteId++)))
                 .toList();
     }
 
@@ -381,7 +380,7 @@ public final class RaftGroupFixture {
         context.logStep(
                 "%d %s at %s, without a majority: no response in %s, as expected",
                 submitted.size(),
-                submitted.size() == 1 ? "put" : "puts",
+                submitted.size() == 1 ? "write" : "writes",
                 joinWithCommas(members),
                 Durations.format(durationMs));
         return submitted;

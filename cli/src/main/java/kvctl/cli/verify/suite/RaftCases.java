@@ -302,15 +302,17 @@ public final class RaftCases {
         RaftGroupFixture group = context.findOrCreateGroup(3);
         for (int attempt = 1; attempt <= 5; attempt++) {
             long term = group.termOf(group.awaitLeader());
-            List<CompletableFuture<Result>> puts = IntStream.range(0, 5)
-                    .mapToObj(i -> context.client().putAsync(group.keyInGroup("start-" + i), TestContext.toBytes("x")))
+            // These are appends, because concurrent puts may share a log entry.
+            List<CompletableFuture<Result>> appends = IntStream.range(0, 5)
+                    .mapToObj(
+                            i -> context.client().appendAsync(group.keyInGroup("start-" + i), TestContext.toBytes("x")))
                     .toList();
-            List<Long> indexes = context.awaitAll(puts, "five puts at once").stream()
+            List<Long> indexes = context.awaitAll(appends, "five writes at once").stream()
                     .map(Result::index)
                     .toList();
             if (group.termOf(group.awaitLeader()) == term) {
                 context.assertSafety(new HashSet<>(indexes).size() == 5, "five indexes", indexes.toString());
-                context.logStep("five puts at once in term %d: indexes %s", term, indexes);
+                context.logStep("five writes at once in term %d: indexes %s", term, indexes);
                 return;
             }
         }
