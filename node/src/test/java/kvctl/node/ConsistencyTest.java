@@ -247,6 +247,9 @@ class ConsistencyTest {
     void readLevelAndAckModeDefaultToTopologySettings() throws Exception {
         start(TestCluster.STABLE_LEADER_SETTINGS + "\nread: stale\nack: leader");
         try {
+            assertThat(sendRequestToNode(leader, newPut("0"))).isInstanceOf(Response.Accepted.class);
+            assertThat(sendRequestToNode(leader, new Request.AckBy(newPut("0"), Ack.QUORUM)))
+                    .isInstanceOf(Response.Written.class);
             assertThat(sendRequestToNode(leader, newPut("1"))).isInstanceOf(Response.Accepted.class);
             assertThat(sendRequestToNode(leader, new Request.AckBy(newPut("2"), Ack.QUORUM)))
                     .isInstanceOf(Response.Written.class);

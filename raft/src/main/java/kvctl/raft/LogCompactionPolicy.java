@@ -32,10 +32,10 @@ final class LogCompactionPolicy {
         long upTo = lastApplied;
         long retainedCommands = 0;
         long retainedBytes = 0;
-        while (upTo > start) {
+        while (upTo > start && retainedCommands < limits.retainedEntries()) {
             retainedCommands += countCommands(upTo);
             retainedBytes += log.get(upTo).sizeBytes();
-            if (retainedCommands > limits.retainedEntries() || retainedBytes > limits.snapshotBytes() / 2) {
+            if (retainedBytes > limits.snapshotBytes() / 2) {
                 break;
             }
             upTo--;

@@ -64,8 +64,12 @@ final class ConsistencyLevelHandler {
      * {@link Ack#LEADER}, and the write must be certain to take effect.
      */
     boolean canAckWithoutQuorum(PendingRequest pending, Request.Write write, KvStateMachine machine, int shardId) {
-        return (pending.ack() == null ? defaultAck : pending.ack()) == Ack.LEADER
-                && machine.isWriteCertainToSucceed(write, shardId);
+        return effectiveAck(pending) == Ack.LEADER && machine.isWriteCertainToSucceed(write, shardId);
+    }
+
+    /** Returns the acknowledgement level that the request specifies, or else the topology's default. */
+    Ack effectiveAck(PendingRequest pending) {
+        return pending.ack() == null ? defaultAck : pending.ack();
     }
 
     /**

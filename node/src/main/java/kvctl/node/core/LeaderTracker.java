@@ -109,6 +109,7 @@ final class LeaderTracker {
         for (RaftStatus.FollowerStatus peer : status.peers()) {
             boolean isEligible = isFollowerResponsive(peer, replicaMs)
                     && status.lastLogIndex() - peer.matchIndex() <= MAX_TRANSFER_LAG_ENTRIES
+                    && peer.matchIndex() + 1 >= status.firstLogIndex()
                     && watermarks.freeSpaceLevelOf(peer.nodeId()).compareTo(requiredLevel) <= 0;
             if (isEligible && peer.nodeId() == preferred) {
                 return peer;

@@ -126,10 +126,10 @@ final class RequestRouter {
     }
 
     /** Returns whether the request is a put that may share its log entry. Tracing follows the entry of a single write. */
-    private static boolean isBatchablePut(PendingRequest pending) {
+    private boolean isBatchablePut(PendingRequest pending) {
         return pending.request() instanceof Request.Write write
                 && write.op() == Op.PUT
-                && pending.ack() != Ack.LEADER
+                && consistency.effectiveAck(pending) != Ack.LEADER
                 && pending.traceId() == 0;
     }
 
