@@ -56,13 +56,13 @@ final class CachePageChecksums {
         checksumsOf(fileAddress).set((int) (position / CACHE_PAGE_BYTES), checksum);
     }
 
-    /** Records the checksums of all cache pages in {@code verified}, unless the limit on files has been reached. */
+    /** Records the checksums of all complete cache pages in {@code verified}, unless the limit on files has been reached. */
     void recordVerified(long fileAddress, long position, byte[] verified) {
         if (files.size() >= MAX_FILES && !files.containsKey(fileAddress)) {
             return;
         }
         AtomicIntegerArray checksums = checksumsOf(fileAddress);
-        for (int offset = 0; offset < verified.length; offset += CACHE_PAGE_BYTES) {
+        for (int offset = 0; offset + CACHE_PAGE_BYTES <= verified.length; offset += CACHE_PAGE_BYTES) {
             checksums.set(
                     (int) ((position + offset) / CACHE_PAGE_BYTES),
                     ChecksumTrailer.computeChecksum(verified, offset, CACHE_PAGE_BYTES));

@@ -59,8 +59,8 @@ public final class CountedTable {
      * Returns the rows of a partition that {@link #put} has replaced without reporting them, since the storage was
      * opened or a snapshot was installed.
      *
-     * @param maxLookups the limit on lookups for puts that are not flushed yet. If more would be needed, the result is
-     *     an estimate, and the next call continues where this one stopped.
+     * @param maxLookups the number of puts to look up in each memtable. If more remain, the result is
+     *     an estimate from as many again, and the next call continues where this one stopped.
      */
     public ReplacedRows replacedRows(int partition, int maxLookups) {
         try {

@@ -71,6 +71,15 @@ final class MemoryTablesView implements StorageEngine.ReadView {
     }
 
     @Override
+    public int valueLength(String table, byte[] key) {
+        NavigableMap<byte[], byte[]> savedRows = originalValues.get(table);
+        NavigableMap<byte[], byte[]> rows =
+                savedRows != null && savedRows.containsKey(key) ? savedRows : tables.get(table);
+        byte[] value = rows == null ? null : rows.get(key);
+        return value == null ? -1 : value.length;
+    }
+
+    @Override
     public void scan(String table, byte[] from, RowVisitor visitor) {
         NavigableMap<byte[], byte[]> liveRows = tables.getOrDefault(table, NO_ROWS);
         NavigableMap<byte[], byte[]> savedRows = originalValues.getOrDefault(table, NO_ROWS);

@@ -23,7 +23,7 @@ final class Memtable {
     private final Set<String> changedTables = new HashSet<>();
     private final Set<String> droppedTables = new HashSet<>();
     private final Map<String, UnreadPuts> unreadPuts = new HashMap<>();
-    private boolean isInView;
+    private int viewCount;
 
     Memtable(ChunkPool pool) {
         rows = new RowMap(pool);
@@ -123,14 +123,22 @@ final class Memtable {
         return rows.sizeBytes();
     }
 
-    /** Records that a view reads this memtable, and may still do so after the flush. */
-    void markInView() {
-        isInView = true;
+    /** Records that a view reads this memtable until it calls {@link #release}, which may be after the flush. */
+    void retain() {
+        viewCount++;
     }
 
-    /** Empties a flushed memtable for reuse. Returns false, and changes nothing, if a view may still read it. */
+    void release() {
+        viewCount--;
+    }
+
+    boolean isRetained() {
+        return viewCount > 0;
+    }
+
+    /** Empties a flushed memtable for reuse. Returns false, and changes nothing, if a view still reads it. */
     boolean tryClear() {
-        if (isInView) {
+        if (isRetained()) {
             return false;
         }
         rows.clear();

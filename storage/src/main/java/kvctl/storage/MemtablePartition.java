@@ -5,8 +5,8 @@ import java.util.Comparator;
 
 /**
  * The rows of one table in a {@link Memtable} whose keys have the same first two bytes, which for a state machine means
- * one shard. Rows are appended unsorted, and sorted only when they are scanned or flushed. Partitions keep each such
- * sort short.
+ * one shard. Rows are appended unsorted, and sorted only when they are scanned or flushed. A scan sorts only the
+ * partitions that it visits.
  */
 final class MemtablePartition {
     /** The bit that marks a row of {@link UnreadPuts}. Row addresses are not negative. */

@@ -3,8 +3,8 @@ package kvctl.storage;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.NavigableMap;
 import java.util.function.ToIntBiFunction;
+import java.util.function.ToIntFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -66,8 +66,10 @@ final class ReplacedRowLedger {
         accounts.forEach((summaryTable, account) -> {
             if (changes.changedTables().contains(summaryTable)) {
                 StorageEngine.TableWriter writer = batch.openTable(summaryTable);
-                changes.forEachChange(summaryTable, (key, row) -> writer.write(
-                        key, account.adjust(key, row, account.flushedRows(MemtablePartition.idOf(key)))));
+                changes.forEachChange(
+                        summaryTable,
+                        (key, row) -> writer.write(
+                                key, account.adjust(key, row, account.flushedRows(MemtablePartition.idOf(key)))));
             }
         });
         changes.droppedTables().forEach(batch::dropTable);
@@ -104,14 +106,32 @@ final class ReplacedRowLedger {
         for (int i = 0; i < memtables.size(); i++) {
             UnreadPuts unread = memtables.get(i).unreadPuts(account.table);
             if (unread != null) {
-                List<Memtable> older = memtables.subList(i + 1, memtables.size());
-                total = total.plus(unread.replacedRows(partition, maxLookups, key -> {
-                    byte[] value = Memtable.findNewest(older, account.table, key, RowMap.hash(account.table, key));
-                    return value == null ? engineLength.applyAsInt(account.table, key) : Memtable.lengthOf(value);
-                }));
+                total = total.plus(unread.replacedRows(
+                        partition, maxLookups, lengthBeneath(account.table, memtables, i, engineLength)));
             }
         }
         return total;
+    }
+
+    /** Does up to {@code maxLookups} of the lookups in each memtable that the exact totals of a counted table need. */
+    static void lookUpUnreadPuts(
+            String table, List<Memtable> memtables, int maxLookups, ToIntBiFunction<String, byte[]> engineLength) {
+        for (int i = 0; i < memtables.size(); i++) {
+            UnreadPuts unread = memtables.get(i).unreadPuts(table);
+            if (unread != null) {
+                unread.lookUpAnyPartitions(maxLookups, lengthBeneath(table, memtables, i, engineLength));
+            }
+        }
+    }
+
+    /** Returns a function that finds the length of a key's value in the data beneath the memtable at a position. */
+    private static ToIntFunction<byte[]> lengthBeneath(
+            String table, List<Memtable> memtables, int position, ToIntBiFunction<String, byte[]> engineLength) {
+        List<Memtable> older = memtables.subList(position + 1, memtables.size());
+        return key -> {
+            byte[] value = Memtable.findNewest(older, table, key, RowMap.hash(table, key));
+            return value == null ? engineLength.applyAsInt(table, key) : Memtable.lengthOf(value);
+        };
     }
 
     /**

@@ -2,7 +2,6 @@ package kvctl.storage;
 
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Deque;
 import java.util.List;
 import java.util.Objects;
@@ -46,6 +45,9 @@ final class StateStore {
 
     /** The immutable memtables that are waiting to be flushed, newest first. */
     private final Deque<Memtable> frozen = new ArrayDeque<>();
+
+    /** The flushed memtables that open views keep in memory. */
+    private final List<Memtable> retainedByViews = new ArrayList<>();
 
     private Supplier<Runnable> checkpointHook = () -> () -> {};
     private @Nullable BackgroundTask<Integer> flushTask;
@@ -171,39 +173,7 @@ final class StateStore {
     /** Opens an immutable view of the last commit, restricted to tables whose names start with {@code prefix}. */
     StorageEngine.ReadView openView(String prefix) {
         freezeMemtable();
-        List<Memtable> changes = List.copyOf(frozen);
-        changes.forEach(Memtable::markInView);
-        StorageEngine.ReadView engineView = engine.openView(prefix);
-        ReplacedRowLedger viewLedger = ledger.copy();
-        return new StorageEngine.ReadView() {
-            @Override
-            public List<String> tableNames() {
-                List<String> names =
-                        new ArrayList<>(MemtableMergingVisitor.mergeTableNames(changes, engineView.tableNames()));
-                names.removeIf(name -> !name.startsWith(prefix));
-                return names;
-            }
-
-            @Override
-            public void scan(String table, byte[] from, RowVisitor visitor) {
-                List<Memtable> corrected = viewLedger.correctedMemtables(table, changes, this::engineValueLength);
-                MemtableMergingVisitor.scanMerged(corrected, table, from, visitor, engineView::scan);
-            }
-
-            private int engineValueLength(String table, byte[] key) {
-                int[] length = {-1};
-                engineView.scan(table, key, (found, value) -> {
-                    length[0] = Arrays.equals(found, key) ? value.length : -1;
-                    return false;
-                });
-                return length[0];
-            }
-
-            @Override
-            public void close() {
-                engineView.close();
-            }
-        };
+        return new StateStoreView(prefix, List.copyOf(frozen), engine.openView(prefix), ledger.copy());
     }
 
     // ---- flushing
@@ -213,20 +183,32 @@ final class StateStore {
      * always flushed together.
      */
     void commit() {
-        long bytes = active.sizeBytes();
-        for (Memtable memtable : frozen) {
-            bytes += memtable.sizeBytes();
-        }
-        pool.trimTo(maxMemtableBytes - bytes);
-        long delayRangeBytes = maxMemtableBytes / 4;
-        long excessBytes = bytes - (maxMemtableBytes - delayRangeBytes);
-        if (flushTask != null && excessBytes > 0 && bytes <= maxMemtableBytes) {
+        // Memory that views retain is taken from the other memtables, or a few views could fill the heap (HAZARDS A1).
+        long limitBytes = Math.max(maxMemtableBytes / 4, maxMemtableBytes - bytesRetainedByViews());
+        long bytes = active.sizeBytes() + totalSizeBytes(frozen);
+        pool.trimTo(limitBytes - bytes);
+        long delayRangeBytes = limitBytes / 4;
+        long excessBytes = bytes - (limitBytes - delayRangeBytes);
+        if (flushTask != null && excessBytes > 0 && bytes <= limitBytes) {
             flushTask.awaitAtMost(MAX_COMMIT_DELAY_NS * excessBytes / delayRangeBytes);
         }
-        completeFlush(bytes > maxMemtableBytes);
-        if (active.sizeBytes() > flushThresholdBytes) {
+        completeFlush(bytes > limitBytes);
+        if (active.sizeBytes() > Math.min(flushThresholdBytes, limitBytes / 2)) {
             startFlush();
         }
+    }
+
+    private long bytesRetainedByViews() {
+        retainedByViews.removeIf(memtable -> !memtable.isRetained());
+        return totalSizeBytes(retainedByViews);
+    }
+
+    private static long totalSizeBytes(Iterable<Memtable> memtables) {
+        long bytes = 0;
+        for (Memtable memtable : memtables) {
+            bytes += memtable.sizeBytes();
+        }
+        return bytes;
     }
 
     /** Flushes all committed changes and waits until they are durable. */
@@ -310,6 +292,8 @@ final class StateStore {
             ledger.onFlushed(flushed);
             if (flushed.tryClear()) {
                 spare = flushed;
+            } else {
+                retainedByViews.add(flushed);
             }
         }
         engine.refreshReadView();

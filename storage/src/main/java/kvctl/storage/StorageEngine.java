@@ -75,6 +75,9 @@ interface StorageEngine extends AutoCloseable {
 
     /** A read-only view of the tables as they were when the view was opened. */
     interface ReadView extends AutoCloseable {
+        /** Returns the length of the key's value in this view, or -1 if the row does not exist. */
+        int valueLength(String table, byte[] key);
+
         /** Returns the sorted names of the tables in this view. */
         List<String> tableNames();
 

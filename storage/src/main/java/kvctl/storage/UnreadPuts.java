@@ -31,8 +31,8 @@ final class UnreadPuts {
     }
 
     /**
-     * Returns the rows that the puts to a partition have replaced. If keys remain after {@code maxLookups}, they are
-     * assumed to be like those that were looked up.
+     * Returns the rows that the puts to a partition have replaced. If keys remain after {@code maxLookups}, their part
+     * is estimated from a sample of at most as many.
      *
      * @param oldLength returns the length of a key's value in the data beneath this memtable, or -1
      */
@@ -42,26 +42,55 @@ final class UnreadPuts {
             return ReplacedRows.NONE;
         }
         Progress progress = progressByPartition.computeIfAbsent(partitionId, id -> new Progress());
-        int total = partition.unreadCount();
-        long goal = Math.min(total, (long) progress.lookedUp + maxLookups);
-        while (progress.lookedUp < goal && flushed == null) {
+        lookUp(partition, progress, maxLookups, oldLength);
+        ReplacedRows replaced = progress.lookedUp == partition.unreadCount() || flushed != null
+                ? progress.replaced
+                : progress.replaced.plus(estimateFrom(progress.nextPosition, partition, maxLookups, oldLength));
+        // Check this after the lookups, which are wrong if the engine already contained this memtable.
+        Map<Integer, ReplacedRows> result = flushed;
+        return result == null ? replaced : result.getOrDefault(partitionId, ReplacedRows.NONE);
+    }
+
+    /** Does up to {@code maxLookups} of the lookups that later calls of {@link #replacedRows} would need. */
+    void lookUpAnyPartitions(int maxLookups, ToIntFunction<byte[]> oldLength) {
+        int remaining = maxLookups;
+        for (Map.Entry<Integer, MemtablePartition> each : partitions.entrySet()) {
+            if (remaining == 0 || flushed != null) {
+                return;
+            }
+            Progress progress = progressByPartition.computeIfAbsent(each.getKey(), id -> new Progress());
+            remaining -= lookUp(each.getValue(), progress, remaining, oldLength);
+        }
+    }
+
+    /** Continues with the next keys of a partition, and returns the number of lookups. */
+    private int lookUp(
+            MemtablePartition partition, Progress progress, int maxLookups, ToIntFunction<byte[]> oldLength) {
+        int count = 0;
+        while (count < maxLookups && progress.lookedUp < partition.unreadCount() && flushed == null) {
             MemtablePartition.KeyedRow next = partition.insertedRow(progress.nextPosition++);
             if (next.isUnread()) {
+                count++;
                 progress.lookedUp++;
                 progress.replaced = progress.replaced.plusRow(next.key(), oldLength.applyAsInt(next.key()));
             }
         }
-        // Check this after the lookups, which are wrong if the engine already contained this memtable.
-        Map<Integer, ReplacedRows> result = flushed;
-        if (result != null) {
-            return result.getOrDefault(partitionId, ReplacedRows.NONE);
+        return count;
+    }
+
+    /** Estimates the rows that the puts from a position on have replaced, from an evenly spaced sample of them. */
+    private static ReplacedRows estimateFrom(
+            int position, MemtablePartition partition, int maxLookups, ToIntFunction<byte[]> oldLength) {
+        int sampleSize = Math.min(maxLookups, partition.size() - position);
+        double spacing = (double) (partition.size() - position) / Math.max(1, sampleSize);
+        ReplacedRows sample = ReplacedRows.NONE;
+        for (int i = 0; i < sampleSize; i++) {
+            MemtablePartition.KeyedRow each = partition.insertedRow(position + (int) ((i + 0.5) * spacing));
+            if (each.isUnread()) {
+                sample = sample.plusRow(each.key(), oldLength.applyAsInt(each.key()));
+            }
         }
-        if (progress.lookedUp == total) {
-            return progress.replaced;
-        }
-        double scale = (double) total / Math.max(1, progress.lookedUp);
-        return new ReplacedRows(
-                Math.round(progress.replaced.rows() * scale), Math.round(progress.replaced.bytes() * scale), false);
+        return new ReplacedRows(Math.round(sample.rows() * spacing), Math.round(sample.bytes() * spacing), false);
     }
 
     /**

@@ -356,6 +356,15 @@ final class XodusEngine implements StorageEngine {
         }
 
         @Override
+        public int valueLength(String table, byte[] key) {
+            return translateErrors(() -> {
+                Store source = env.openStore(table, storeConfigFor(table), txn, false);
+                ByteIterable value = source == null ? null : source.get(txn, toByteIterable(key));
+                return value == null ? -1 : value.getLength();
+            });
+        }
+
+        @Override
         public void scan(String table, byte[] from, RowVisitor visitor) {
             translateErrors(() -> {
                 Store source = env.openStore(table, storeConfigFor(table), txn, false);

@@ -189,6 +189,7 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
                 logFile.readFully(bytes);
                 logFile.seek(0);
                 logFile.write(bytes);
+                cachePages.recordVerified(address, 0, bytes);
                 if (!hasCorruptTail) {
                     last.writeCurrentVersion(logFile);
                 }
@@ -320,8 +321,8 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
         }
         long pageStart = position - position % PAGE_BYTES;
         if (address + pageStart + PAGE_BYTES > endAddress) {
-            // The last page of the log is incomplete. Its checksums are unknown only until the file is opened for
-            // writing, and recovery has just verified it.
+            // The last page of the log is incomplete. Its checksums were recorded when it was written or
+            // recovered.
             if (verdict == CachePageChecksums.Verdict.CORRUPT) {
                 throw failOnCorruption(logFilePath(address) + " is corrupt near byte " + position);
             }
@@ -500,8 +501,9 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
                 checksumTrailerOf(blockAddress)
                         .writeNextVersion(logFile, (int) length, ChecksumTrailer.computeChecksum(tail, 0, tail.length));
                 logFile.getFD().sync();
+                cachePages.removeFile(blockAddress);
+                cachePages.recordVerified(blockAddress, length - tail.length, tail);
             }
-            cachePages.removeFile(blockAddress);
             endAddress = blockAddress + length;
         });
     }

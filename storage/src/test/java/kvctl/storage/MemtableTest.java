@@ -55,9 +55,11 @@ class MemtableTest {
         Memtable memtable = new Memtable(new ChunkPool());
         byte[] key = {1};
         memtable.put("a", key, RowMap.hash("a", key), new byte[] {2}, false);
-        memtable.markInView();
+        memtable.retain();
         assertThat(memtable.tryClear()).isFalse();
         assertThat(memtable.get("a", key, RowMap.hash("a", key))).containsExactly(2);
+        memtable.release();
+        assertThat(memtable.tryClear()).isTrue();
     }
 
     @Test

@@ -26,6 +26,9 @@ import org.jspecify.annotations.Nullable;
  * loop thread uses this class.
  */
 final class NodeStatusReporter {
+    /** The number of unflushed puts that one report may look up to count keys. It bounds the time that this takes. */
+    private static final int LOOKUPS_PER_REPORT = 512;
+
     private final NodeCore.Dependencies dependencies;
     private final MultiRaft raft;
     private final ReplicaManager replicaManager;
@@ -54,7 +57,10 @@ final class NodeStatusReporter {
         List<NodeStatus.Replica> replicas = new ArrayList<>();
         for (int groupId : raft.groupIds()) {
             KvStateMachine machine = replicaManager.stateMachinesByGroup().get(groupId);
-            replicas.add(replicaStatus(raft.replicaStatus(groupId), machine == null ? 0 : machine.keyCount(), nowMs));
+            replicas.add(replicaStatus(
+                    raft.replicaStatus(groupId),
+                    machine == null ? 0 : machine.estimateKeyCount(lookupsPerGroup()),
+                    nowMs));
         }
         if (!replicaManager.isNodeAdmitted()) {
             Role role = hasLostDisk() ? Role.WIPED : Role.NEW;
@@ -169,6 +175,10 @@ final class NodeStatusReporter {
         return dependencies.transport().allNodesSupportProtocolVersion(version);
     }
 
+    private int lookupsPerGroup() {
+        return LOOKUPS_PER_REPORT / replicaManager.stateMachinesByGroup().size();
+    }
+
     /** Returns the word that messages use for the node's storage medium: disk or memory. */
     String storageMedium() {
         return dependencies.storage().diskUsage().storageMedium();
@@ -213,6 +223,7 @@ final class NodeStatusReporter {
     }
 
     List<MigrationStatus> migrationStatuses(long nowMs) {
+        replicaManager.stateMachinesByGroup().values().forEach(each -> each.refreshReportedCounts(lookupsPerGroup()));
         return migrator.migrationStatuses(nowMs);
     }
 
@@ -220,7 +231,7 @@ final class NodeStatusReporter {
     List<ShardStatus> shardStatuses() {
         List<ShardStatus> shards = new ArrayList<>();
         replicaManager.stateMachinesByGroup().forEach((groupId, machine) -> {
-            machine.refreshReportedCounts();
+            machine.refreshReportedCounts(lookupsPerGroup());
             for (ShardState state : machine.shardStates()) {
                 boolean receiving = state.status() == ShardState.Status.RECEIVING;
                 shards.add(new ShardStatus(

@@ -73,7 +73,7 @@ final class ExpiringKeyFilter {
      */
     boolean isWorthReplacing() {
         return nextIndexKey == null
-                && keyCount > words.length * KEYS_PER_WORD
+                && keyCount > (long) words.length * KEYS_PER_WORD
                 && (keyCount > 2L * initialKeyCount || words.length < MAX_WORDS);
     }
 

@@ -74,9 +74,6 @@ public final class KvStateMachine implements StateMachine {
     /** The number of lookups in one step towards an exact key count, which takes about a millisecond. */
     private static final int LOOKUPS_PER_SETTLE_STEP = 128;
 
-    /** The number of lookups, divided among the shards, from which a status report estimates their key counts. */
-    private static final int LOOKUPS_PER_ESTIMATE = 512;
-
     private final int groupId;
     private final GroupTables tables;
     private final GroupTables.Table kv;
@@ -540,12 +537,11 @@ public final class KvStateMachine implements StateMachine {
 
     /**
      * Updates the key counts and sizes that {@link #shardStates} reports. They are estimates
-     * while a shard has many puts that are not flushed yet.
+     * while a shard has more unflushed puts than its share of {@code maxLookups}.
      */
-    public void refreshReportedCounts() {
+    public void refreshReportedCounts(int maxLookups) {
         reloadIfTablesReplaced();
-        int lookupsPerShard =
-                1 + LOOKUPS_PER_ESTIMATE / Math.max(1, shards.all().size());
+        int lookupsPerShard = Math.max(1, maxLookups / Math.max(1, shards.all().size()));
         shards.all().forEach(shard -> counts.settle(shard, lookupsPerShard));
     }
 
@@ -757,9 +753,14 @@ public final class KvStateMachine implements StateMachine {
         return shards.getOrDefault(shardId).version;
     }
 
-    /** Returns the number of keys in all shards that the group serves. It is an estimate during heavy writes. */
+    /** Returns the number of keys in all shards that the group serves. */
     public long keyCount() {
-        refreshReportedCounts();
+        return estimateKeyCount(Integer.MAX_VALUE);
+    }
+
+    /** Like {@link #keyCount()}, but limits the work as {@link #refreshReportedCounts} does. */
+    public long estimateKeyCount(int maxLookups) {
+        refreshReportedCounts(maxLookups);
         return shards.all().stream()
                 .filter(ShardMetadata::isServed)
                 .mapToLong(ShardMetadata::estimatedKeyCount)

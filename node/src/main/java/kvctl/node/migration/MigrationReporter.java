@@ -71,7 +71,6 @@ final class MigrationReporter {
     List<MigrationStatus> statuses(Map<Integer, KvStateMachine> machines, ShardMap map, long nowMs) {
         List<MigrationStatus> statuses = new ArrayList<>();
         machines.forEach((groupId, machine) -> {
-            machine.refreshReportedCounts();
             for (ShardState state : machine.shardStates()) {
                 MigrationStatus status = statusOf(groupId, state, map, nowMs);
                 if (status != null) {

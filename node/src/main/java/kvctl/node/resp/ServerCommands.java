@@ -13,6 +13,7 @@ import java.util.Objects;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
+import kvctl.client.Reads;
 import kvctl.node.net.Gateway;
 import kvctl.node.resp.command.RedisCommand;
 import kvctl.node.resp.command.Reply;
@@ -55,7 +56,15 @@ final class ServerCommands {
     }
 
     CompletableFuture<Reply> handleDbSize() {
-        return countKeys()
+        // A status has only an estimate after many recent puts. Counting makes the leaders determine the exact number.
+        return gateway.clients()
+                .sharedClient()
+                .with(Reads.LINEARIZABLE)
+                .during(STATUS_TIMEOUT_MS, () -> false)
+                .scan(new byte[0], new byte[0], Long.MAX_VALUE)
+                .count()
+                .exceptionally(failure -> 0L)
+                .thenCompose(counted -> countKeys())
                 .thenApply(keys -> keys >= 0
                         ? Reply.ofInteger(keys)
                         : Reply.error("CLUSTERDOWN no replica of "
@@ -96,7 +105,9 @@ final class ServerCommands {
             NodeStatus.Replica best = null;
             for (NodeStatus each : nodes) {
                 for (NodeStatus.Replica replica : each.replicas()) {
-                    boolean better = best == null || replica.lastApplied() > best.lastApplied();
+                    boolean better = best == null
+                            || replica.lastApplied() > best.lastApplied()
+                            || (replica.lastApplied() == best.lastApplied() && replica.is(Role.LEADER));
                     best = replica.groupId() == group.groupId() && better ? replica : best;
                 }
             }

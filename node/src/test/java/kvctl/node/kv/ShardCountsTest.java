@@ -56,7 +56,7 @@ class ShardCountsTest {
 
     @Test
     void R15_stateAndSnapshotsDoNotDependOnWhatWasSettled() {
-        restarted.machine().refreshReportedCounts();
+        restarted.machine().refreshReportedCounts(100);
         Request.Delete delete = deleteRequest(requestId(1, ++seq, seq), key(KEYS - 1));
         restarted.apply(delete);
         reference.apply(delete);
@@ -98,7 +98,12 @@ class ShardCountsTest {
     void reportedCountIsExactAfterAFlush() {
         restarted.runStorageMaintenance();
         restarted.runStorageMaintenance();
-        assertThat(restarted.machine().keyCount()).isEqualTo(KEYS * 3 / 2);
+        assertThat(restarted.machine().estimateKeyCount(0)).isEqualTo(KEYS * 3 / 2);
+    }
+
+    @Test
+    void estimateSamplesNewKeysAsWellAsOverwrites() {
+        assertThat(restarted.machine().estimateKeyCount(100)).isBetween(KEYS * 14L / 10, KEYS * 16L / 10);
     }
 
     private void putOnBoth(int from, int to, String value) {

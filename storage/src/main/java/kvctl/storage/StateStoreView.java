@@ -1,0 +1,68 @@
+package kvctl.storage;
+
+import java.util.ArrayList;
+import java.util.List;
+
+/** An immutable view of a {@link StateStore}: a view of the engine, merged with the memtables that were not flushed. */
+final class StateStoreView implements StorageEngine.ReadView {
+    private final String prefix;
+    private final List<Memtable> memtables;
+    private final StorageEngine.ReadView engineView;
+    private final ReplacedRowLedger ledger;
+    private boolean isClosed;
+
+    /**
+     * Creates a view of the tables whose names start with {@code prefix}.
+     *
+     * @param memtables the frozen memtables, newest first
+     * @param ledger a ledger that includes none of these memtables and that no one else modifies
+     */
+    StateStoreView(
+            String prefix, List<Memtable> memtables, StorageEngine.ReadView engineView, ReplacedRowLedger ledger) {
+        this.prefix = prefix;
+        this.memtables = memtables;
+        this.engineView = engineView;
+        this.ledger = ledger;
+        memtables.forEach(Memtable::retain);
+    }
+
+    @Override
+    public int valueLength(String table, byte[] key) {
+        byte[] value = Memtable.findNewest(correctedMemtables(table), table, key, RowMap.hash(table, key));
+        return value == null ? engineView.valueLength(table, key) : Memtable.lengthOf(value);
+    }
+
+    @Override
+    public List<String> tableNames() {
+        List<String> names =
+                new ArrayList<>(MemtableMergingVisitor.mergeTableNames(memtables, engineView.tableNames()));
+        names.removeIf(name -> !name.startsWith(prefix));
+        return names;
+    }
+
+    @Override
+    public void scan(String table, byte[] from, RowVisitor visitor) {
+        int[] visited = {0};
+        RowVisitor countingVisitor = (key, value) -> {
+            visited[0]++;
+            return visitor.visitRow(key, value);
+        };
+        MemtableMergingVisitor.scanMerged(correctedMemtables(table), table, from, countingVisitor, engineView::scan);
+        // A snapshot ends with the summary rows, which need a lookup for every unread put. Doing one for each scanned
+        // row spreads that work over the snapshot's chunks.
+        ReplacedRowLedger.lookUpUnreadPuts(table, memtables, visited[0], engineView::valueLength);
+    }
+
+    private List<Memtable> correctedMemtables(String table) {
+        return ledger.correctedMemtables(table, memtables, engineView::valueLength);
+    }
+
+    @Override
+    public void close() {
+        if (!isClosed) {
+            isClosed = true;
+            memtables.forEach(Memtable::release);
+            engineView.close();
+        }
+    }
+}
