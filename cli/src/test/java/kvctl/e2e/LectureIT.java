@@ -32,6 +32,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * <p>{@code -Dkvctl.screenshots=DIR} saves a picture of every question, result and takeaway. {@code -Dkvctl.lessons=A,B}
  * selects lessons, and {@code -Dkvctl.topology=class.yaml} selects another topology from {@code examples}.
  */
+@Tag("alone") // Among other tests' nodes, the browser can get too little CPU time to respond.
 @Timeout(value = 10, unit = TimeUnit.MINUTES)
 final class LectureIT {
     private static final Path EXAMPLES = Path.of("../examples");
