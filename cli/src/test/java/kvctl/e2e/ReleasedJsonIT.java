@@ -20,8 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("long")
 final class ReleasedJsonIT {
     /**
-     * The command that starts the cluster. It restricts the JIT to C1, because nodes with TLS would use both compilers,
-     * which doubles their startup cost.
+     * The command that starts the cluster. It restricts the JIT to C1, because the nodes exit before C2 would pay off.
      */
     private static final String CLUSTER_UP_COMMAND =
             "cluster up -f DIR/topology.yaml --detach --wait 120s --jvm-arg=-XX:TieredStopAtLevel=1";

@@ -106,7 +106,7 @@ final class SecurityIT {
         assertThat(generated.out()).contains("ca\t", "n3\t", "client\t", "admin.token\t", "data.token\t");
         assertThat(generated.err()).contains("tls: certs", "tokens: certs");
         Files.writeString(topology, nodes + "tls: certs\ntokens: certs\n");
-        // Restrict the JIT to C1. Nodes with TLS would otherwise use both compilers, which slows their startup.
+        // Restrict the JIT to C1. These nodes exit before C2 would pay off.
         kvctl.startCluster("-f", topology.toString(), "--jvm-arg=-XX:TieredStopAtLevel=1");
         kvctl.run("put", "k", "v").assertSuccess();
         String expiryDate = Tls.Ends.day(Tls.ends(temp.resolve("certs"), "n1").certificateMs());

@@ -47,9 +47,11 @@ public final class NodeLauncher {
     /** JVM options that keep a node fast while it warms up, and still let C2 compile its hottest methods. */
     private static final List<String> QUICK_COMPILATION_FLAGS = List.of(
             // Most code that runs a few hundred times during startup never runs again and is not worth compiling.
-            "-XX:Tier3InvocationThreshold=400",
-            "-XX:Tier3MinInvocationThreshold=200",
-            "-XX:Tier3CompileThreshold=4000",
+            // The scaling doubles all thresholds, so those of C2 are halved to keep their values.
+            "-XX:CompileThresholdScaling=2",
+            "-XX:Tier4InvocationThreshold=100000",
+            "-XX:Tier4MinInvocationThreshold=12000",
+            "-XX:Tier4CompileThreshold=300000",
             // Collecting a profile for C2 halves the speed of all code that C2 has not compiled yet.
             "-XX:+UnlockDiagnosticVMOptions",
             "-XX:-C1ProfileBranches",
@@ -61,7 +63,6 @@ public final class NodeLauncher {
             "-XX:MaxInlineLevel=7",
             "-XX:LoopOptsCount=5",
             "-XX:LoopUnrollLimit=0",
-            "-XX:-UseLoopPredicate",
             "-XX:-PartialPeelLoop",
             "-XX:-UseSuperWord",
             "-XX:PerMethodTrapLimit=0",
