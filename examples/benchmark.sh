@@ -10,12 +10,14 @@ set -eu
 KVCTL=${KVCTL:-kvctl} WARMUP=${WARMUP:-30} DURATION=${DURATION:-6} BASE_PORT=${BASE_PORT:-7101}
 KVCTL_HOME=$(mktemp -d)
 export KVCTL_HOME
+# These variables would direct the load to another cluster, or change what is measured or printed.
+unset KVCTL_CLUSTER KVCTL_ACK KVCTL_READ KVCTL_NO_HEADER KVCTL_OUTPUT KVCTL_TLS KVCTL_TOKEN
 watcher=
 
 stop_cluster() {
   "$KVCTL" -q cluster down --purge --yes >/dev/null 2>&1 || true
 }
-trap '[ -z "$watcher" ] || kill "$watcher" 2>/dev/null; stop_cluster; rm -rf "$KVCTL_HOME"' EXIT
+trap '[ -z "$watcher" ] || kill "$watcher" 2>/dev/null || true; stop_cluster; rm -rf "$KVCTL_HOME"' EXIT
 trap 'exit 130' INT TERM
 
 new_cluster() {
@@ -85,11 +87,15 @@ case ${1:-comparison} in
     "$KVCTL" -q watch --prefix bench: >/dev/null &
     watcher=$!
     measure watched put 64 100000
-    kill "$watcher"
+    kill "$watcher" 2>/dev/null || echo "The watcher fell behind and exited, so the last row is not valid." >&2
     watcher=
     import_with_ttl lease: 1000 3600000
     measure ttl-shards put 64 100000
-    import_with_ttl session: 1000000 60000
+    # The warm-up lasts until the first of the imported keys expire.
+    start_s=$(date +%s)
+    import_with_ttl session: 1000000 90000
+    WARMUP=$((start_s + 92 - $(date +%s)))
+    [ "$WARMUP" -gt 0 ] || WARMUP=0
     measure expiring put 64 100000
     ;;
   *)
