@@ -6,6 +6,7 @@ import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
@@ -189,7 +190,9 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
                 logFile.readFully(bytes);
                 logFile.seek(0);
                 logFile.write(bytes);
-                cachePages.recordVerified(address, 0, bytes);
+                // Recovery has verified the incomplete last page, but an earlier page may be corrupt.
+                int tailStart = bytes.length - bytes.length % PAGE_BYTES;
+                cachePages.recordVerified(address, tailStart, Arrays.copyOfRange(bytes, tailStart, bytes.length));
                 if (!hasCorruptTail) {
                     last.writeCurrentVersion(logFile);
                 }
