@@ -1,11 +1,8 @@
 package kvctl.storage;
 
-import java.util.Arrays;
 import java.util.Collection;
 import java.util.Iterator;
 import java.util.List;
-import java.util.Map;
-import java.util.NavigableMap;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
@@ -33,7 +30,10 @@ final class MemtableMergingVisitor implements RowVisitor {
 
     private MemtableMergingVisitor(Memtable changes, String table, byte[] from, RowVisitor visitor) {
         this.rows = changes.rows();
-        this.partitions = changes.partitions(table).tailMap(MemtablePartition.idOf(from)).values().iterator();
+        this.partitions = changes.partitions(table)
+                .tailMap(MemtablePartition.idOf(from))
+                .values()
+                .iterator();
         this.from = from;
         this.visitor = visitor;
         advanceToNextChange();

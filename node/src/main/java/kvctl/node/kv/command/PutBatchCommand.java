@@ -57,7 +57,8 @@ public final class PutBatchCommand {
             for (int i = 0; i < count; i++) {
                 WriteCommand put = WriteCommand.read(new BytesReader(in.bytes()));
                 if (put.write().op() != Op.PUT) {
-                    throw new ProtocolException("a batch contains the operation " + put.write().op());
+                    throw new ProtocolException(
+                            "a batch contains the operation " + put.write().op());
                 }
                 puts.add(put);
             }
