@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 final class Memtable {
     private final RowMap rows;
 
-    /** The partitions by table and id. Those of the memtable's previous use are still here, but empty. */
+    /** The partitions by table and id. Partitions from the memtable's previous use remain, but are empty. */
     private final Map<String, NavigableMap<Integer, MemtablePartition>> partitions = new HashMap<>();
 
     private final Set<String> changedTables = new HashSet<>();

@@ -127,8 +127,7 @@ final class XodusEngine implements StorageEngine {
     public int valueLength(String table, byte[] key) {
         return translateErrors(() -> {
             Store store = findStore(table);
-            ByteIterable value = store == null ? null : store.get(readTxn, toByteIterable(key));
-            return value == null ? -1 : value.getLength();
+            return valueLengthIn(store, readTxn, key);
         });
     }
 
@@ -249,8 +248,7 @@ final class XodusEngine implements StorageEngine {
     private record XodusTableWriter(Store store, Transaction txn) implements TableWriter {
         @Override
         public int valueLength(byte[] key) {
-            ByteIterable value = store.get(txn, toByteIterable(key));
-            return value == null ? -1 : value.getLength();
+            return valueLengthIn(store, txn, key);
         }
 
         @Override
@@ -289,6 +287,12 @@ final class XodusEngine implements StorageEngine {
         if (isSpaceLow && !suspendCleaner) {
             env.gc();
         }
+    }
+
+    /** Returns the length of the key's value, or -1 if the store or the row does not exist. */
+    private static int valueLengthIn(@Nullable Store store, Transaction txn, byte[] key) {
+        ByteIterable value = store == null ? null : store.get(txn, toByteIterable(key));
+        return value == null ? -1 : value.getLength();
     }
 
     private static void scan(Store store, Transaction txn, byte[] from, RowVisitor visitor) {
@@ -357,11 +361,8 @@ final class XodusEngine implements StorageEngine {
 
         @Override
         public int valueLength(String table, byte[] key) {
-            return translateErrors(() -> {
-                Store source = env.openStore(table, storeConfigFor(table), txn, false);
-                ByteIterable value = source == null ? null : source.get(txn, toByteIterable(key));
-                return value == null ? -1 : value.getLength();
-            });
+            return translateErrors(
+                    () -> valueLengthIn(env.openStore(table, storeConfigFor(table), txn, false), txn, key));
         }
 
         @Override

@@ -22,8 +22,8 @@ class FlushMemoryTest extends DiskFixture {
     private static final int VALUE_BYTES = 1_000;
 
     /**
-     * The distance in key order that guarantees that two rows are on different Xodus pages, because a page holds no more
-     * rows than this.
+     * The distance in key order that guarantees that two rows are on different Xodus pages, because a page holds at most
+     * this many rows.
      */
     private static final int STRIDE = 4;
 

@@ -517,7 +517,7 @@ public final class KvStateMachine implements StateMachine {
             return wrongGroupResponse(shard);
         }
         shard.reads++;
-        if (scan.prefix().length == 0 && scan.from().length == 0) {
+        if (coversWholeShard(scan)) {
             counts.settleFully(shard);
             return new Response.Counted(shard.keyCount, EMPTY, shard.version, groupId, lastApplied);
         }
@@ -531,8 +531,12 @@ public final class KvStateMachine implements StateMachine {
      */
     public boolean prepareCount(Request.Scan scan) {
         reloadIfTablesReplaced();
-        boolean isWholeShard = scan.prefix().length == 0 && scan.from().length == 0;
-        return !isWholeShard || counts.settleStepwise(shards.getOrDefault(scan.shardId()), LOOKUPS_PER_SETTLE_STEP);
+        return !coversWholeShard(scan)
+                || counts.settleStepwise(shards.getOrDefault(scan.shardId()), LOOKUPS_PER_SETTLE_STEP);
+    }
+
+    private static boolean coversWholeShard(Request.Scan scan) {
+        return scan.prefix().length == 0 && scan.from().length == 0;
     }
 
     /**

@@ -42,7 +42,7 @@ final class ShardCounts {
         shard.sizeBytes += KvRowCodec.sizeBytes(key, rowBytes);
     }
 
-    /** Subtracts a row from the shard's counts, unless {@code rowBytes} is -1, which means that there is no row. */
+    /** Subtracts a row from the shard's counts. A {@code rowBytes} of -1 denotes a missing row and has no effect. */
     static void remove(ShardMetadata shard, byte[] key, int rowBytes) {
         if (rowBytes >= 0) {
             shard.keyCount--;
