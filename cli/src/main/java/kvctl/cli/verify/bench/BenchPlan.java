@@ -30,7 +30,7 @@ record BenchPlan(
         Dataset dataset) {
     static final int MAX_CLIENTS = 16_384;
     static final int MAX_CONNECTIONS = 64;
-    static final int MAX_KEYS = 1_000_000;
+    static final int MAX_KEYS = 10_000_000;
     static final int MAX_RATE = 1_000_000;
 
     /**

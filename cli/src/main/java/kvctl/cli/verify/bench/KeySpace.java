@@ -1,8 +1,6 @@
 package kvctl.cli.verify.bench;
 
-import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.List;
 import java.util.SplittableRandom;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
@@ -20,8 +18,10 @@ final class KeySpace {
     private final long suffixLimit;
     private final boolean[] selectedShards;
 
-    /** The sequential keys generated so far, in index order. Random keys are not cached. */
-    private final List<byte[]> keys = new ArrayList<>();
+    /** The numbers of the sequential keys generated so far, in index order. Random keys are not cached. */
+    private long[] suffixes;
+
+    private int generatedCount;
 
     private final TreeSet<Integer> pendingInserts = new TreeSet<>();
     private ZipfDistribution recencyDistribution = ZipfDistribution.withRankCount(1);
@@ -33,6 +33,7 @@ final class KeySpace {
         this.prefix = dataset.prefixBytes();
         this.suffixLimit = (long) Math.pow(10, Math.min(dataset.keyBytes() - prefix.length, 18));
         this.selectedShards = selectedShards;
+        this.suffixes = new long[Math.max(1, dataset.keys())];
         this.count = dataset.keys();
     }
 
@@ -44,10 +45,10 @@ final class KeySpace {
      */
     static KeySpace forDataset(BenchPlan.Dataset dataset, int shardCount) {
         KeySpace space = new KeySpace(dataset, buildShardMask(dataset, shardCount));
-        while (space.keys.size() < dataset.keys()) {
+        while (space.generatedCount < dataset.keys()) {
             if (!space.generateNextKey()) {
                 throw UserException.usage(
-                        "--key-size " + dataset.keyBytes() + " allows only " + space.keys.size() + " keys, not "
+                        "--key-size " + dataset.keyBytes() + " allows only " + space.generatedCount + " keys, not "
                                 + dataset.keys() + ".",
                         "use a larger --key-size, or fewer --keys");
             }
@@ -84,9 +85,12 @@ final class KeySpace {
      */
     private boolean generateNextKey() {
         while (nextSuffix < suffixLimit) {
-            byte[] key = formatKey(nextSuffix++);
-            if (selectedShards[shardOf(key)]) {
-                keys.add(key);
+            long suffix = nextSuffix++;
+            if (selectedShards[shardOf(formatKey(suffix))]) {
+                if (generatedCount == suffixes.length) {
+                    suffixes = Arrays.copyOf(suffixes, 2 * generatedCount);
+                }
+                suffixes[generatedCount++] = suffix;
                 return true;
             }
         }
@@ -111,8 +115,8 @@ final class KeySpace {
         if (dataset.keys() == BenchPlan.Dataset.RANDOM_KEYS) {
             return randomKeyAt(index);
         }
-        while (keys.size() <= index && generateNextKey()) {}
-        return keys.get(index % keys.size());
+        while (generatedCount <= index && generateNextKey()) {}
+        return formatKey(suffixes[index % generatedCount]);
     }
 
     private byte[] randomKeyAt(int index) {

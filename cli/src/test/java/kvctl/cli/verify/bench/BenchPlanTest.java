@@ -79,7 +79,7 @@ final class BenchPlanTest {
                 "--connections 65     | --connections must be from 1 to 64, not 65.",
                 "--clients 1025 --connections 1 | --clients 1025 is too many for --connections 1: one connection "
                         + "carries 1024.",
-                "--keys 0             | --keys must be from 1 to 1000000, not 0.",
+                "--keys 0             | --keys must be from 1 to 10000000, not 0.",
                 "--key-size 1025      | --key-size must be from 1 to 1024, not 1025.",
                 "--key-size 6         | --key-size 6 leaves no room after --prefix 'bench:'.",
                 "--value-size 4194305 | --value-size must be from 0 to 4194304, not 4194305.",
@@ -91,7 +91,7 @@ final class BenchPlanTest {
                 "--fill --mix 0/100   | --fill can't be combined with --mix, --ops, --duration or --warmup.",
                 "--fill --ycsb A      | --fill can't be combined with --ycsb or --dist.",
                 "--keys many          | 'many' is not a valid value for --keys: use a number, or random.",
-                "--keys 99999999999   | --keys must be from 1 to 1000000, not 99999999999.",
+                "--keys 99999999999   | --keys must be from 1 to 10000000, not 99999999999.",
                 "--keys random --fill | --keys random generates its own keys, but --fill needs a key count.",
                 "--keys random --ycsb A | --keys random generates its own keys, but --ycsb needs a key count.",
                 "--keys random --mix 100/0 | --keys random reads only what the bench has written, but --mix 100/0 "
