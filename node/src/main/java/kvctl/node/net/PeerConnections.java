@@ -213,7 +213,10 @@ public final class PeerConnections implements NodeCore.PeerTransport {
 
     /** Records that a message has arrived on the peer's own connection to this node. Any thread may call this. */
     public void recordPeerActivity(int nodeId) {
-        links[nodeId].receivedSinceLastCheck = true;
+        PeerLink link = findLink(nodeId);
+        if (link != null) {
+            link.receivedSinceLastCheck = true;
+        }
     }
 
     /** Returns the bytes that were written to a peer's link but not yet accepted by the operating system. */

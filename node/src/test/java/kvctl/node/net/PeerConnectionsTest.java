@@ -1,6 +1,7 @@
 package kvctl.node.net;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
@@ -18,6 +19,7 @@ import java.net.Socket;
 import java.net.SocketTimeoutException;
 import java.nio.ByteBuffer;
 import java.util.List;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import kvctl.node.auth.AccessPolicy;
@@ -296,6 +298,14 @@ class PeerConnectionsTest {
         CompletableFuture<Response> response = new CompletableFuture<>();
         eventLoops.next().execute(() -> handler.handle(request, response::complete));
         assertThat(response.get(10, TimeUnit.SECONDS)).isInstanceOf(Response.FaultsReply.class);
+    }
+
+    @Test
+    void messageFromRemovedOrUnknownPeerIsIgnored() {
+        peers.updatePeers(topology.shardMap().nodes().subList(0, 1), new TreeMap<>(), false);
+
+        assertThatCode(() -> peers.recordPeerActivity(2)).doesNotThrowAnyException();
+        assertThatCode(() -> peers.recordPeerActivity(9)).doesNotThrowAnyException();
     }
 
     @Test
