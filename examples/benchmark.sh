@@ -64,11 +64,11 @@ printf 'name\toperation\tclients\tkeys\tops_per_s\tp50_us\tp99_us\tlongest_gap_m
 case ${1:-comparison} in
   comparison)
     new_cluster
-    measure shared put 256 100000
-    measure shared put 64 100000
+    for concurrency in 16 256 64 1; do
+      measure shared put "$concurrency" 100000
+    done
     measure shared get 256 100000
     measure separate put 64 100000 --connections 64
-    measure shared put 1 100000
     fill 1000000
     measure shared put 64 1000000
     ;;
