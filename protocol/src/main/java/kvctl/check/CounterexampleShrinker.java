@@ -5,6 +5,8 @@ import java.util.Comparator;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -17,6 +19,8 @@ import org.jspecify.annotations.Nullable;
  *     effect earlier.
  * <li>Operations that change nothing and unobserved indeterminate writes are removed.
  * </ul>
+ *
+ * <p>The operation that is reported as impossible is the first one whose response makes the history non-linearizable.
  */
 final class CounterexampleShrinker {
     private static final long MAX_STEPS_PER_ATTEMPT = 100_000;
@@ -27,6 +31,9 @@ final class CounterexampleShrinker {
      */
     private static final long MAX_STEPS_PER_SHORT_ATTEMPT = 5_000;
 
+    /** The number of responses, counted from the last one, that are tested for being the impossible one. */
+    private static final int MAX_BLAME_CANDIDATES = 10;
+
     private final String key;
     private final Budget budget;
 
@@ -36,9 +43,6 @@ final class CounterexampleShrinker {
      */
     private final Map<Call, Operation> recorded = new IdentityHashMap<>();
 
-    /** Whether {@link StaleValueChecker} detects the violation, so that no search is needed. */
-    private final boolean isStaleValueViolation;
-
     private RegisterModel initialState = RegisterModel.INITIAL;
     private List<Operation> window;
 
@@ -46,7 +50,7 @@ final class CounterexampleShrinker {
         this.key = key;
         operations.forEach(op -> recorded.put(op.call(), op));
         this.window = new ArrayList<>(ObservedWriteFinder.inferEndTimes(operations));
-        this.isStaleValueViolation = StaleValueChecker.check(key, window) != null;
+        boolean isStaleValueViolation = StaleValueChecker.check(key, window) != null;
         long steps = Math.min(
                 budget.stepsMax(), isStaleValueViolation ? MAX_STEPS_PER_SHORT_ATTEMPT : MAX_STEPS_PER_ATTEMPT);
         this.budget = new Budget(steps, budget.bytesMax(), budget.expired());
@@ -55,33 +59,80 @@ final class CounterexampleShrinker {
     /**
      * Returns a verdict for the smallest violating window of operations that could be found. Falls back to the
      * explanation in the original verdict if the search cannot confirm the violation.
+     *
+     * @param operations the operations of the violating key, as prepared for checking
      */
-    static Verdict shrink(Verdict original, List<Operation> operations, Budget budget) {
+    static Verdict shrink(Verdict original, History history, List<Operation> operations, Budget budget) {
         CounterexampleShrinker shrinker = new CounterexampleShrinker(original.key(), operations, budget);
         shrinker.dropHistorySuffix();
-        // Checking by version order explains a violation more concisely than the linearization search does.
-        Verdict verdict = VersionOrderChecker.check(original.key(), shrinker.window);
-        shrinker.dropHistoryPrefix();
+        List<Operation> untilViolation = shrinker.window;
+        shrinker.dropHistoryPrefix(untilViolation, op -> true);
         shrinker.dropReadOnlyOperations();
-        shrinker.window.sort(Comparator.comparingLong(Operation::startNs));
-        Verdict searchVerdict =
-                new LinearizationSearch(original.key(), shrinker.window, shrinker.budget).run(shrinker.initialState);
-        boolean confirmed = searchVerdict.kind() == Verdict.Kind.VIOLATED;
-        List<Operation> order = confirmed
-                ? shrinker.restoreOriginalsKeepingUnknownOutcomes(searchVerdict.operations())
-                : original.operations();
-        String searchReason = confirmed
-                ? LinearizationSearch.describeViolation(original.key(), shrinker.window.size(), order)
-                : original.reason();
+        shrinker.startAtWrite(untilViolation);
+        return shrinker.explain(original, untilViolation, history.of(original.key()));
+    }
+
+    private Verdict explain(Verdict original, List<Operation> untilViolation, List<Operation> recordedOperations) {
+        recordedOperations.forEach(op -> recorded.putIfAbsent(op.call(), op));
+        List<Operation> confirmedOrder = findOrderEndingInImpossibleOperation();
+        List<Operation> order =
+                confirmedOrder == null ? original.operations() : restoreOriginalsKeepingUnknownOutcomes(confirmedOrder);
+        Operation impossible = order.get(order.size() - 1);
+        List<Operation> shrunk = restoreOriginalOperations(window);
+        List<Operation> context =
+                new CounterexampleContext(untilViolation, recordedOperations).findMissingOperations(shrunk, impossible);
+        List<Operation> shown = Stream.concat(restoreOriginalOperations(context).stream(), shrunk.stream())
+                .sorted(Comparator.comparingLong(Operation::startNs))
+                .toList();
+        long orderStartNs = order.stream().mapToLong(Operation::startNs).min().orElseThrow();
+        List<Operation> earlier = context.stream()
+                .filter(op -> op.outcome() != Operation.Outcome.FAILED && op.endNs() < orderStartNs)
+                .sorted(Comparator.comparingLong(Operation::startNs))
+                .toList();
+        String reason = confirmedOrder == null
+                ? original.reason()
+                : LinearizationSearch.describeViolation(key, shown.size(), impossible);
+        // Checking by version order explains a violation more concisely than the linearization search does.
+        Verdict byVersions = VersionOrderChecker.check(key, untilViolation);
+        if (byVersions != null && byVersions.kind() == Verdict.Kind.VIOLATED) {
+            reason = byVersions.reason().split(": ", 2)[0] + ": " + impossible;
+        }
         return new Verdict(
                 Verdict.Kind.VIOLATED,
-                original.key(),
-                verdict == null ? searchReason : verdict.reason(),
-                order,
-                shrinker.restoreOriginalOperations(shrinker.window),
-                shrinker.initialState.equals(RegisterModel.UNCONSTRAINED),
+                key,
+                reason,
+                Stream.concat(restoreOriginalOperations(earlier).stream(), order.stream())
+                        .toList(),
+                shown,
+                initialState.equals(RegisterModel.UNCONSTRAINED),
                 original.counts(),
                 false);
+    }
+
+    /**
+     * Returns a valid order of operations of the window, followed by the impossible operation: the last one to complete
+     * without which the window is linearizable. Returns null if the search cannot confirm the violation.
+     */
+    private @Nullable List<Operation> findOrderEndingInImpossibleOperation() {
+        Verdict verdict = new LinearizationSearch(key, window, budget).run(initialState);
+        if (verdict.kind() != Verdict.Kind.VIOLATED) {
+            return null;
+        }
+        List<Operation> candidates = window.stream()
+                .filter(Operation::hasCompletedWithResult)
+                .sorted(Comparator.comparingLong(Operation::endNs).reversed())
+                .limit(MAX_BLAME_CANDIDATES)
+                .toList();
+        for (Operation candidate : candidates) {
+            List<Operation> others = new ArrayList<>(window);
+            others.remove(candidate);
+            LinearizationSearch search = new LinearizationSearch(key, others, budget);
+            if (search.run(initialState).kind() == Verdict.Kind.OK) {
+                return Stream.concat(search.linearization().stream(), Stream.of(candidate))
+                        .toList();
+            }
+        }
+        return verdict.operations();
     }
 
     /**
@@ -118,10 +169,7 @@ final class CounterexampleShrinker {
         while (low < high) {
             int middle = (low + high) >>> 1;
             List<Operation> reduced = historyUpTo(all, ends[middle]);
-            boolean violated = isStaleValueViolation
-                    ? StaleValueChecker.check(key, ObservedWriteFinder.inferEndTimes(reduced)) != null
-                    : Linearizability.checkKey(key, reduced, budget).kind() == Verdict.Kind.VIOLATED;
-            if (violated) {
+            if (Linearizability.checkKey(key, reduced, budget).kind() == Verdict.Kind.VIOLATED) {
                 window = reduced;
                 high = middle;
             } else {
@@ -133,11 +181,19 @@ final class CounterexampleShrinker {
     /**
      * Shortens the counterexample to start at the latest invocation from which it is still non-linearizable. Short
      * suffixes are tried first, because they are quick to check.
+     *
+     * @param mayBeFirst selects the operations at whose invocation the counterexample may start
      */
-    private void dropHistoryPrefix() {
-        List<Operation> all = window;
-        long[] starts =
-                all.stream().mapToLong(Operation::startNs).sorted().distinct().toArray();
+    private void dropHistoryPrefix(List<Operation> all, Predicate<Operation> mayBeFirst) {
+        long[] starts = all.stream()
+                .filter(mayBeFirst)
+                .mapToLong(Operation::startNs)
+                .sorted()
+                .distinct()
+                .toArray();
+        if (starts.length == 0) {
+            return;
+        }
         int low = starts.length;
         int high;
         do {
@@ -156,6 +212,23 @@ final class CounterexampleShrinker {
         if (reduced != null) {
             window = reduced;
             initialState = RegisterModel.UNCONSTRAINED;
+        }
+    }
+
+    /**
+     * Moves the start of a counterexample with several reads back to a write. Two reads that contradict each other do
+     * not show which of them is wrong, and the write usually makes the correct one unnecessary.
+     */
+    private void startAtWrite(List<Operation> all) {
+        List<Operation> reads =
+                window.stream().filter(CounterexampleShrinker::isReadOnly).toList();
+        if (reads.size() > 1 && initialState.equals(RegisterModel.UNCONSTRAINED)) {
+            dropHistoryPrefix(
+                    all.stream()
+                            .filter(op -> !isReadOnly(op) || reads.contains(op))
+                            .toList(),
+                    op -> !isReadOnly(op));
+            dropReadOnlyOperations();
         }
     }
 

@@ -46,7 +46,7 @@ public final class Linearizability {
         keys.forEach((key, operations) -> accumulator.add(operations, checkKey(key, operations, budget, accumulator)));
         Verdict verdict = accumulator.verdict;
         if (verdict.kind() == Verdict.Kind.VIOLATED) {
-            verdict = CounterexampleShrinker.shrink(verdict, keys.get(verdict.key()), budget);
+            verdict = CounterexampleShrinker.shrink(verdict, history, keys.get(verdict.key()), budget);
         } else if (verdict.kind() == Verdict.Kind.OK) {
             verdict = load.missing(history)
                     .map(shortfall -> Verdict.unknown(null, shortfall))

@@ -171,6 +171,11 @@ final class LinearizationSearch {
         return Verdict.OK;
     }
 
+    /** Returns the operations that have been linearized, in order. After the verdict OK, this is a complete order. */
+    List<Operation> linearization() {
+        return choices.stream().map(choice -> choice.event.call).toList();
+    }
+
     private boolean isPreviousWriteLinearized(EventListNode event, LinearizedOperationSet linearized) {
         return previousWriteId[event.id] < 0 || linearized.contains(previousWriteId[event.id]);
     }
@@ -256,26 +261,21 @@ final class LinearizationSearch {
     private void recordLongestPartialLinearization(@Nullable EventListNode cursor) {
         if (cursor != null && (stuckAt == null || choices.size() > longestPrefix.size())) {
             stuckAt = byId[cursor.id];
-            longestPrefix = new ArrayList<>();
-            choices.forEach(choice -> longestPrefix.add(choice.event.call));
+            longestPrefix = linearization();
         }
     }
 
     private Verdict violationVerdict() {
         List<Operation> counterexample = new ArrayList<>(longestPrefix);
         counterexample.add(stuckAt);
-        return Verdict.violated(key, describeViolation(key, operations.size(), counterexample), counterexample);
+        return Verdict.violated(key, describeViolation(key, operations.size(), stuckAt), counterexample);
     }
 
-    /**
-     * Formats the explanation of a violation that the search found.
-     *
-     * @param counterexample the longest partial linearization, followed by an operation that cannot extend it
-     */
-    static String describeViolation(String key, int operationCount, List<Operation> counterexample) {
-        int last = counterexample.size() - 1;
-        String after = last == 0 ? "" : last == 1 ? "after the first, " : "after " + last + " of them, ";
-        return "the " + operationCount + " operations on '" + key + "' fit in no order: " + after
-                + "this response is impossible: " + counterexample.get(last);
+    /** Formats the explanation of a violation that the search found. */
+    static String describeViolation(String key, int operationCount, Operation impossible) {
+        String cause = operationCount == 1
+                ? "'" + key + "' had not been written"
+                : "the " + operationCount + " operations on '" + key + "' fit in no order";
+        return cause + "; this response is impossible: " + impossible;
     }
 }

@@ -10,11 +10,11 @@ import org.jspecify.annotations.Nullable;
  * @param kind the overall result
  * @param key the key that the verdict refers to; null if the verdict is {@code OK} or the load was insufficient
  * @param reason a one-line explanation; null if the verdict is {@code OK}
- * @param operations for a violation, the longest partial linearization of the window, followed by an operation that
- *     cannot extend it
- * @param window for a violation, the smallest set of the key's operations found that has no linearization, sorted by
- *     invocation time. The responses of operations that cross the edges of the window are not needed for the violation,
- *     and {@code operations} shows their outcome as unknown
+ * @param operations for a violation, a partial linearization of the window, followed by the operation whose response
+ *     is impossible
+ * @param window for a violation, the smallest set of the key's operations found that has no linearization, together
+ *     with the writes that its reads saw, sorted by invocation time. The responses of operations that cross the edges
+ *     of the window are not needed for the violation, and {@code operations} shows their outcome as unknown
  * @param anyStart true if the window has no linearization from any initial state; false if the window starts at the
  *     beginning of the history
  * @param counts statistics about the check

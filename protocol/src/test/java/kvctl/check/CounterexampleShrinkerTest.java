@@ -99,6 +99,85 @@ class CounterexampleShrinkerTest {
     }
 
     @Test
+    void blamesTheWrongReadAndNotAConcurrentCorrectOne() {
+        Operation write = Call.put(0, "k", "63", 0).written(1, Operation.NOT_TOLD);
+        Operation wrong = Call.get(1, "k", 2).read(5, null, Operation.NOT_TOLD);
+        Operation correct = Call.get(2, "k", 3).read(4, "63", Operation.NOT_TOLD);
+        Verdict verdict = Linearizability.check(new History(List.of(write, wrong, correct)));
+        assertThat(verdict.reason()).endsWith("this response is impossible: " + wrong);
+        assertThat(verdict.window()).containsExactly(write, wrong);
+        assertThat(verdict.operations()).containsExactly(write, wrong);
+    }
+
+    @Test
+    void showsRejectedWriteThatAReadSaw() {
+        Operation rejected = Call.put(0, "k", "a", 0).failed(1);
+        Operation read = Call.get(1, "k", 2).read(3, "a", Operation.NOT_TOLD);
+        Verdict verdict = Linearizability.check(new History(List.of(rejected, read)));
+        assertThat(verdict.window()).containsExactly(rejected, read);
+        assertThat(verdict.operations()).containsExactly(read);
+    }
+
+    /**
+     * Makes one read of a linearizable history return another value. The explanation must blame the first response that
+     * makes the history non-linearizable, and must be complete: it shows the write that each read saw, and without the
+     * blamed operation it is linearizable.
+     */
+    @Test
+    void explanationBlamesFirstImpossibleResponseAndIsSelfContained() {
+        int violated = 0;
+        for (int seed = 0; seed < 3_000; seed++) {
+            List<Operation> history = generateReadsAndWritesWithOneWrongRead(new SplittableRandom(seed));
+            Verdict verdict = Linearizability.check(new History(history));
+            if (verdict.kind() != Verdict.Kind.VIOLATED) {
+                continue;
+            }
+            violated++;
+            String description = "seed " + seed + ": " + verdict;
+            Operation blamed = verdict.operations().get(verdict.operations().size() - 1);
+            assertThat(verdict.reason()).as(description).endsWith(blamed.toString());
+            assertThat(BruteForceChecker.isLinearizable(
+                            CounterexampleShrinker.historyUpTo(history, blamed.endNs() - 1)))
+                    .as(description)
+                    .isTrue();
+            List<Operation> shown = new ArrayList<>(verdict.window());
+            assertThat(BruteForceChecker.isLinearizable(shown)).as(description).isFalse();
+            for (Operation read : shown) {
+                assertThat(history)
+                        .as(description)
+                        .filteredOn(write -> write.isWrite()
+                                && write.argument().equals(read.value())
+                                && write.startNs() <= read.endNs())
+                        .isSubsetOf(shown);
+            }
+            assertThat(shown.remove(blamed)).as(description).isTrue();
+            assertThat(BruteForceChecker.isLinearizable(shown)).as(description).isTrue();
+        }
+        assertThat(violated).isGreaterThan(1_000);
+    }
+
+    /** Generates overlapping puts of unique values, some with an unknown outcome, and gets. All times are distinct. */
+    private static List<Operation> generateReadsAndWritesWithOneWrongRead(SplittableRandom random) {
+        int count = 12;
+        int wrongIndex = random.nextInt(count);
+        List<Operation> history = new ArrayList<>();
+        String value = null;
+        for (int i = 0; i < count; i++) {
+            long startNs = (i * 10L + 100 - random.nextInt(1, 25)) * 100 + i;
+            long endNs = (i * 10L + 100 + random.nextInt(1, 25)) * 100 + 50 + i;
+            if (i == wrongIndex || random.nextBoolean()) {
+                String other = random.nextInt(4) == 0 ? null : "<" + random.nextInt(count) + ">";
+                history.add(Call.get(i, "k", startNs).read(endNs, i == wrongIndex ? other : value, Operation.NOT_TOLD));
+            } else {
+                value = "<" + i + ">";
+                Call put = Call.put(i, "k", value, startNs);
+                history.add(random.nextInt(4) == 0 ? put.unknown() : put.written(endNs, Operation.NOT_TOLD));
+            }
+        }
+        return history;
+    }
+
+    @Test
     void initialStateIsKeptWhenViolationDependsOnIt() {
         Operation read = Call.get(1, "k", 0).read(10, "a", 1);
         Operation put = Call.put(2, "k", "a", 20).written(30, 1);

@@ -82,6 +82,14 @@ class LinearizabilityTest {
                 .isEqualTo(Verdict.Kind.VIOLATED);
     }
 
+    @Test
+    void detectsCasThatCreatesMissingKey() {
+        Call cas = Call.casValue(1, "k", "0", "1", 0);
+        assertThat(checkAndGetVerdictKind(cas.unchanged(10, 0))).isEqualTo(Verdict.Kind.OK);
+        assertThat(checkLinearizability(cas.written(10, NOT_TOLD)).reason())
+                .isEqualTo("'k' had not been written; this response is impossible: " + cas.written(10, NOT_TOLD));
+    }
+
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
     void E1_detectsAppendAppliedTwice(boolean withVersions) {
@@ -204,7 +212,7 @@ class LinearizabilityTest {
         assertThat(verdict.key()).isEqualTo("k");
         assertThat(verdict.reason())
                 .isEqualTo(
-                        "the later version was written before the earlier one was requested: p2 put k \"b\" -> v2 [20..30]");
+                        "the later version was written before the earlier one was requested: p3 get k -> \"a\" v1 [40..50]");
         assertThat(verdict.window()).containsExactly(b, read);
         assertThat(verdict.anyStart()).isTrue();
         assertThat(verdict.operations()).containsExactly(b, read);
@@ -220,9 +228,9 @@ class LinearizabilityTest {
         Operation read = Call.get(3, "k", 40).read(50, "a", NOT_TOLD);
         Verdict verdict = checkLinearizability(put, append, read);
         assertThat(verdict.reason())
-                .isEqualTo("the 2 operations on 'k' fit in no order: after the first, this response is impossible:"
+                .isEqualTo("the 3 operations on 'k' fit in no order; this response is impossible:"
                         + " p3 get k -> \"a\" [40..50]");
-        assertThat(verdict.operations()).containsExactly(append, read);
+        assertThat(verdict.operations()).containsExactly(put, append, read);
     }
 
     @Test
