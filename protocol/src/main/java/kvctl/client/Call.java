@@ -87,6 +87,9 @@ final class Call implements Runnable {
     /** The consistency options of a read that overrides the cluster's default; otherwise null. */
     final @Nullable Reads reads;
 
+    /** Whether the client rotates its reads through all nodes; see {@link Reads#EACH}. */
+    final boolean rotatesNodes;
+
     private final @Nullable Ack ack;
     private final Function<Request.Tag, Request> requestFactory;
     final CompletableFuture<Result> future = new CompletableFuture<>();
@@ -179,6 +182,7 @@ final class Call implements Runnable {
         this.isWrite = builder.isWrite;
         this.isConfigChange = builder.isConfigChange;
         this.reads = builder.reads;
+        this.rotatesNodes = builder.rotatesNodes;
         this.ack = builder.ack;
         this.requestFactory = builder.requestFactory;
         this.timeoutMs = builder.timeoutMs;
@@ -269,6 +273,7 @@ final class Call implements Runnable {
         boolean isWrite;
         boolean isConfigChange;
         Reads reads;
+        boolean rotatesNodes;
         Ack ack;
 
         @Nullable

@@ -92,7 +92,9 @@ final class CallRouter {
             return connections.linkById(call.pinnedNodeId);
         }
         NodeLink leader = connections.linkById(connections.cachedLeaderId(call.groupId));
-        boolean useAnyNode = call.groupId == Call.NO_GROUP || call.allowsAnyReplica() && !areAllReplicasTooStale(call);
+        boolean useAnyNode = call.groupId == Call.NO_GROUP
+                || call.allowsAnyReplica() && !areAllReplicasTooStale(call)
+                || call.targetsExternalProgram && call.rotatesNodes && call.attempts == 0;
         if (!useAnyNode && leader != null && canSendTo(call, leader, nowMs)) {
             return leader;
         }

@@ -555,6 +555,7 @@ public final class KvClient implements AutoCloseable {
     CompletableFuture<Result> startKeyOperation(Op op, Call.Builder builder, byte[] key, byte @Nullable [] value) {
         builder.key = key;
         builder.isWrite = op.writes();
+        builder.rotatesNodes = reads != null && reads.from() == Reads.EACH;
         return startCallIfValid(op.hasValue() ? Limits.validateWrite(key, value) : Limits.validateKey(key), builder);
     }
 

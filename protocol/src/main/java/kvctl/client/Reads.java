@@ -23,7 +23,8 @@ public record Reads(Freshness.Level level, long maxAgeMs, int from) {
 
     /**
      * Round-robin routing across all replicas, as a value of {@link #from}. A follower needs a round trip to its leader
-     * to serve a linearizable read.
+     * to serve a linearizable read. If the nodes run an external program, the first attempt of each write is routed in
+     * the same way, because any of them may accept writes.
      */
     public static final int EACH = -1;
 

@@ -49,7 +49,7 @@ import picocli.CommandLine.Parameters;
                 + " Porcupine's operations; and what --history writes. With --read stale, reads are checked"
                 + " against a weaker guarantee: each value existed, no client sees an older value after a"
                 + " newer one, and no value is older than the limit. Exit codes: 0 linearizable, 11"
-                + " violated, 12 not decided (the search hit its limit, or there were too few operations)."
+                + " violated, 12 not decided (the search hit its limit, or the run tested too little)."
                 + " If a violation happened during faults, a script that repeats the workload with only the"
                 + " nearby faults is written next to the report, or as check-SEED.kv.",
         footer = {
@@ -177,8 +177,9 @@ public final class CheckCommand implements Callable<Integer> {
                             + " not an address.",
                     "kvctl -c " + cluster.shardMap().clusterId() + " check run");
         }
-        NemesisSchedule schedule =
-                kinds == null ? null : nemesis.createSchedule(kinds, cluster, settings.seed(), forMs);
+        NemesisSchedule schedule = kinds == null
+                ? null
+                : nemesis.createSchedule(kinds, cluster, settings.seed(), forMs, /* estimatesLeader= */ true);
         if (schedule != null) {
             shell.printInfo(NemesisOptions.formatSchedule(schedule, settings.seed()));
             schedule = repeatSchedule ? schedule.repeatedEvery(forMs) : schedule;
@@ -209,6 +210,10 @@ public final class CheckCommand implements Callable<Integer> {
         ExternalProgramDiagnostic firstRaftViolation() {
             return findings == null ? null : findings.firstRaftViolation();
         }
+
+        boolean hasProgramFailed() {
+            return findings != null && findings.hasProgramFailed();
+        }
     }
 
     private RunSettings resolveSettings(ConsistencyCheckOptions options) {
@@ -222,12 +227,15 @@ public final class CheckCommand implements Callable<Integer> {
                 options.minOps,
                 options.seed(),
                 options.toArguments(),
-                reads == null && externalProgram
-                        ? Reads.LINEARIZABLE.from(Reads.EACH)
-                        // For an external program, read from every node, because each one must return correct values.
-                        : reads,
+                externalProgram ? useEveryNodeByDefault(reads) : reads,
                 options.ack.resolveAckMode(shell),
                 externalProgram ? new ExternalProgramReporter(shell) : null);
+    }
+
+    /** Sends an external program's reads and writes to every node, because each one must handle them correctly. */
+    private static Reads useEveryNodeByDefault(@Nullable Reads reads) {
+        Reads requested = reads == null ? Reads.LINEARIZABLE : reads;
+        return requested.from() == Reads.BEST ? requested.from(Reads.EACH) : requested;
     }
 
     private int checkAndReport(ConsistencyCheckRun.Recording recording, RunSettings settings) {
@@ -249,9 +257,11 @@ public final class CheckCommand implements Callable<Integer> {
                 ? HistoryChecker.check(recording.history(), minimumLoad, settings.reads())
                 : txnFinding.verdict();
         ExternalProgramDiagnostic raftViolation = settings.firstRaftViolation();
-        verdict = settings.findings() == null
-                ? verdict
-                : settings.findings().mergeDiagnosticsIntoVerdict(verdict, raftViolation);
+        if (settings.findings() != null) {
+            recording.coverage().summary().forEach(shell::printInfo);
+            verdict = settings.findings()
+                    .mergeDiagnosticsIntoVerdict(recording.coverage().applyTo(verdict), raftViolation);
+        }
         printVerdict(
                 verdict,
                 txnFinding,
@@ -408,7 +418,9 @@ public final class CheckCommand implements Callable<Integer> {
             header = "Run a workload for a while and check its history.",
             description = "%nThe workload's keys begin with check: and stay in the cluster. If the cluster runs"
                     + " your own program, keys and values are numbers, any state that it reports is checked"
-                    + " against the rules of Raft, and the run stops at the first violation.",
+                    + " against the rules of Raft, and the run stops at the first violation. The verdict is"
+                    + " unknown if the program is not answering at the end, if no cas succeeded, or if the"
+                    + " faults had no effect.",
             footer = {
                 "  Run a workload for a minute:",
                 "    kvctl check run --for 60s",
@@ -457,7 +469,7 @@ public final class CheckCommand implements Callable<Integer> {
                         shell.printInfo(Durations.format(elapsedMs) + "  " + check.formatProgress());
                     }
                 }
-                ConsistencyCheckRun.Recording recording = check.finish();
+                ConsistencyCheckRun.Recording recording = check.finish(settings.hasProgramFailed());
                 int code = checkAndReport(recording, settings);
                 return stop.isStopRequested() && code == 0 ? stop.exitCode() : code;
             }
@@ -522,7 +534,7 @@ public final class CheckCommand implements Callable<Integer> {
             ConsistencyCheckRun check = requireBackgroundRun();
             backgroundRun = null;
             try (check) {
-                return checkAndReport(check.finish(), backgroundSettings);
+                return checkAndReport(check.finish(backgroundSettings.hasProgramFailed()), backgroundSettings);
             }
         }
     }

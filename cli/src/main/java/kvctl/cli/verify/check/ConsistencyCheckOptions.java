@@ -16,7 +16,7 @@ import picocli.CommandLine.Option;
 /** The workload and output options shared by {@code check run} and {@code check start}. */
 final class ConsistencyCheckOptions {
     private static final int MAX_CLIENTS = 256;
-    private static final int MAX_KEYS = 100_000;
+    static final int MAX_KEYS = 100_000;
 
     @Option(
             names = "--clients",

@@ -39,7 +39,13 @@ final class ConsistencyCheckRun implements AutoCloseable {
     private final ClusterMonitor monitor;
     private final long startNs;
     private final LinearizabilityWorkload workload;
+    private final @Nullable NemesisSchedule schedule;
     private final @Nullable Nemesis nemesis;
+    private final Consumer<String> logger;
+    private boolean hasFoundViolation;
+
+    /** The additional checks of an external program, or null if the cluster runs kvctl's own nodes. */
+    private final @Nullable ProgramCheck program;
 
     /** The transactional workload, or null if this run uses no transactions. */
     private final @Nullable TxnWorkload txns;
@@ -50,12 +56,14 @@ final class ConsistencyCheckRun implements AutoCloseable {
      * @param txns the transaction history, or null if the workload used no transactions; if it is present,
      *     {@code history} is only a simplified view of it
      * @param lastFailure the error message of the most recent failed request, or null if no request failed
+     * @param coverage what the run exercised in an external program, or null for kvctl's own nodes
      */
     record Recording(
             History history,
             @Nullable TxnHistory txns,
             ClusterTimeline timeline,
-            @Nullable String lastFailure) {}
+            @Nullable String lastFailure,
+            @Nullable ProgramCoverage coverage) {}
 
     /**
      * Starts the workload, the cluster monitor and, if there is a fault schedule, the nemesis.
@@ -71,6 +79,8 @@ final class ConsistencyCheckRun implements AutoCloseable {
             @Nullable NemesisSchedule schedule,
             Consumer<String> logger) {
         this.cluster = cluster;
+        this.schedule = schedule;
+        this.logger = logger;
         for (int i = 0; i < Math.min(MAX_CONNECTIONS, options.clients()); i++) {
             connections.add(configureClient.apply(cluster.openClient()));
         }
@@ -83,7 +93,18 @@ final class ConsistencyCheckRun implements AutoCloseable {
         workload = transactional
                 ? LinearizabilityWorkload.start(txns, connections, options)
                 : LinearizabilityWorkload.start(recorder, connections, options);
-        nemesis = schedule == null ? null : new Nemesis(schedule, cluster, logger);
+        // The first connection is reserved for clients that only read.
+        KvClient probeClient = connections.get(connections.size() - 1);
+        program = options.isLinKv()
+                ? new ProgramCheck(cluster, recorder, probeClient, workload, lastKeyOfRun(options))
+                : null;
+        Nemesis.Listener listener = program == null ? Nemesis.Listener.NONE : program.faultListener();
+        nemesis = schedule == null ? null : new Nemesis(schedule, cluster, logger, listener);
+    }
+
+    /** Returns the last of the numeric keys that are reserved for this run. The workload uses them from the first. */
+    private static String lastKeyOfRun(LinearizabilityWorkload.Options options) {
+        return Long.toString(Long.parseLong(options.prefix()) + ConsistencyCheckOptions.MAX_KEYS - 1);
     }
 
     /** Returns a one-line summary of the operations and faults so far. */
@@ -95,30 +116,47 @@ final class ConsistencyCheckRun implements AutoCloseable {
 
     /** Returns true if the history recorded so far is not linearizable, however the in-flight requests turn out. */
     boolean hasLinearizabilityViolation() {
-        return Linearizability.check(recorder.history(), MAX_INTERIM_SEARCH_STEPS)
+        hasFoundViolation = Linearizability.check(recorder.history(), MAX_INTERIM_SEARCH_STEPS)
                         .kind()
                 == Verdict.Kind.VIOLATED;
+        return hasFoundViolation;
     }
 
-    /** Removes all faults, stops the workload and returns the recorded history and timeline. */
-    Recording finish() throws InterruptedException {
+    /**
+     * Removes all faults, waits for an external program to recover, stops the workload and returns the recorded history
+     * and timeline.
+     *
+     * @param hasProgramFailed whether the external program cannot pass anyway, so that its recovery is not awaited
+     */
+    Recording finish(boolean hasProgramFailed) throws InterruptedException {
         if (nemesis != null) {
             nemesis.close();
+        }
+        if (program != null) {
+            if (!hasProgramFailed && !hasFoundViolation) {
+                program.awaitRecovery(logger);
+            }
+            program.close();
         }
         ClusterTimeline timeline = monitor.stopAndBuildTimeline(startNs);
         workload.stop();
         workload.awaitTermination(DRAIN_TIMEOUT_MS);
         TxnHistory txnHistory =
                 txns == null ? null : new TxnHistory(txns.operations(), TxnHistoryChecker.clockTolerance(timeline));
+        History history = txnHistory == null ? recorder.history() : txnHistory.outline();
         return new Recording(
-                txnHistory == null ? recorder.history() : txnHistory.outline(),
+                history,
                 txnHistory,
                 timeline,
-                workload.lastFailure());
+                workload.lastFailure(),
+                program == null ? null : program.computeCoverage(history, timeline, schedule));
     }
 
     @Override
     public void close() {
+        if (program != null) {
+            program.close();
+        }
         monitor.close();
         workload.stop();
         connections.forEach(KvClient::close);

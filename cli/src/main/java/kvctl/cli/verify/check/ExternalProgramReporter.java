@@ -75,6 +75,11 @@ final class ExternalProgramReporter {
         return findDiagnosticSinceStart(ExternalProgramDiagnostic.Kind.RAFT);
     }
 
+    /** Returns true if the program has violated a Raft invariant or crashed since the check started. */
+    boolean hasProgramFailed() {
+        return firstRaftViolation() != null || findDiagnosticSinceStart(ExternalProgramDiagnostic.Kind.END) != null;
+    }
+
     private @Nullable ExternalProgramDiagnostic findDiagnosticSinceStart(ExternalProgramDiagnostic.Kind kind) {
         return hostDir.readDiagnostics(startMs).stream()
                 .filter(diagnostic -> diagnostic.kind() == kind)

@@ -8,6 +8,7 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.stream.Collectors;
 import kvctl.check.History;
 import kvctl.check.HistoryFormat;
@@ -20,6 +21,18 @@ import org.jspecify.annotations.Nullable;
 
 /** Loads an operation history from the files named on the command line, where {@code -} means standard input. */
 final class HistoryFileLoader {
+    /** Maelstrom's workloads other than {@code echo}, whose names users may give in place of a file. */
+    private static final Set<String> MAELSTROM_WORKLOADS = Set.of(
+            "broadcast",
+            "g-counter",
+            "g-set",
+            "kafka",
+            "lin-kv",
+            "pn-counter",
+            "txn-list-append",
+            "txn-rw-register",
+            "unique-ids");
+
     private final Shell shell;
     private final List<Path> files;
     private final History history;
@@ -100,6 +113,11 @@ final class HistoryFileLoader {
             throw UserException.usage(
                     "The commands are read from standard input, so the history can't be read from it too.",
                     "check FILE");
+        }
+        // A student's directory for the exercise often has the name of the workload.
+        if (MAELSTROM_WORKLOADS.contains(file.toString()) && (Files.notExists(file) || Files.isDirectory(file))) {
+            throw UserException.usage(
+                    "Only key-value workloads are supported: 'kvctl check run' runs Maelstrom's lin-kv.", null);
         }
         if (Files.isDirectory(file)) {
             // Reject a directory explicitly, because opening it would succeed and only reading from it would fail.

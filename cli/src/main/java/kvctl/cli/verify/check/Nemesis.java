@@ -13,7 +13,31 @@ import org.jspecify.annotations.Nullable;
  * commands as a user would. It always removes all faults when it finishes, even if it is stopped early.
  */
 final class Nemesis implements AutoCloseable {
+    private static final long READINESS_POLL_INTERVAL_MS = 50;
+    private static final long MAX_READINESS_WAIT_MS = 10_000;
+
+    /** Influences and observes the faults. All methods are called on the nemesis thread. */
+    interface Listener {
+        Listener NONE = new Listener() {};
+
+        /** Returns false to postpone the next fault, and with it the rest of the schedule, for up to ten seconds. */
+        default boolean isReadyForFault() {
+            return true;
+        }
+
+        /** Returns the command that injects the fault. */
+        default String beforeInjection(NemesisSchedule.ScheduledFault fault) {
+            return fault.command();
+        }
+
+        default void onInjectionFailed(NemesisSchedule.ScheduledFault fault, String command, int exitCode) {}
+
+        /** Called while an injected fault is still active, just before it is removed. */
+        default void beforeHealing(NemesisSchedule.ScheduledFault fault, long injectedNs) {}
+    }
+
     private final NemesisSchedule schedule;
+    private final Listener listener;
     private final SystemUnderTest cluster;
     private final Consumer<String> logger;
     private final CountDownLatch stopRequested = new CountDownLatch(1);
@@ -23,14 +47,19 @@ final class Nemesis implements AutoCloseable {
     private int injectedFaultCount;
     private @Nullable String failure;
 
+    Nemesis(NemesisSchedule schedule, SystemUnderTest cluster, Consumer<String> logger) {
+        this(schedule, cluster, logger, Listener.NONE);
+    }
+
     /**
      * Starts the thread that injects the scheduled faults.
      *
      * @param cluster executes the commands, which the nemesis thread issues
      * @param logger receives a human-readable line for each fault command
      */
-    Nemesis(NemesisSchedule schedule, SystemUnderTest cluster, Consumer<String> logger) {
+    Nemesis(NemesisSchedule schedule, SystemUnderTest cluster, Consumer<String> logger, Listener listener) {
         this.schedule = schedule;
+        this.listener = listener;
         this.cluster = cluster;
         this.logger = logger;
         this.startNs = System.nanoTime();
@@ -42,11 +71,14 @@ final class Nemesis implements AutoCloseable {
     private void run() {
         try {
             do {
+                NemesisSchedule.ScheduledFault previous = null;
                 for (NemesisSchedule.ScheduledFault fault : schedule.faults()) {
-                    if (sleepUntilTimeOrStop(fault.atMs())) {
+                    if (sleepUntilTimeOrStop(fault.atMs())
+                            || !fault.directlyFollows(previous) && postponeUntilReadyOrStop(fault)) {
                         return;
                     }
                     injectAndHeal(fault);
+                    previous = fault;
                 }
                 startNs += TimeUnit.MILLISECONDS.toNanos(schedule.periodMs());
             } while (schedule.periodMs() > 0 && !sleepUntilTimeOrStop(0));
@@ -57,13 +89,29 @@ final class Nemesis implements AutoCloseable {
         }
     }
 
+    /** Shifts the schedule until the listener is ready for the fault. Returns true if the nemesis was stopped. */
+    private boolean postponeUntilReadyOrStop(NemesisSchedule.ScheduledFault fault) {
+        for (long ms = 0; ms < MAX_READINESS_WAIT_MS && !listener.isReadyForFault(); ms += READINESS_POLL_INTERVAL_MS) {
+            startNs += TimeUnit.MILLISECONDS.toNanos(READINESS_POLL_INTERVAL_MS);
+            if (sleepUntilTimeOrStop(fault.atMs())) {
+                return true;
+            }
+        }
+        return false;
+    }
+
     private void injectAndHeal(NemesisSchedule.ScheduledFault fault) {
-        long faultId = cluster.faultLog().recordStart(fault.command(), System.nanoTime());
+        String command = listener.beforeInjection(fault);
+        long faultId = cluster.faultLog().recordStart(command, System.nanoTime());
         boolean injected = false;
         try {
-            int code = cluster.runCommand(fault.command());
+            int code = cluster.runCommand(command);
+            long injectedNs = System.nanoTime();
             injected = code == 0;
-            logger.accept(fault.command() + (injected ? "" : "   (exit code " + code + ")"));
+            logger.accept(command + (injected ? "" : "   (exit code " + code + ")"));
+            if (!injected) {
+                listener.onInjectionFailed(fault, command, code);
+            }
             if (!injected && code != ExitCode.CONFLICT.code()) {
                 // Skip a fault whose command failed. A conflict, for example with a configuration change in progress,
                 // does not count as a failure.
@@ -73,6 +121,9 @@ final class Nemesis implements AutoCloseable {
                 injectedFaultCount += injected ? 1 : 0;
             }
             sleepUntilTimeOrStop(fault.healAtMs());
+            if (injected) {
+                listener.beforeHealing(fault, injectedNs);
+            }
             if (fault.healCommand() != null) {
                 cluster.runCommand(fault.healCommand());
             }

@@ -84,7 +84,8 @@ public final class NemesisCommand {
     private Nemesis startNemesis(Options options) {
         cluster = clusterFactory.get();
         long seed = options.seed();
-        NemesisSchedule schedule = options.nemesis.createSchedule(options.kinds, cluster, seed, options.durationMs());
+        NemesisSchedule schedule = options.nemesis.createSchedule(
+                options.kinds, cluster, seed, options.durationMs(), /* estimatesLeader= */ false);
         shell.printInfo(NemesisOptions.formatSchedule(schedule, seed));
         return new Nemesis(schedule, cluster, shell::printInfo);
     }
@@ -115,7 +116,12 @@ public final class NemesisCommand {
             if (plan) {
                 try (SystemUnderTest target = clusterFactory.get()) {
                     options.nemesis
-                            .createSchedule(options.kinds, target, options.seed(), options.durationMs())
+                            .createSchedule(
+                                    options.kinds,
+                                    target,
+                                    options.seed(),
+                                    options.durationMs(),
+                                    /* estimatesLeader= */ false)
                             .toScript()
                             .forEach(shell.console()::println);
                 }

@@ -16,7 +16,8 @@ final class NemesisOptions {
             names = "--every",
             paramLabel = "TIME",
             defaultValue = "5s",
-            description = "The time from one fault to the next, most of it for recovery (default 5s).")
+            description = "The time from one fault to the next, most of it for recovery (default 5s). For a"
+                    + " program, some faults last up to 10s and postpone the next one.")
     private String every;
 
     @Option(
@@ -31,15 +32,18 @@ final class NemesisOptions {
      * Generates a random fault schedule for the cluster from these options.
      *
      * @param kinds the comma-separated fault types, in the syntax of {@link NemesisSchedule#parseFaultTypes}
+     * @param estimatesLeader whether the caller resolves {@code leader(g1)} for an external program that does not
+     *     report its roles
      */
-    NemesisSchedule createSchedule(String kinds, SystemUnderTest cluster, long seed, long durationMs) {
+    NemesisSchedule createSchedule(
+            String kinds, SystemUnderTest cluster, long seed, long durationMs, boolean estimatesLeader) {
         ShardMap map = cluster.shardMap();
         long intervalMs = Durations.parseMs(every);
         if (intervalMs < MIN_INTERVAL_MS) {
             throw UserException.usage("--every must be 500ms or more, not " + every + ".", null);
         }
         List<String> nodes = map.nodes().stream().map(ShardMap.Node::name).toList();
-        List<String> groups = cluster.runsExternalProgramWithoutRoleReports()
+        List<String> groups = !estimatesLeader && cluster.runsExternalProgramWithoutRoleReports()
                 ? List.of()
                 : map.dataGroups().stream().map(ShardMap.Group::name).toList();
         NemesisSchedule.ClusterLayout layout =
@@ -50,9 +54,11 @@ final class NemesisOptions {
         }
         List<NemesisSchedule.FaultType> supportedKinds =
                 NemesisSchedule.parseExternalProgramFaultTypes(kinds, cluster.runsExternalTcpProgram());
-        NemesisSchedule schedule =
-                NemesisSchedule.generate(seed, supportedKinds, layout, durationMs, intervalMs, keepQuorum);
-        return nodes.size() < 3 ? schedule : schedule.withElectionStress(layout, intervalMs, seed);
+        NemesisSchedule schedule = NemesisSchedule.generate(
+                        seed, supportedKinds, layout, durationMs, intervalMs, keepQuorum)
+                .withPartitionFirst();
+        schedule = nodes.size() < 3 ? schedule : schedule.withElectionStress(layout, intervalMs, seed);
+        return schedule.withLongFaults(durationMs, seed);
     }
 
     /** Formats a fault schedule for display to the user before it starts. */

@@ -19,8 +19,14 @@ import org.jspecify.annotations.Nullable;
  *
  * @param faults the scheduled faults in chronological order
  * @param periodMs the time after which the schedule starts again, or 0 if it runs only once
+ * @param requestedTypes the fault types that the schedule was generated from; a short schedule may not contain all
  */
-record NemesisSchedule(List<ScheduledFault> faults, long periodMs) {
+record NemesisSchedule(List<ScheduledFault> faults, long periodMs, List<FaultType> requestedTypes) {
+    /** The minimum duration of a long fault: two election timeouts of a program that follows Maelstrom's tutorial. */
+    static final long MIN_LONG_FAULT_MS = 8_000;
+
+    private static final long MAX_LONG_FAULT_MS = 10_000;
+
     /**
      * The maximum fraction of the interval between faults for which a fault is active. The remainder is recovery time.
      */
@@ -29,12 +35,12 @@ record NemesisSchedule(List<ScheduledFault> faults, long periodMs) {
     private static final double MIN_ACTIVE_FRACTION = 0.25;
 
     NemesisSchedule(List<ScheduledFault> faults) {
-        this(faults, 0);
+        this(faults, 0, List.of());
     }
 
     /** Returns a schedule that injects the same faults again every {@code ms} milliseconds. */
     NemesisSchedule repeatedEvery(long ms) {
-        return new NemesisSchedule(faults, ms);
+        return new NemesisSchedule(faults, ms, requestedTypes);
     }
 
     /** The types of fault that a nemesis can inject. */
@@ -55,6 +61,19 @@ record NemesisSchedule(List<ScheduledFault> faults, long periodMs) {
 
         String optionName() {
             return name().toLowerCase(Locale.ROOT).replace('_', '-');
+        }
+
+        boolean stopsProcess() {
+            return this == KILL || this == PAUSE;
+        }
+
+        /** Returns whether the fault cuts all links between two sides of the cluster, in both directions. */
+        boolean splitsCluster() {
+            return this == PARTITION || this == ISOLATE;
+        }
+
+        private boolean canCauseElection() {
+            return stopsProcess() || splitsCluster() || this == ONE_WAY || this == CLOG;
         }
 
         private boolean matchesName(String name) {
@@ -79,7 +98,16 @@ record NemesisSchedule(List<ScheduledFault> faults, long periodMs) {
             long atMs,
             String command,
             long healAtMs,
-            @Nullable String healCommand) {}
+            @Nullable String healCommand) {
+        /** Returns whether this fault starts just as the previous one is removed, without time for recovery. */
+        boolean directlyFollows(@Nullable ScheduledFault previous) {
+            return previous != null && atMs == previous.healAtMs;
+        }
+
+        private ScheduledFault withTimes(long newAtMs, long newHealAtMs) {
+            return new ScheduledFault(kind, newAtMs, command, newHealAtMs, healCommand);
+        }
+    }
 
     /**
      * The nodes, groups and shards that faults can target.
@@ -180,7 +208,7 @@ record NemesisSchedule(List<ScheduledFault> faults, long periodMs) {
             String command = randomFaultCommand(kind, layout, keepQuorum, random);
             faults.add(new ScheduledFault(kind, at, command, at + activeMs, healCommandFor(command)));
         }
-        return new NemesisSchedule(faults);
+        return new NemesisSchedule(faults, 0, kinds);
     }
 
     /**
@@ -194,8 +222,7 @@ record NemesisSchedule(List<ScheduledFault> faults, long periodMs) {
         List<ScheduledFault> stressed = new ArrayList<>();
         int cuts = 0;
         for (ScheduledFault each : faults) {
-            boolean isCut = each.kind == FaultType.PARTITION || each.kind == FaultType.ISOLATE;
-            if (isCut && cuts++ % 3 < 2) {
+            if (each.kind.splitsCluster() && cuts++ % 3 < 2) {
                 long endMs = Math.min(
                         each.healAtMs + (long) (intervalMs * MIN_ACTIVE_FRACTION),
                         (each.atMs / intervalMs + 1) * intervalMs);
@@ -211,7 +238,53 @@ record NemesisSchedule(List<ScheduledFault> faults, long periodMs) {
                 stressed.add(each);
             }
         }
-        return new NemesisSchedule(stressed);
+        return new NemesisSchedule(stressed, periodMs, requestedTypes);
+    }
+
+    /** Returns a schedule in which the first partition has changed places with the first fault. */
+    NemesisSchedule withPartitionFirst() {
+        List<ScheduledFault> reordered = new ArrayList<>(faults);
+        faults.stream().filter(fault -> fault.kind.splitsCluster()).findFirst().ifPresent(partition -> {
+            ScheduledFault first = faults.get(0);
+            reordered.set(faults.indexOf(partition), first.withTimes(partition.atMs, partition.healAtMs));
+            reordered.set(0, partition.withTimes(first.atMs, first.healAtMs));
+        });
+        return new NemesisSchedule(reordered, periodMs, requestedTypes);
+    }
+
+    /**
+     * Returns a variant of this schedule for external programs, whose election timeouts are unknown and often last
+     * seconds. Of every three partitions, the first lasts 8 to 10 s, the second keeps its duration, and the third lasts
+     * anything in between. The same applies to the other faults that can cause an election. Later faults are postponed,
+     * so that the recovery times stay the same, and are dropped if they no longer fit.
+     *
+     * @param durationMs the maximum length of the schedule; no fault is extended to more than half of it
+     */
+    NemesisSchedule withLongFaults(long durationMs, long seed) {
+        RandomGenerator random = new SplittableRandom(seed).split();
+        List<ScheduledFault> extended = new ArrayList<>();
+        ScheduledFault previous = null;
+        long delayMs = 0;
+        int partitions = 0;
+        int others = 0;
+        for (ScheduledFault fault : faults) {
+            long atMs = fault.atMs + delayMs;
+            long activeMs = fault.healAtMs - fault.atMs;
+            if (atMs + activeMs > durationMs) {
+                break;
+            }
+            if (fault.kind.canCauseElection() && !fault.directlyFollows(previous)) {
+                long wantedMs = switch ((fault.kind.splitsCluster() ? partitions++ : others++) % 3) {
+                    case 0 -> random.nextLong(MIN_LONG_FAULT_MS, MAX_LONG_FAULT_MS + 1);
+                    case 1 -> activeMs;
+                    default -> random.nextLong(MIN_LONG_FAULT_MS);
+                };
+                delayMs += Math.max(0, Math.min(wantedMs, Math.min(durationMs / 2, durationMs - atMs)) - activeMs);
+            }
+            extended.add(fault.withTimes(atMs, fault.healAtMs + delayMs));
+            previous = fault;
+        }
+        return new NemesisSchedule(extended, periodMs, requestedTypes);
     }
 
     /**

@@ -12,6 +12,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicLongArray;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.atomic.AtomicReferenceArray;
+import kvctl.check.Operation;
 import kvctl.check.Recorder;
 import kvctl.check.TxnWorkload;
 import kvctl.client.KvClient;
@@ -70,6 +71,7 @@ public final class LinearizabilityWorkload {
     private final boolean isLinKv;
     private final AtomicReferenceArray<byte[]> lastValues;
     private final AtomicInteger valueCounter = new AtomicInteger();
+    private final ResponseCounts responseCounts = new ResponseCounts();
     private volatile boolean casUnsupported;
     private volatile String lastFailure;
     private volatile boolean stopped;
@@ -152,6 +154,15 @@ public final class LinearizabilityWorkload {
         return lastFailure;
     }
 
+    /** Returns the responses of each node. They are counted only in the lin-kv workload. */
+    public ResponseCounts responseCounts() {
+        return responseCounts;
+    }
+
+    int allocateProcessId() {
+        return nextProcessId.getAndIncrement();
+    }
+
     /** Stops sending new requests. */
     public void stop() {
         stopped = true;
@@ -174,7 +185,7 @@ public final class LinearizabilityWorkload {
         private final KvClient client;
         private final boolean readOnly;
         private final SplittableRandom random;
-        private int process = nextProcessId.getAndIncrement();
+        private int process = allocateProcessId();
         private int sent;
 
         ClientLoop(KvClient client, boolean readOnly, SplittableRandom random) {
@@ -224,13 +235,13 @@ public final class LinearizabilityWorkload {
         private CompletableFuture<Result> sendMaelstromLinKvRequest(int keyIndex, byte[] key, int roll) {
             if (roll < READ_PERCENT) {
                 return recorder.get(client, process, key)
-                        .thenApply(result -> recordLastWrittenValue(keyIndex, result.value(), result));
+                        .thenApply(result -> recordResponse(Operation.Kind.GET, keyIndex, result.value(), result));
             }
             byte[] value = toUtf8(Integer.toString(valueCounter.incrementAndGet()));
             byte[] expected = lastValues.get(keyIndex);
             if (roll < 75 || expected == null || casUnsupported) {
                 return recorder.put(client, process, key, value)
-                        .thenApply(result -> recordLastWrittenValue(keyIndex, value, result));
+                        .thenApply(result -> recordResponse(Operation.Kind.PUT, keyIndex, value, result));
             }
             return recorder.casValue(client, process, key, expected, value)
                     .whenComplete((result, error) -> {
@@ -238,10 +249,11 @@ public final class LinearizabilityWorkload {
                             casUnsupported = true;
                         }
                     })
-                    .thenApply(result -> recordLastWrittenValue(keyIndex, value, result));
+                    .thenApply(result -> recordResponse(Operation.Kind.CAS, keyIndex, value, result));
         }
 
-        private Result recordLastWrittenValue(int keyIndex, byte[] value, Result result) {
+        private Result recordResponse(Operation.Kind kind, int keyIndex, byte[] value, Result result) {
+            responseCounts.record(kind, result, time.nowNs());
             if (result.done()) {
                 lastValues.set(keyIndex, value);
             }
@@ -291,7 +303,7 @@ public final class LinearizabilityWorkload {
                     if (write) {
                         handleWriteWithUnknownOutcome(keyIndex);
                     } else {
-                        process = nextProcessId.getAndIncrement();
+                        process = allocateProcessId();
                     }
                 } else {
                     failureCount.incrementAndGet();
@@ -308,7 +320,7 @@ public final class LinearizabilityWorkload {
          * and the key is replaced if it has too many such writes.
          */
         private void handleWriteWithUnknownOutcome(int keyIndex) {
-            process = nextProcessId.getAndIncrement();
+            process = allocateProcessId();
             if (unknownWrites.incrementAndGet(keyIndex) >= MAX_UNKNOWN_WRITES_PER_KEY) {
                 unknownWrites.set(keyIndex, 0);
                 lastVersions.set(keyIndex, 0);

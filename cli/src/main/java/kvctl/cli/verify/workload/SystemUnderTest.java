@@ -1,9 +1,12 @@
 package kvctl.cli.verify.workload;
 
+import java.io.ByteArrayOutputStream;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.ExecutionException;
@@ -23,6 +26,7 @@ import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.local.ProgramHostDir;
 import kvctl.cluster.view.ClusterView;
+import kvctl.protocol.FaultStatus;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
@@ -44,6 +48,7 @@ public final class SystemUnderTest implements AutoCloseable {
     private final Shell shell;
     private final Shell quietShell;
     private final CommandRunner commands;
+    private final ByteArrayOutputStream commandErrors = new ByteArrayOutputStream();
     private final FaultLog faultLog;
     private final Function<Shell, RunningCluster.Processes> processes;
     private final GlobalSettings settings;
@@ -101,9 +106,11 @@ public final class SystemUnderTest implements AutoCloseable {
         this.map = shell.connection().fetchShardMap();
         this.latestMap = map;
         this.pollClient = openClient(0, ClusterView.NODE_TIMEOUT_MS);
-        OutputStream discard = OutputStream.nullOutputStream();
         this.quietShell = new Shell(
-                Console.withCapturedOutput(discard, discard, shell.console().env()),
+                Console.withCapturedOutput(
+                        OutputStream.nullOutputStream(),
+                        commandErrors,
+                        shell.console().env()),
                 settings.withFormat(OutputFormat.TSV));
         this.commands = commands.withShell(quietShell);
         // REPL mode makes this internal shell leave signal handling to the command that started the workload.
@@ -133,6 +140,15 @@ public final class SystemUnderTest implements AutoCloseable {
     public boolean runsExternalTcpProgram() {
         return ProgramHostDir.programListensOnPort(
                 shell.connection().targetCluster().dir());
+    }
+
+    /** Returns the files of the process that hosts the external program. The cluster must be local. */
+    public ProgramHostDir programHostDir() {
+        return ProgramHostDir.forCluster(shell.connection().targetCluster().dir());
+    }
+
+    public long requestTimeoutMs() {
+        return settings.requestTimeoutMs();
     }
 
     /** Opens a new client connection, which the caller must close. */
@@ -165,7 +181,24 @@ public final class SystemUnderTest implements AutoCloseable {
 
     /** Runs a kvctl command as a user would, discards its output and returns its exit code. */
     public int runCommand(String commandLine) {
+        commandErrors.reset();
         return commands.run(Tokenizer.tokenize(commandLine).args());
+    }
+
+    /** Returns what the last {@link #runCommand} printed to standard error, as one line. */
+    public String lastCommandError() {
+        return commandErrors.toString(StandardCharsets.UTF_8).strip().replaceAll("\\s*\\n\\s*", " ");
+    }
+
+    /**
+     * Returns the number of messages or stream chunks that the active faults have been applied to, on all nodes that
+     * respond.
+     */
+    public long countFaultHits() {
+        return map.nodes().stream()
+                .flatMap(node -> fetchFaults(node.nodeId()).stream())
+                .mapToLong(FaultStatus::hits)
+                .sum();
     }
 
     /**
@@ -289,19 +322,23 @@ public final class SystemUnderTest implements AutoCloseable {
     }
 
     private void refreshActiveFaults(int nodeId) {
+        fetchFaults(nodeId)
+                .forEach(fault -> activeFaults.putIfAbsent(
+                        fault.id(), new ActiveFault(fault.description(), nanoTimeAtMillisAgo(fault.ageMs()))));
+    }
+
+    /** Returns the active faults of a node, or an empty list if the node does not respond. */
+    private List<FaultStatus> fetchFaults(int nodeId) {
         try {
             Response response = pollClient
                     .faultsAsync(nodeId, new Request.ListFaults(), ClusterView.NODE_TIMEOUT_MS)
                     .get(POLL_TIMEOUT_MS, TimeUnit.MILLISECONDS);
-            if (response instanceof Response.FaultsReply reply) {
-                reply.faults()
-                        .forEach(fault -> activeFaults.putIfAbsent(
-                                fault.id(), new ActiveFault(fault.description(), nanoTimeAtMillisAgo(fault.ageMs()))));
-            }
+            return response instanceof Response.FaultsReply reply ? reply.faults() : List.of();
         } catch (ExecutionException | TimeoutException e) {
-            // Ignore the failure, because the next cluster poll requests the node's faults again.
+            return List.of();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
+            return List.of();
         }
     }
 

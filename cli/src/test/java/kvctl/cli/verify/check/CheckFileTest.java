@@ -63,8 +63,16 @@ final class CheckFileTest {
         kv.simulateTerminal();
         kv.setInput(HISTORY_STARTING_AT_ZERO);
         assertThat(kv.run("check", "-", "--initial", "nil")).isEqualTo(11);
-        assertThat(kv.out().lines().toList()).hasSize(3).last().asString().contains("fit in no order");
+        assertThat(kv.out().lines().toList()).hasSize(3).last().asString().contains("this response is impossible");
         assertThat(kv.out().lines().limit(2)).allMatch(line -> line.length() <= 80);
+    }
+
+    @Test
+    void rejectsOtherMaelstromWorkloadsInOneLine() {
+        for (String workload : new String[] {"broadcast", "g-counter", "kafka"}) {
+            assertThat(kv.run("check", workload)).isEqualTo(2);
+            assertThat(kv.err()).hasLineCount(1).startsWith("Only key-value workloads are supported");
+        }
     }
 
     @Test

@@ -36,6 +36,40 @@ class NemesisScheduleTest {
     }
 
     @Test
+    void programScheduleStartsWithLongIsolationOfLeaderAndVariesDurations() {
+        for (long seed = 0; seed < 50; seed++) {
+            List<ScheduledFault> faults = generateSchedule(seed, "kill,drop,isolate", true)
+                    .withPartitionFirst()
+                    .withElectionStress(FIVE_NODES, 2_000, seed)
+                    .withLongFaults(120_000, seed)
+                    .faults();
+            assertThat(faults.get(0).command()).isEqualTo("isolate leader(g1)");
+            assertThat(faults.get(0).healAtMs() - faults.get(0).atMs()).isBetween(8_000L, 10_000L);
+            assertThat(faults.get(1).directlyFollows(faults.get(0))).isTrue();
+            assertThat(faults)
+                    .filteredOn(fault -> fault.kind() == FaultType.KILL)
+                    .extracting(fault -> fault.healAtMs() - fault.atMs())
+                    .allMatch(ms -> ms <= 10_000)
+                    .anyMatch(ms -> ms >= 8_000)
+                    .anyMatch(ms -> ms < 2_000);
+            for (int i = 1; i < faults.size(); i++) {
+                assertThat(faults.get(i).atMs())
+                        .isBetween(faults.get(i - 1).healAtMs(), faults.get(i).healAtMs() - 1);
+            }
+            assertThat(faults.get(faults.size() - 1).healAtMs()).isLessThanOrEqualTo(120_000);
+        }
+    }
+
+    @Test
+    void longFaultTakesAtMostHalfOfShortRun() {
+        ScheduledFault first = generateSchedule(1, "kill", true)
+                .withLongFaults(6_000, 1)
+                .faults()
+                .get(0);
+        assertThat(first.healAtMs() - first.atMs()).isEqualTo(3_000);
+    }
+
+    @Test
     void sameSeedProducesSameSchedule() {
         assertThat(generateSchedule(42, "all", true)).isEqualTo(generateSchedule(42, "all", true));
         assertThat(generateSchedule(42, "all", true)).isNotEqualTo(generateSchedule(43, "all", true));

@@ -1,0 +1,109 @@
+package kvctl.cli.verify.check;
+
+import java.util.ArrayList;
+import java.util.List;
+import kvctl.cli.core.syntax.CliText;
+import kvctl.cli.verify.check.NemesisSchedule.FaultType;
+import kvctl.text.Durations;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The faults that a check injected into an external program, and their effects. A run whose faults had no effect says
+ * nothing about the program's fault tolerance, so it must not pass.
+ *
+ * @param requested the fault types that the user asked for
+ * @param refusal the first link fault that the cluster refused, with the cluster's reason, or null if there is none
+ */
+record FaultCoverage(
+        List<FaultType> requested,
+        List<InjectedFault> injected,
+        @Nullable String refusal) {
+    /** The coverage of a run for which no faults were requested. */
+    static final FaultCoverage NONE = new FaultCoverage(List.of(), List.of(), null);
+
+    /** The time after which a program with election timeouts of up to 4 s has replaced an isolated leader. */
+    static final long MIN_ELECTION_FAULT_MS = 6_000;
+
+    /**
+     * One injected fault and its effects.
+     *
+     * @param affectedMessages the number of messages, or chunks of a byte stream, that were blocked, delayed or
+     *     duplicated
+     * @param failedRequests the number of requests sent during the fault that failed or have an unknown outcome
+     */
+    record InjectedFault(
+            FaultType type, long durationMs, long affectedMessages, long failedRequests, boolean leaderChanged) {
+        /** Failed requests are no evidence, because a program can also fail requests without a fault. */
+        boolean hadEffect() {
+            return type.stopsProcess() || affectedMessages > 0;
+        }
+    }
+
+    /** Returns why the faults did not test the program, and what to do about it, or null if they did. */
+    @Nullable
+    String findProblem() {
+        if (refusal != null) {
+            return "the cluster refused the fault " + refusal;
+        } else if (requested.isEmpty()) {
+            return null;
+        } else if (injected.isEmpty()) {
+            return "faults were requested, but none was injected; run the check longer, such as --for 30s";
+        } else if (injected.stream().noneMatch(InjectedFault::hadEffect)) {
+            return "the faults had no effect, because they affected no message between the nodes; if the nodes do not"
+                    + " communicate with each other, use --nemesis kill,pause";
+        }
+        List<InjectedFault> cuts = injected.stream()
+                .filter(fault -> fault.type().splitsCluster() && fault.hadEffect())
+                .toList();
+        if (!cuts.isEmpty()
+                && cuts.stream()
+                        .noneMatch(fault -> fault.leaderChanged() || fault.durationMs() >= MIN_ELECTION_FAULT_MS)) {
+            return "the faults were too short to cause an election: the longest partition lasted "
+                    + Durations.format(longestDurationMs(cuts)) + "; run the check longer, such as --for 30s";
+        }
+        return null;
+    }
+
+    /** Returns the names of the requested fault types that were never injected. */
+    List<String> omittedTypes() {
+        return requested.stream()
+                .filter(type -> faultsOf(type).isEmpty())
+                .map(FaultType::optionName)
+                .toList();
+    }
+
+    /** Returns one line for each type of fault that was injected. */
+    List<String> format() {
+        List<String> lines = new ArrayList<>();
+        for (FaultType type : requested) {
+            List<InjectedFault> faults = faultsOf(type);
+            if (!faults.isEmpty()) {
+                long messages = faults.stream()
+                        .mapToLong(InjectedFault::affectedMessages)
+                        .sum();
+                long requests =
+                        faults.stream().mapToLong(InjectedFault::failedRequests).sum();
+                long leaderChanges =
+                        faults.stream().filter(InjectedFault::leaderChanged).count();
+                lines.add(type.optionName() + ": " + CliText.formatCount(faults.size(), "time") + ", for up to "
+                        + Durations.format(longestDurationMs(faults)) + "; "
+                        + (type.stopsProcess() ? "" : formatCount(messages, "message") + " affected, ")
+                        + formatCount(requests, "request") + " failed, " + formatCount(leaderChanges, "leader change")
+                        + " seen");
+            }
+        }
+        return lines;
+    }
+
+    private List<InjectedFault> faultsOf(FaultType type) {
+        return injected.stream().filter(fault -> fault.type() == type).toList();
+    }
+
+    private static long longestDurationMs(List<InjectedFault> faults) {
+        return faults.stream().mapToLong(InjectedFault::durationMs).max().orElse(0);
+    }
+
+    private static String formatCount(long count, String noun) {
+        return CliText.formatCount((int) Math.min(count, Integer.MAX_VALUE), noun);
+    }
+}
