@@ -119,6 +119,24 @@ final class ExternalProgramsIT {
     }
 
     @Test
+    void programWrittenForMaelstromRunsUnchanged() throws Exception {
+        String program = "python3 '" + PROGRAMS.resolve("forwarder.py") + "'";
+        assertThat(kvctl.startCluster("--program", program, "--nodes", "2", "--first-node", "n0")
+                        .err())
+                .contains("next  kvctl put 1 2");
+        assertThat(kvctl.run("-e", "put 1 2", "-e", "cas 1 2 3", "-e", "get 1")
+                        .assertSuccess()
+                        .out())
+                .contains("3");
+        kvctl.run("send", "n1", "{\"type\": \"read\", \"key\": 1, \"src\": \"n0\"}")
+                .assertSuccess();
+        await().atMost(TIMEOUT)
+                .untilAsserted(
+                        () -> assertThat(kvctl.run("cluster", "logs", "n0").out())
+                                .contains("KVCTL_NODE=n0", "read_ok from lin-kv"));
+    }
+
+    @Test
     void checkerReportsCrashedOrModifiedProgram() throws Exception {
         Path copy = Files.copy(PROGRAMS.resolve("clumsy.py"), temp.resolve("copy.py"));
         kvctl.startCluster("--program", "python3 " + copy, "--nodes", "1");

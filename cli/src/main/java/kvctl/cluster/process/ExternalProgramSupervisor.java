@@ -64,9 +64,9 @@ final class ExternalProgramSupervisor {
         this.command = command;
         this.host = host;
         String script = "cd -- \"$1\" && exec /bin/sh -c \"$2\"";
-        this.process = processBuilderInNewSession(script, command.workingDir(), command.line())
-                .redirectErrorStream(logsOutput)
-                .start();
+        ProcessBuilder program = processBuilderInNewSession(script, command.workingDir(), command.line());
+        program.environment().put("KVCTL_NODE", node); // A program can use this to detect that it runs under kvctl.
+        this.process = program.redirectErrorStream(logsOutput).start();
         this.logStream = logsOutput ? process.getInputStream() : process.getErrorStream();
         this.guard = processBuilderInNewSession(GUARD_SCRIPT, Long.toString(process.pid()))
                 .start();

@@ -264,11 +264,7 @@ final class MaelstromDriver implements ExternalProgramDriver {
                 isService || isClient ? Outcome.ARRIVED : Outcome.UNHEARD);
         String replyError = isClient ? clients.handleReply(message) : null;
         if (isService) {
-            deliverBypassingFaults(
-                    state,
-                    log.nextSequenceNumber(),
-                    MaelstromMessage.of(
-                            message.dest(), node, services.handleRequest(message.dest(), message.bodyAsJson())));
+            replyFromService(node, state, message);
         } else if (replyError != null) {
             reportOutputError(node, state, Kind.REPLY, describeSentMessage(node, message) + " " + replyError + ".");
         } else if (!isClient) {
@@ -280,6 +276,33 @@ final class MaelstromDriver implements ExternalProgramDriver {
                     Kind.DEST,
                     describeSentMessage(node, message) + ", but there is no such node; the nodes are " + nodeNames
                             + ".");
+        }
+    }
+
+    /**
+     * Sends a service's reply to the {@code src} of the request, which is a client or another node if the program has
+     * forwarded the request. If {@code src} is neither, the reply goes to the node that sent the request.
+     */
+    private void replyFromService(String node, ProcessState state, MaelstromMessage request) {
+        boolean isForNode = nodeIdsByName.containsKey(request.src());
+        boolean isForClient = !isForNode && MessageLogEntry.isClientName(request.src());
+        MaelstromMessage reply = MaelstromMessage.of(
+                request.dest(),
+                isForNode || isForClient ? request.src() : node,
+                services.handleRequest(request.dest(), request.bodyAsJson()));
+        ExternalProgramNode receiver = host.findRunningNode(reply.dest());
+        ProcessState receiverState = receiver == null ? notYetStarted.get(reply.dest()) : running.get(receiver);
+        if (receiverState != null) {
+            deliverBypassingFaults(receiverState, log.nextSequenceNumber(), reply);
+            return;
+        }
+        Outcome outcome = isForClient ? Outcome.ARRIVED : Outcome.UNHEARD;
+        log.append(log.nextSequenceNumber(), MaelstromMessageLog.nowUs(), reply.src(), reply, outcome);
+        String replyError = isForClient ? clients.handleReply(reply) : null;
+        if (replyError != null) {
+            String text = describeSentMessage(node, request) + " with the \"src\" " + request.src() + ", so "
+                    + describeSentMessage(reply.src(), reply) + " " + replyError + ".";
+            reportOutputError(node, state, Kind.REPLY, text);
         }
     }
 

@@ -429,6 +429,15 @@ public record Topology(
         return new Topology(cluster, shards, nodes, controller, groups, newService, placement);
     }
 
+    /** Returns a copy whose nodes are named by consecutive numbers: n0, n1, ... if {@code first} is 0. */
+    public Topology withNodesNumberedFrom(int first) {
+        List<Node> renamed = nodes.stream()
+                .map(n -> new Node(
+                        n.id(), "n" + (first + n.id() - 1), n.host(), n.port(), n.settings(), n.added(), n.removed()))
+                .toList();
+        return new Topology(cluster, shards, renamed, controller, groups, service, placement);
+    }
+
     /** Returns a copy with a different placement and the same number of shards. */
     public Topology withPlacement(Placement newPlacement) {
         return new Topology(cluster, shards, nodes, controller, groups, service, newPlacement);

@@ -53,6 +53,7 @@ public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existi
      *
      * @param name the cluster name, which overrides the one in the topology file
      * @param program the external program that the nodes run; only used without a topology file
+     * @param firstNodeNumber the number in the name of the program's first node
      */
     record ClusterUpOptions(
             @Nullable Path file,
@@ -60,7 +61,18 @@ public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existi
             @Nullable Integer nodes,
             @Nullable Integer groups,
             @Nullable Integer basePort,
-            @Nullable Program program) {
+            @Nullable Program program,
+            @Nullable Integer firstNodeNumber) {
+        ClusterUpOptions(
+                @Nullable Path file,
+                @Nullable String name,
+                @Nullable Integer nodes,
+                @Nullable Integer groups,
+                @Nullable Integer basePort,
+                @Nullable Program program) {
+            this(file, name, nodes, groups, basePort, program, null);
+        }
+
         boolean hasNoTopologyOptions() {
             return file == null && nodes == null && groups == null && basePort == null && program == null;
         }
@@ -151,7 +163,13 @@ public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existi
                 ? request.groups()
                 : stored != null ? stored.groups().size() : Topology.DEFAULT_GROUPS;
         Topology topology = Topology.defaults(name, nodes, groups, basePort);
-        return request.program() == null ? topology : topology.running(request.program());
+        if (request.program() == null) {
+            return topology;
+        }
+        int firstNodeNumber = request.firstNodeNumber() != null
+                ? request.firstNodeNumber()
+                : stored != null && stored.node(1).name().equals("n0") ? 0 : 1;
+        return topology.withNodesNumberedFrom(firstNodeNumber).running(request.program());
     }
 
     public static UserException toConfigError(TopologyException e) {

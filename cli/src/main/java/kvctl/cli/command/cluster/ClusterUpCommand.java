@@ -237,7 +237,9 @@ final class ClusterUpCommand implements Callable<Integer> {
     private ClusterStartPlan createPlan(Path home, String clusterName) {
         Program requested = programOptions.toProgram(wait == null ? 0 : Durations.parseMs(wait));
         return ClusterStartPlan.fromRequest(
-                home, new ClusterStartPlan.ClusterUpOptions(file, clusterName, nodes, groups, basePort, requested));
+                home,
+                new ClusterStartPlan.ClusterUpOptions(
+                        file, clusterName, nodes, groups, basePort, requested, programOptions.firstNodeNumber()));
     }
 
     /**
@@ -393,7 +395,8 @@ final class ClusterUpCommand implements Callable<Integer> {
         shell.printInfo("data  " + dir.dataDir("NODE"));
         shell.printInfo("logs  " + NodeLauncher.logFile(dir, "NODE"));
         String option = CurrentCluster.resolve(shell).filter(dir::equals).isPresent() ? "" : " -c " + dir.name();
-        shell.printInfo("next  kvctl" + option + " put city Delhi");
+        // Many external programs accept only numbers as keys and values.
+        shell.printInfo("next  kvctl" + option + (topology.program() == null ? " put city Delhi" : " put 1 2"));
         shell.printInfo("      kvctl" + option + " ui");
         shell.printInfo(
                 topology.program() == null

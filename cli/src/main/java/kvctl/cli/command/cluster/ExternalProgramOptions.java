@@ -21,8 +21,28 @@ final class ExternalProgramOptions {
             paramLabel = "PROTOCOL",
             description =
                     "The protocol of the program: maelstrom (default), resp or http. With resp and http, {port} in "
-                            + "COMMAND is where it must listen, and {peers} lists the addresses of the other nodes.")
+                            + "COMMAND is where it must listen, {peer_port} is an optional second port for the other nodes,"
+                            + " and {peers} lists their addresses.")
     private @Nullable String protocolName;
+
+    @Option(
+            names = "--first-node",
+            paramLabel = "NAME",
+            description = "The name of the program's first node: n1 (default), or n0 as in Maelstrom.")
+    private @Nullable String firstNode;
+
+    /** Returns the number in the name of the first node, or null if {@code --first-node} was not given. */
+    @Nullable
+    Integer firstNodeNumber() {
+        if (firstNode == null) {
+            return null;
+        } else if (command == null) {
+            throw UserException.usage("--first-node needs --program.", "in a topology file, write nodes: [n0, n1, n2]");
+        } else if (!firstNode.matches("n[01]")) {
+            throw UserException.usage("--first-node must be n0 or n1, not '" + firstNode + "'.", null);
+        }
+        return Integer.valueOf(firstNode.substring(1));
+    }
 
     /**
      * Returns the user's external program that the options describe, or null if {@code --program} was not given.

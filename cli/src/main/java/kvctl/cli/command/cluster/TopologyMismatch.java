@@ -109,6 +109,9 @@ record TopologyMismatch(Path home, ClusterDir dir, Topology stored, Topology des
             if (request.program() != null && request.program().hasPort()) {
                 command.append(" --speaks ").append(request.program().speaks().word());
             }
+            if (request.program() != null && desired.node(1).name().equals("n0")) {
+                command.append(" --first-node n0");
+            }
             int firstPort = sortedPorts(desired).get(0);
             command.append(" --base-port ").append(collides ? usedPorts.get(usedPorts.size() - 1) + 1 : firstPort);
         }

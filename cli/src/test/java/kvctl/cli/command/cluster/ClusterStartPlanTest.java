@@ -14,6 +14,7 @@ import kvctl.cluster.local.Launch;
 import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.process.DiscoveredNodeProcess;
+import kvctl.node.topology.Program;
 import kvctl.node.topology.Topology;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
@@ -53,6 +54,20 @@ class ClusterStartPlanTest {
                 home, new ClusterStartPlan.ClusterUpOptions(null, null, null, null, 7400, null));
         assertThat(moved.topology().nodes().get(1).port()).isEqualTo(7401);
         assertThat(moved.matchesStoredTopology()).isFalse();
+    }
+
+    @Test
+    void programNodesCanBeNumberedFromZeroAndKeepTheirNames() throws IOException {
+        assertThat(planProgram(null).nodeNames()).containsExactly("n1", "n2", "n3");
+        planProgram(0).persist(Launch.PLAIN);
+        assertThat(planProgram(null).nodeNames()).containsExactly("n0", "n1", "n2");
+        assertThat(planProgram(1).nodeNames()).containsExactly("n1", "n2", "n3");
+    }
+
+    private ClusterStartPlan planProgram(Integer firstNodeNumber) {
+        Program program = new Program("./raft", home.toString(), Program.Protocol.MAELSTROM, Program.START_MS);
+        return ClusterStartPlan.fromRequest(
+                home, new ClusterStartPlan.ClusterUpOptions(null, null, null, null, null, program, firstNodeNumber));
     }
 
     @Test
