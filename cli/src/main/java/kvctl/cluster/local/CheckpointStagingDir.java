@@ -143,7 +143,7 @@ public final class CheckpointStagingDir implements AutoCloseable {
             Path copy = to.resolve(path.getFileName());
             if (Files.isDirectory(path)) {
                 mirrorDirectory(path, copy, excluded, writeZeros);
-            } else {
+            } else if (!isSpecialFile(path)) {
                 copyFile(path, copy, writeZeros);
             }
         }
@@ -152,6 +152,15 @@ public final class CheckpointStagingDir implements AutoCloseable {
                 ClusterDir.deleteTree(copy);
                 bytesByFile.remove(copy);
             }
+        }
+    }
+
+    /** Returns true for a socket or a named pipe, which an external program may create but which holds no data. */
+    private static boolean isSpecialFile(Path path) throws IOException {
+        try {
+            return Files.readAttributes(path, BasicFileAttributes.class).isOther();
+        } catch (NoSuchFileException e) {
+            return false;
         }
     }
 
