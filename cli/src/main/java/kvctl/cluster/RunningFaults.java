@@ -35,6 +35,9 @@ public final class RunningFaults {
 
     private static final long PROBE_POLL_INTERVAL_MS = 25;
 
+    /** How long to wait for the first traffic between the nodes of an external program that has just started. */
+    private static final long FIRST_TRAFFIC_TIMEOUT_MS = 2_000;
+
     private final ShardMap map;
     private final Asker asker;
     private final LongConsumer pause;
@@ -156,9 +159,12 @@ public final class RunningFaults {
      * @param seed the seed for the fault's random decisions
      * @return the nodes that did not respond; faults on their links are enforced only by the other endpoint
      * @throws UserException if a node rejects the fault, or if none of the nodes involved in one of its rules responds;
-     *     the fault is then rolled back
+     *     the fault is then rolled back. Link faults must also pass {@link #requireLinkTraffic}.
      */
     public Set<String> tell(String id, FaultSpec fault, long forMs, long seed) {
+        if (fault.rules().stream().anyMatch(rule -> rule instanceof Fault.OfLink)) {
+            requireLinkTraffic();
+        }
         String text = fault.text().substring(0, Math.min(fault.text().length(), Limits.MAX_FAULT_DESCRIPTION_LENGTH));
         List<Question> questions = new ArrayList<>();
         for (ShardMap.Node node : map.nodes()) {
@@ -186,6 +192,43 @@ public final class RunningFaults {
                     "kvctl status");
         }
         return unresponsive;
+    }
+
+    /**
+     * Verifies that link faults can affect the cluster. An external program that listens on its own port may bypass the
+     * proxies that apply them. Its nodes reject connectivity probes until the proxies have seen traffic.
+     *
+     * @throws UserException a usage error if the proxies have seen no traffic
+     */
+    public void requireLinkTraffic() {
+        List<ShardMap.Node> nodes = map.nodes();
+        if (!map.isOfPrograms() || nodes.size() < 2) {
+            return;
+        }
+        List<Question> probes = new ArrayList<>();
+        for (int i = 0; i < nodes.size(); i++) {
+            int nextId = nodes.get((i + 1) % nodes.size()).nodeId();
+            probes.add(new Question(nodes.get(i).name(), new Request.SendProbe(nextId, 0)));
+        }
+        for (long waitedMs = 0; ; waitedMs += PROBE_TIMEOUT_MS) {
+            KvException rejection = asker.ask(probes).stream()
+                    .map(Answer::problem)
+                    .filter(problem -> problem != null && problem.code() == KvException.Code.CONFLICT)
+                    .findFirst()
+                    .orElse(null);
+            if (rejection == null) {
+                return;
+            } else if (waitedMs >= FIRST_TRAFFIC_TIMEOUT_MS) {
+                throw new UserException(
+                        ExitCode.USAGE,
+                        rejection.getMessage(),
+                        "the program must reach its peers at the addresses in {peers}; if it has a second port for"
+                                + " them, that must be {peer_port}\nif it connects only when it has work, first run"
+                                + " kvctl put 1 2",
+                        rejection);
+            }
+            pause.accept(PROBE_TIMEOUT_MS);
+        }
     }
 
     /**

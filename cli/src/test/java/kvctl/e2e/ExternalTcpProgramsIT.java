@@ -132,9 +132,48 @@ final class ExternalTcpProgramsIT {
     }
 
     @Test
+    void checkNamesMissingSettingsAndLinkFaultsNeedProxiedTraffic() throws Exception {
+        String topology = """
+                cluster: program
+                base_port: %d
+                nodes: 2
+                program:
+                  run: python3 json_store.py {name} {port} {peer_port} {peers} {data}
+                  folder: %s
+                  speaks: http
+                  put: POST /set
+                  put_body: '{"key": "{key}", "value": "{value}"}'
+                  refusal_statuses: [503]
+                """.formatted(kvctl.basePort(), HTTP_STORE.getParent());
+        Path file = Files.writeString(temp.resolve("json.yaml"), topology);
+        kvctl.startCluster("-f", file.toString());
+        assertThat(kvctl.run("cut", "n1-n2").assertExitCode(2).err())
+                .contains("No traffic has passed through kvctl's proxies", "{peer_port}");
+        assertThat(kvctl.run("nemesis", "run", "--faults", "kill,partition")
+                        .assertExitCode(2)
+                        .err())
+                .contains("No traffic has passed through kvctl's proxies");
+        List<String> settings = List.of("value_path: $.item.value", "missing_value: '{\"item\": null}'");
+        assertThat(kvctl.run("check", "run").assertExitCode(2).err()).contains(settings);
+
+        runKvctlExpectingSuccess("cluster", "down", "program");
+        Files.writeString(file, topology + "  " + String.join("\n  ", settings) + "\n");
+        kvctl.startCluster("-f", file.toString());
+        assertThat(runKvctlExpectingSuccess("check", "run", "--for", "1s", "--min-ops", "8"))
+                .contains("\nok\t");
+        runKvctlExpectingSuccess("put", "a", "\"{key}\"\t");
+        assertThat(runKvctlExpectingSuccess("get", "a")).isEqualTo("\"{key}\"\t");
+        runKvctlExpectingSuccess("checkpoint", "save", "with-socket-file");
+        assertThat(runKvctlExpectingSuccess("cut", "n1-n2")).contains("verified");
+        assertPutOutcomeUnknown("cut-off");
+    }
+
+    @Test
     void errorNamesExpectedPortIfProgramDoesNotListen() throws Exception {
         assertThat(startClusterExpectingFailure("exec sleep 600 # {port}", "300ms"))
                 .contains("n1 is not accepting connections after 300 ms. It must listen on 127.0.0.1, port ");
+        assertThat(startClusterExpectingFailure("exec sleep 600 # {port} {peer_port}", "300ms"))
+                .contains("which is passed to its command as {peer_port}.");
         assertThat(kvctl.run("cluster", "up", "--program", "a {port}")
                         .assertExitCode(2)
                         .err())

@@ -144,6 +144,7 @@ final class ReleasedJsonIT {
                 "http",
                 "--nodes",
                 "2");
+        output.runWithoutRecording("put 1 2"); // Network faults are refused until the nodes have used their link.
         output.recordJson("throttle n1-n2 1MiB/s");
         output.assertNoReleasedFieldRemoved();
     }

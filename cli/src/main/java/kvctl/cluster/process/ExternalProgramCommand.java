@@ -31,7 +31,7 @@ public record ExternalProgramCommand(String line, String workingDir) {
      * Matches a placeholder such as <code>{name}</code>. A preceding dollar sign is captured too, because it makes the
      * text a shell variable instead.
      */
-    private static final Pattern PLACEHOLDER = Pattern.compile("(\\$?)\\{([a-z]+)}");
+    private static final Pattern PLACEHOLDER = Pattern.compile("(\\$?)\\{([a-z_]+)}");
 
     private static final Pattern SHELL_TOKEN = Pattern.compile("'([^']*)'|\"([^\"]*)\"|(\\S+)");
     private static final Pattern ERROR_LINE = Pattern.compile("(?i)^(?!\\s|note:).*(error|exception|panic|fatal)");

@@ -11,6 +11,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BooleanSupplier;
 import kvctl.protocol.Fault;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.Limits;
@@ -40,6 +41,7 @@ public final class FaultRegistry {
     private NetworkListener listener;
     private boolean supportsOnlyLinkFaults;
     private boolean usesByteStreams;
+    private BooleanSupplier linkTrafficCheck = () -> true;
 
     /** Callbacks into the node's network layer, which are invoked on the event loop. */
     public interface NetworkListener {
@@ -128,6 +130,18 @@ public final class FaultRegistry {
 
     boolean hasByteStreamLinks() {
         return usesByteStreams;
+    }
+
+    /**
+     * Sets the check for whether any traffic has passed through the links that faults affect. An external program can
+     * bypass these links by connecting to its peers directly. Must be called on the event loop.
+     */
+    public void setLinkTrafficCheck(BooleanSupplier check) {
+        linkTrafficCheck = check;
+    }
+
+    boolean hasSeenLinkTraffic() {
+        return linkTrafficCheck.getAsBoolean();
     }
 
     boolean supportsOnlyLinkFaults() {

@@ -70,6 +70,13 @@ public final class FaultRequestHandler {
         if (!isValidNodeId(probe.toNodeId()) || probe.toNodeId() == faults.selfId() || probe.number() < 0) {
             return badRequest("%s has no link to node %d.".formatted(nodeName, probe.toNodeId()));
         }
+        if (!faults.hasSeenLinkTraffic()) {
+            return new Response.Refused(
+                    Code.CONFLICT,
+                    "No traffic has passed through kvctl's proxies between the nodes, so a network fault would have no"
+                            + " effect.",
+                    0);
+        }
         faults.sendProbe(probe.toNodeId(), probe.number());
         return new Response.Ok();
     }

@@ -2,7 +2,8 @@ package kvctl.node.topology;
 
 /**
  * The request templates for reading, writing and deleting the keys of an external program that uses HTTP. Each consists
- * of an HTTP method, a space, and a path that contains the {@link #KEY} placeholder.
+ * of an HTTP method, a space, and a path that contains the {@link #KEY} placeholder. The path of a write may omit it if
+ * the {@linkplain HttpFormat#putBody body} contains it.
  *
  * @param put the template for a write. The value is sent as the request body, unless the path contains {@link #VALUE}.
  */
@@ -15,12 +16,13 @@ public record HttpPaths(String get, String put, String delete) {
      * Validates a request template and returns it with its whitespace normalized.
      *
      * @param defaultTemplate the default value of the same setting
+     * @param isKeyInBody whether the body of the request contains the key
      * @throws IllegalArgumentException if the template is invalid; the message completes a sentence that starts with
      *     the setting's name
      */
-    static String parseTemplate(String text, String defaultTemplate) {
+    static String parseTemplate(String text, String defaultTemplate, boolean isKeyInBody) {
         String request = text.strip().replaceFirst("\\s+", " ");
-        if (!request.matches("[A-Z]+ /[!-~]*") || !request.contains(KEY)) {
+        if (!request.matches("[A-Z]+ /[!-~]*") || !(isKeyInBody || request.contains(KEY))) {
             throw new IllegalArgumentException(
                     "must be a method and a path with {key}, such as '" + defaultTemplate + "', not '" + text + "'.");
         }

@@ -2,6 +2,7 @@ package kvctl.node.topology;
 
 import java.nio.file.Path;
 import java.util.Locale;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -14,8 +15,9 @@ import org.jspecify.annotations.Nullable;
  * @param speaks the protocol used to read and write the program's keys
  * @param startMs the startup timeout: the maximum time from starting a process until it accepts requests
  * @param paths the request templates, if the program uses HTTP
+ * @param format the format of requests and responses, if the program uses HTTP
  */
-public record Program(String command, String folder, Protocol speaks, int startMs, HttpPaths paths) {
+public record Program(String command, String folder, Protocol speaks, int startMs, HttpPaths paths, HttpFormat format) {
     public static final int START_MS = 10_000;
     public static final int START_MAX_MS = 600_000;
 
@@ -56,6 +58,15 @@ public record Program(String command, String folder, Protocol speaks, int startM
         this(command, folder, speaks, startMs, HttpPaths.DEFAULT);
     }
 
+    public Program(String command, String folder, Protocol speaks, int startMs, HttpPaths paths) {
+        this(command, folder, speaks, startMs, paths, HttpFormat.DEFAULT);
+    }
+
+    /** Returns true if the program listens for other nodes on a second port, the {@code {peer_port}} placeholder. */
+    public boolean hasPeerPort() {
+        return hasPlaceholder("peer_port");
+    }
+
     /** Returns true if the user's external program listens on its own TCP port for clients and other nodes. */
     public boolean hasPort() {
         return speaks != Protocol.MAELSTROM;
@@ -73,14 +84,16 @@ public record Program(String command, String folder, Protocol speaks, int startM
                     ? null
                     : "A program that uses " + speaks.word() + " needs {port} in its command, to know where to listen.";
         }
-        return hasPlaceholder("port") || hasPlaceholder("peers")
-                ? String.format(
+        return Stream.of("port", "peer_port", "peers")
+                .filter(this::hasPlaceholder)
+                .findFirst()
+                .map(name -> String.format(
                         Locale.ROOT,
-                        "%s needs a program that listens on a port: add '%sresp' or '%shttp'.",
-                        hasPlaceholder("port") ? "{port}" : "{peers}",
+                        "{%s} needs a program that listens on a port: add '%sresp' or '%shttp'.",
+                        name,
                         setting,
-                        setting)
-                : null;
+                        setting))
+                .orElse(null);
     }
 
     /**
@@ -104,6 +117,6 @@ public record Program(String command, String folder, Protocol speaks, int startM
      * current directory.
      */
     Program withResolvedWorkingDirectory(Path baseDir) {
-        return new Program(command, baseDir.resolve(folder).normalize().toString(), speaks, startMs, paths);
+        return new Program(command, baseDir.resolve(folder).normalize().toString(), speaks, startMs, paths, format);
     }
 }

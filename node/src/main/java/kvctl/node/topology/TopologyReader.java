@@ -58,6 +58,19 @@ final class TopologyReader {
         "program"
     };
     private static final List<String> FIELDS_ALLOWED_WITH_PROGRAM = List.of("cluster", "base_port", "nodes", "program");
+    private static final List<String> HTTP_FIELDS = List.of(
+            "get",
+            "put",
+            "delete",
+            "put_body",
+            "content_type",
+            "value_path",
+            "trim_newline",
+            "missing_value",
+            "refusal_statuses");
+    private static final String[] PROGRAM_FIELDS = Stream.concat(
+                    Stream.of("run", "folder", "speaks", "start_within"), HTTP_FIELDS.stream())
+            .toArray(String[]::new);
     private static final String[] SETTINGS_FIELDS = {"heap", "snapshot", "heartbeat", "election", "faults"};
     private static final String[] NODE_FIELDS = {
         "host", "port", "heap", "snapshot", "heartbeat", "election", "faults", "added", "removed"
@@ -201,10 +214,10 @@ final class TopologyReader {
         Field field = top.get("program");
         Map<String, Field> entries = field.value() instanceof Scalar
                 ? Map.of("run", field)
-                : parseFields(
-                        field.value(), "'program'", "run", "folder", "speaks", "start_within", "get", "put", "delete");
+                : parseFields(field.value(), "'program'", PROGRAM_FIELDS);
         String command = parseScalarField(entries, "run", "", Function.identity());
         int problemsBefore = problems.size();
+        HttpFormat format = parseHttpFormat(entries);
         Program program = new Program(
                 command,
                 parseScalarField(entries, "folder", "", Function.identity()),
@@ -214,17 +227,15 @@ final class TopologyReader {
                         "start_within",
                         Program.START_MS,
                         text -> TopologyValueCodec.parseDurationMs(text, 100, Program.START_MAX_MS)),
-                new HttpPaths(
-                        parseHttpPathTemplate(entries, "get", HttpPaths.DEFAULT.get()),
-                        parseHttpPathTemplate(entries, "put", HttpPaths.DEFAULT.put()),
-                        parseHttpPathTemplate(entries, "delete", HttpPaths.DEFAULT.delete())));
+                parseHttpPaths(entries, format),
+                format);
         String mismatch = program.misfit("speaks: ");
         if (command.isBlank()) {
             reportProblem(field.position(), "'program' needs its command, such as 'run: ./my-raft'.");
         } else if (problems.size() == problemsBefore && mismatch != null) {
             reportProblem(entries.get("run").value().position(), mismatch);
         } else if (problems.size() == problemsBefore && program.speaks() != Protocol.HTTP) {
-            Stream.of("get", "put", "delete")
+            HTTP_FIELDS.stream()
                     .filter(entries::containsKey)
                     .forEach(name ->
                             reportProblem(entries.get(name).position(), "'" + name + "' needs 'speaks: http'."));
@@ -232,8 +243,58 @@ final class TopologyReader {
         return program;
     }
 
-    private String parseHttpPathTemplate(Map<String, Field> fields, String name, String fallback) {
-        return parseScalarField(fields, name, fallback, text -> HttpPaths.parseTemplate(text, fallback));
+    private HttpPaths parseHttpPaths(Map<String, Field> fields, HttpFormat format) {
+        String body = format.putBody();
+        // An invalid body has been reported already, so it is assumed to contain the key.
+        boolean isKeyInBody = body == null ? fields.containsKey("put_body") : body.contains(HttpPaths.KEY);
+        HttpPaths paths = new HttpPaths(
+                parseHttpPathTemplate(fields, "get", HttpPaths.DEFAULT.get(), false),
+                parseHttpPathTemplate(fields, "put", HttpPaths.DEFAULT.put(), isKeyInBody),
+                parseHttpPathTemplate(fields, "delete", HttpPaths.DEFAULT.delete(), false));
+        if (body != null && !body.contains(HttpPaths.VALUE) && !paths.put().contains(HttpPaths.VALUE)) {
+            reportProblem(fields.get("put_body").value().position(), "'put_body' must contain {value}.");
+        }
+        return paths;
+    }
+
+    private String parseHttpPathTemplate(Map<String, Field> fields, String name, String fallback, boolean isKeyInBody) {
+        return parseScalarField(fields, name, fallback, text -> HttpPaths.parseTemplate(text, fallback, isKeyInBody));
+    }
+
+    private HttpFormat parseHttpFormat(Map<String, Field> fields) {
+        Field body = fields.get("put_body");
+        String contentType = body != null && !fields.containsKey("content_type")
+                ? HttpFormat.JSON_TYPE
+                : parseScalarField(fields, "content_type", null, t -> HttpFormat.parseContentType(t, body != null));
+        String putBody = null;
+        if (body != null && !(body.value() instanceof Scalar)) {
+            reportProblem(body.value().position(), "'put_body' must be in single quotes.");
+        } else if (contentType != null) {
+            putBody = parseScalarField(fields, "put_body", null, text -> HttpFormat.parsePutBody(text, contentType));
+        }
+        return new HttpFormat(
+                putBody,
+                contentType,
+                parseScalarField(fields, "value_path", null, HttpFormat::parseValuePath),
+                parseScalarField(fields, "trim_newline", false, TopologyValueCodec::parseBoolean),
+                parseScalarField(fields, "missing_value", null, HttpFormat::parseMissingValue),
+                fields.containsKey("refusal_statuses") ? parseHttpStatuses(fields.get("refusal_statuses")) : List.of());
+    }
+
+    private List<Integer> parseHttpStatuses(Field field) {
+        List<Integer> statuses = new ArrayList<>();
+        for (YamlValue item : field.value() instanceof Sequence sequence ? sequence.items() : List.of(field.value())) {
+            if (item instanceof Scalar scalar
+                    && scalar.text() != null
+                    && scalar.text().matches("[345][0-9]{2}")) {
+                statuses.add(Integer.valueOf(scalar.text()));
+            } else {
+                reportProblem(
+                        item.position(),
+                        "'" + field.name() + "' must be a list of HTTP statuses from 300 to 599, such as [503].");
+            }
+        }
+        return statuses;
     }
 
     private Service parseServiceSettings(Map<String, Field> top) {

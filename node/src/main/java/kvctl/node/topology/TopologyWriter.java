@@ -8,6 +8,7 @@ import java.io.StringWriter;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import kvctl.node.topology.Topology.Group;
 import kvctl.node.topology.Topology.Node;
 import kvctl.node.topology.Topology.Service;
@@ -54,9 +55,21 @@ final class TopologyWriter {
             program.put("get", paths.get());
             program.put("put", paths.put());
             program.put("delete", paths.delete());
+            putHttpFormat(program, topology.program().format());
         }
         top.put("program", program);
         return top;
+    }
+
+    /** Adds the settings that differ from their defaults. The others are omitted, because older releases reject them. */
+    private static void putHttpFormat(Map<String, Object> program, HttpFormat format) {
+        program.put("put_body", format.putBody());
+        program.put("content_type", format.contentType());
+        program.put("value_path", format.valuePath());
+        program.put("trim_newline", format.trimsNewline() ? Boolean.TRUE : null);
+        program.put("missing_value", format.missingValue());
+        program.put("refusal_statuses", format.refusalStatuses().isEmpty() ? null : format.refusalStatuses());
+        program.values().removeIf(Objects::isNull);
     }
 
     private static Map<String, Object> kvStoreTopologyToMap(Topology topology) {

@@ -169,6 +169,7 @@ public final class CheckCommand implements Callable<Integer> {
         LinearizabilityWorkload.Options load = options.toWorkloadOptions(settings.findings());
         ResultFiles.checkWritable(settings.history());
         ResultFiles.checkWritable(settings.report());
+        HttpResponseProbe.run(shell);
         SystemUnderTest cluster = clusterFactory.get();
         if (cluster.shardMap().isOfPrograms() && settings.findings() == null) {
             cluster.close();

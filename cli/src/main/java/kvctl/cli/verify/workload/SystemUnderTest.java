@@ -13,6 +13,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Function;
+import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.shell.CommandRunner;
@@ -131,6 +132,11 @@ public final class SystemUnderTest implements AutoCloseable {
                         .fetchClusterView(map)
                         .quorumHealth(map.groups().get(0))
                         .rolesUnknown();
+    }
+
+    /** Throws a usage error if the cluster's external program bypasses the proxies that apply link faults. */
+    public void requireLinkTraffic() {
+        new LiveClusterInfo(shell).faultController().requireLinkTraffic();
     }
 
     /**

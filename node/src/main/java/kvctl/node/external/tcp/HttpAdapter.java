@@ -9,23 +9,33 @@ import io.netty.handler.codec.http.FullHttpResponse;
 import io.netty.handler.codec.http.HttpClientCodec;
 import io.netty.handler.codec.http.HttpMethod;
 import io.netty.handler.codec.http.HttpObjectAggregator;
+import io.netty.handler.codec.http.HttpResponseStatus;
+import io.netty.handler.codec.http.HttpStatusClass;
 import io.netty.handler.codec.http.HttpVersion;
 import java.net.InetSocketAddress;
-import java.util.HexFormat;
+import java.util.Set;
 import kvctl.node.external.ExternalProgramDriver.ProgramResponseFactory;
+import kvctl.node.topology.HttpFormat;
 import kvctl.node.topology.HttpPaths;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Op;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.Response.Code;
+import kvctl.text.Bytes;
 import org.jspecify.annotations.Nullable;
 
 /** Accesses an external program over HTTP/1.1, using the request templates from the topology. */
-record HttpAdapter(HttpPaths paths) implements ProtocolAdapter {
+record HttpAdapter(HttpPaths paths, HttpFormat format) implements ProtocolAdapter {
     private static final int STATUS_NOT_FOUND = 404;
+    private static final int STATUS_TIMEOUT = 408;
     private static final int STATUS_UNAVAILABLE = 503;
-    private static final HexFormat HEX = HexFormat.of().withUpperCase();
+
+    /**
+     * The redirects that ask the client to repeat its request elsewhere. Servers send 302 and 303 also after they have
+     * processed a write.
+     */
+    private static final Set<Integer> REPEAT_REQUEST_REDIRECTS = Set.of(301, 307, 308);
 
     @Override
     public String name() {
@@ -56,35 +66,41 @@ record HttpAdapter(HttpPaths paths) implements ProtocolAdapter {
     }
 
     @Override
+    public @Nullable String findEncodingProblem(Request request) {
+        boolean isBinaryInJson = request instanceof Request.Put put
+                && format.hasJsonBody()
+                && (Bytes.decodeUtf8OrNull(put.key()) == null || Bytes.decodeUtf8OrNull(put.value()) == null);
+        return isBinaryInJson ? "Keys and values of this program must be UTF-8 text, as JSON is." : null;
+    }
+
+    @Override
     public Object encodeRequest(Request request, InetSocketAddress programAddress) {
         String[] template = requestTemplate(request).split(" ", 2);
         byte[] key = request instanceof Request.Write write ? write.key() : ((Request.Get) request).key();
         byte[] value = request instanceof Request.Put put ? put.value() : new byte[0];
-        boolean isValueInPath = template[1].contains(HttpPaths.VALUE);
-        String path = template[1].replace(HttpPaths.KEY, percentEncode(key));
         FullHttpRequest message = new DefaultFullHttpRequest(
                 HttpVersion.HTTP_1_1,
                 HttpMethod.valueOf(template[0]),
-                isValueInPath ? path.replace(HttpPaths.VALUE, percentEncode(value)) : path,
-                isValueInPath ? Unpooled.EMPTY_BUFFER : Unpooled.wrappedBuffer(value));
+                HttpRequestEncoder.fillUrlTemplate(template[1], key, value),
+                request.op() == Op.PUT ? Unpooled.wrappedBuffer(encodePutBody(key, value)) : Unpooled.EMPTY_BUFFER);
         message.headers()
                 .set("Host", ProgramPortAllocator.HOST + ":" + programAddress.getPort())
                 .set("Connection", "close")
                 .setInt("Content-Length", message.content().readableBytes());
+        if (request.op() == Op.PUT && format.contentType() != null) {
+            message.headers().set("Content-Type", format.contentType());
+        }
         return message;
     }
 
-    /** Percent-encodes bytes for use in a URL path or query. It works on bytes because keys need not be text. */
-    private static String percentEncode(byte[] bytes) {
-        StringBuilder text = new StringBuilder();
-        for (byte each : bytes) {
-            if (each > 0 && (Character.isLetterOrDigit(each) || "-._~".indexOf(each) >= 0)) {
-                text.append((char) each);
-            } else {
-                text.append('%').append(HEX.toHexDigits(each));
-            }
+    private byte[] encodePutBody(byte[] key, byte[] value) {
+        if (format.putBody() == null) {
+            return paths.put().contains(HttpPaths.VALUE) ? new byte[0] : value;
         }
-        return text.toString();
+        return Bytes.fromText(
+                format.hasJsonBody()
+                        ? HttpRequestEncoder.fillJsonTemplate(format.putBody(), key, value)
+                        : HttpRequestEncoder.fillUrlTemplate(format.putBody(), key, value));
     }
 
     @Override
@@ -92,23 +108,34 @@ record HttpAdapter(HttpPaths paths) implements ProtocolAdapter {
         if (!(reply instanceof FullHttpResponse http) || http.decoderResult().isFailure()) {
             return null;
         }
-        int status = http.status().code();
-        if (status == STATUS_NOT_FOUND && request.op() != Op.PUT) {
+        if (http.status().code() == STATUS_NOT_FOUND && request.op() != Op.PUT) {
             return request.op() == Op.GET
                     ? ProgramResponseFactory.NOT_FOUND
                     : ProgramResponseFactory.keyUnchangedResponse(false);
+        } else if (http.status().codeClass() != HttpStatusClass.SUCCESS) {
+            return decodeError(request, http.status());
         }
-        String errorText = http.status() + " for " + requestTemplate(request);
-        return switch (http.status().codeClass()) {
-            case SUCCESS ->
-                request instanceof Request.Write write
-                        ? ProgramResponseFactory.writeSucceededResponse(write.value().length)
-                        : ProgramResponseFactory.valueResponse(ByteBufUtil.getBytes(http.content()));
-            case REDIRECTION -> ProgramResponseFactory.errorResponse(Code.NOT_LEADER, errorText);
-            case CLIENT_ERROR -> ProgramResponseFactory.errorResponse(Code.BAD_REQUEST, errorText);
-            default ->
-                ProgramResponseFactory.errorResponse(
-                        status == STATUS_UNAVAILABLE ? Code.NOT_LEADER : Code.LOST_LEADERSHIP, errorText);
-        };
+        return request instanceof Request.Write write
+                ? ProgramResponseFactory.writeSucceededResponse(write.value().length)
+                : new HttpValueDecoder(format)
+                        .decode(((Request.Get) request).key(), ByteBufUtil.getBytes(http.content()));
+    }
+
+    /**
+     * Converts an error status to a response. The client sends a request to another node after {@code NOT_LEADER}, so a
+     * write gets that code only if it certainly had no effect. A 503, for example, may report a timeout.
+     */
+    private Response decodeError(Request request, HttpResponseStatus status) {
+        String text = status + " for " + requestTemplate(request);
+        boolean mayBeRefusal = status.codeClass() == HttpStatusClass.REDIRECTION || status.code() == STATUS_UNAVAILABLE;
+        if (format.refusalStatuses().contains(status.code())
+                || REPEAT_REQUEST_REDIRECTS.contains(status.code())
+                || mayBeRefusal && request.op() == Op.GET) {
+            return ProgramResponseFactory.errorResponse(Code.NOT_LEADER, text);
+        } else if (status.codeClass() == HttpStatusClass.CLIENT_ERROR && status.code() != STATUS_TIMEOUT) {
+            return ProgramResponseFactory.errorResponse(Code.BAD_REQUEST, text);
+        }
+        return ProgramResponseFactory.errorResponse(
+                Code.LOST_LEADERSHIP, text + (mayBeRefusal ? " (not in the topology's 'refusal_statuses')" : ""));
     }
 }

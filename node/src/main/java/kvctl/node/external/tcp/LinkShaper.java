@@ -28,6 +28,7 @@ final class LinkShaper {
 
     private int bytesPerSecond = Integer.MAX_VALUE;
     private long nextFreeNs;
+    private boolean hasSeenTraffic;
 
     /**
      * Creates the shaper for one direction of a link.
@@ -63,6 +64,15 @@ final class LinkShaper {
 
     boolean isThrottled() {
         return bytesPerSecond != Integer.MAX_VALUE;
+    }
+
+    /** Returns true if the sending program has ever written to this link, whether or not the bytes were delivered. */
+    boolean hasSeenTraffic() {
+        return hasSeenTraffic;
+    }
+
+    void markTrafficSeen() {
+        hasSeenTraffic = true;
     }
 
     /** Records that some bytes or a new connection were blocked because the link is cut. */

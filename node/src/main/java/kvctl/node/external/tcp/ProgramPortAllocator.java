@@ -15,7 +15,7 @@ import java.util.stream.Collectors;
 import kvctl.node.topology.Topology;
 
 /**
- * Allocates the port that each external program listens on and the proxy ports through which it reaches each of its
+ * Allocates the ports that each external program listens on and the proxy ports through which it reaches each of its
  * peers. The ports are persisted in a file, because programs store their peers' addresses in their own data. This class
  * is thread-safe.
  */
@@ -24,8 +24,12 @@ public final class ProgramPortAllocator {
 
     private final Path file;
     private final List<String> nodes;
+    private final boolean hasPeerPorts;
 
-    /** The allocated ports, with keys such as {@code n1} for a program and {@code n1>n2} for a link. */
+    /**
+     * The allocated ports, with keys such as {@code n1} for a program, {@code >n1} for its separate peer port, and
+     * {@code n1>n2} for a link.
+     */
     private final Properties ports = new Properties();
 
     /**
@@ -36,12 +40,14 @@ public final class ProgramPortAllocator {
     public ProgramPortAllocator(Topology topology, Path directory) throws IOException {
         this.file = directory.resolve("ports.properties");
         this.nodes = topology.nodes().stream().map(Topology.Node::name).toList();
+        this.hasPeerPorts = topology.program().hasPeerPort();
         try (InputStream in = Files.newInputStream(file)) {
             ports.load(in);
         } catch (NoSuchFileException | IllegalArgumentException e) {
             ports.clear();
         }
         for (String from : nodes) {
+            allocatePortIfNeeded(peerPortKey(from));
             for (String to : nodes) {
                 allocatePortIfNeeded(from.equals(to) ? from : from + ">" + to);
             }
@@ -50,11 +56,12 @@ public final class ProgramPortAllocator {
     }
 
     /**
-     * Returns the values of the {@code port} and {@code peers} placeholders for a node that is about to start. The node
-     * gets a new port if its previous one is now in use.
+     * Returns the values of the {@code port}, {@code peer_port} and {@code peers} placeholders for a node that is about
+     * to start. The node gets a new port if its previous one is now in use.
      */
     public synchronized Map<String, String> portPlaceholderValues(String node) throws IOException {
-        if (allocatePortIfNeeded(node)) {
+        boolean hasNewPort = allocatePortIfNeeded(node);
+        if (allocatePortIfNeeded(peerPortKey(node)) || hasNewPort) {
             save();
         }
         String peers = nodes.stream()
@@ -62,11 +69,21 @@ public final class ProgramPortAllocator {
                 .map(other ->
                         other + "=" + HOST + ":" + proxyAddress(node, other).getPort())
                 .collect(Collectors.joining(","));
-        return Map.of("port", ports.getProperty(node), "peers", peers);
+        return Map.of(
+                "port", ports.getProperty(node), "peer_port", ports.getProperty(peerPortKey(node)), "peers", peers);
     }
 
     InetSocketAddress programAddress(String node) {
         return allocatedAddress(node);
+    }
+
+    /** Returns the address on which a node accepts connections from other nodes. */
+    InetSocketAddress peerAddress(String node) {
+        return allocatedAddress(peerPortKey(node));
+    }
+
+    private String peerPortKey(String node) {
+        return hasPeerPorts ? ">" + node : node;
     }
 
     /** Returns the address of the proxy that node {@code from} connects to in order to reach node {@code to}. */
@@ -115,7 +132,7 @@ public final class ProgramPortAllocator {
 
     private void save() throws IOException {
         try (OutputStream out = Files.newOutputStream(file)) {
-            ports.store(out, "n1: where that program listens; n1>n2: where n1 reaches n2");
+            ports.store(out, "n1: where that program listens; >n1: its peer port; n1>n2: where n1 reaches n2");
         }
     }
 }

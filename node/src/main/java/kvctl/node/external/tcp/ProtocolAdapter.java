@@ -23,6 +23,11 @@ interface ProtocolAdapter {
     /** Adds the pipeline handlers that encode requests and aggregate each reply into a single object. */
     void configurePipeline(ChannelPipeline pipeline);
 
+    /** Returns a sentence that explains why a supported request cannot be encoded, or null if it can be. */
+    default @Nullable String findEncodingProblem(Request request) {
+        return null;
+    }
+
     /**
      * Converts a kvctl request to a message in the program's protocol.
      *

@@ -86,6 +86,7 @@ final class ProxyStreamForwarder extends SimpleChannelInboundHandler<ByteBuf> {
 
     @Override
     protected void channelRead0(ChannelHandlerContext context, ByteBuf bytes) {
+        shaper.markTrafficSeen();
         if (shaper.isCut()) {
             shaper.recordBlockedByCut();
             hasLostBytes = true;

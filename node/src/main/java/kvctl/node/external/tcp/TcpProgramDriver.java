@@ -45,7 +45,10 @@ public final class TcpProgramDriver implements ExternalProgramDriver {
     /** The link proxies, keyed by the name of their target node. */
     private final Map<String, List<LinkProxy>> proxies = new HashMap<>();
 
-    /** The processes that have started to accept connections, keyed by node name. */
+    /** The addresses of the processes that accept connections from other nodes, keyed by node name. */
+    private final Map<String, InetSocketAddress> proxyTargets = new HashMap<>();
+
+    /** The processes that have started to accept connections from clients, keyed by node name. */
     private final Map<String, ProcessState> readyProcesses = new HashMap<>();
 
     /** The connection pool and last known role (such as leader) of one process of a user's external program. */
@@ -67,8 +70,9 @@ public final class TcpProgramDriver implements ExternalProgramDriver {
         this.host = host;
         this.ports = ports;
         Program program = host.topology().program();
-        this.protocol =
-                program.speaks() == Program.Protocol.RESP ? new RespAdapter() : new HttpAdapter(program.paths());
+        this.protocol = program.speaks() == Program.Protocol.RESP
+                ? new RespAdapter()
+                : new HttpAdapter(program.paths(), program.format());
         List<Topology.Node> nodes = host.topology().nodes();
         nodes.forEach(node -> proxies.put(node.name(), new ArrayList<>()));
         for (Topology.Node one : nodes) {
@@ -102,35 +106,66 @@ public final class TcpProgramDriver implements ExternalProgramDriver {
     // --- process lifecycle ---
 
     @Override
-    public void onProcessStarted(ExternalProgramNode programNode) {}
+    public void onProcessStarted(ExternalProgramNode programNode) {
+        programNode.faults().setLinkTrafficCheck(() -> shapers.stream().anyMatch(LinkShaper::hasSeenTraffic));
+    }
 
     @Override
     public String awaitReady(ExternalProgramNode programNode, long timeoutMs) throws InterruptedException {
-        InetSocketAddress address = ports.programAddress(programNode.name());
-        long deadlineMs = MonotonicClock.nowMs() + timeoutMs;
+        String node = programNode.name();
+        long startMs = MonotonicClock.nowMs();
+        boolean hasPeerPort = host.topology().program().hasPeerPort();
+        String problem = awaitListening(
+                programNode, ports.peerAddress(node), hasPeerPort ? "peer_port" : "port", startMs, timeoutMs);
+        if (problem == null && hasPeerPort && programNode.process().isAlive()) {
+            // Open the proxies now, because a program may accept clients only after it has reached its peers.
+            host.eventLoop().execute(() -> openProxiesTo(node));
+            problem = awaitListening(programNode, ports.programAddress(node), "port", startMs, timeoutMs);
+        }
+        if (problem == null && programNode.process().isAlive()) {
+            CountDownLatch registered = new CountDownLatch(1);
+            host.eventLoop().execute(() -> registerReadyProcess(programNode, registered::countDown));
+            registered.await();
+        }
+        return problem;
+    }
+
+    /**
+     * Waits until a program accepts connections at the address, or has exited.
+     *
+     * @param placeholder the name of the placeholder that passes the port to the program
+     * @return the reason why the program must be terminated, or null if there is none
+     */
+    private @Nullable String awaitListening(
+            ExternalProgramNode programNode,
+            InetSocketAddress address,
+            String placeholder,
+            long startMs,
+            long timeoutMs)
+            throws InterruptedException {
         for (int polls = 1; !PortProbe.acceptsConnections(address); polls++) {
             String terminationReason =
                     polls % POLLS_PER_EXPOSURE_CHECK == 0 ? findReasonToTerminate(programNode) : null;
             if (terminationReason != null
                     || programNode.process().waitFor(READY_POLL_INTERVAL_MS, TimeUnit.MILLISECONDS)) {
                 return terminationReason;
-            } else if (MonotonicClock.nowMs() > deadlineMs) {
+            } else if (MonotonicClock.nowMs() - startMs > timeoutMs) {
                 return ("%s is not accepting connections after %s. It must listen on %s, port %d, which is passed"
-                                + " to its command as {port}.")
+                                + " to its command as {%s}.")
                         .formatted(
                                 programNode.name(),
                                 Durations.format(timeoutMs),
                                 ProgramPortAllocator.HOST,
-                                address.getPort());
+                                address.getPort(),
+                                placeholder);
             }
         }
-        String terminationReason = findReasonToTerminate(programNode);
-        if (terminationReason == null) {
-            CountDownLatch registered = new CountDownLatch(1);
-            host.eventLoop().execute(() -> registerReadyProcess(programNode, registered::countDown));
-            registered.await();
-        }
-        return terminationReason;
+        return findReasonToTerminate(programNode);
+    }
+
+    private void openProxiesTo(String node) {
+        proxyTargets.put(node, ports.peerAddress(node));
+        updateProxyTargets();
     }
 
     /**
@@ -142,7 +177,7 @@ public final class TcpProgramDriver implements ExternalProgramDriver {
     private void registerReadyProcess(ExternalProgramNode programNode, Runnable onReady) {
         ProcessState state = new ProcessState(programNode);
         readyProcesses.put(programNode.name(), state);
-        updateProxyTargets();
+        openProxiesTo(programNode.name());
         if (protocol instanceof RespAdapter) {
             queryRole(state, onReady);
         } else {
@@ -166,6 +201,7 @@ public final class TcpProgramDriver implements ExternalProgramDriver {
         if (state != null) {
             state.connections.closeIdleConnections();
         }
+        proxyTargets.remove(programNode.name());
         updateProxyTargets();
         onFaultsChanged(programNode);
     }
@@ -185,10 +221,7 @@ public final class TcpProgramDriver implements ExternalProgramDriver {
     }
 
     private void updateProxyTargets() {
-        proxies.forEach((node, toNode) -> {
-            ProcessState target = readyProcesses.get(node);
-            toNode.forEach(proxy -> proxy.setTarget(target == null ? null : target.address));
-        });
+        proxies.forEach((node, toNode) -> toNode.forEach(proxy -> proxy.setTarget(proxyTargets.get(node))));
     }
 
     /**
@@ -215,6 +248,7 @@ public final class TcpProgramDriver implements ExternalProgramDriver {
             ExternalProgramNode programNode, Request request, long deadlineMs, Consumer<Response> callback) {
         ProcessState state = readyProcesses.get(programNode.name());
         String unsupported = findUnsupportedFeature(request);
+        String encodingProblem = protocol.findEncodingProblem(request);
         if (unsupported != null) {
             String supported = Stream.of(Op.values())
                     .filter(protocol::supports)
@@ -223,6 +257,8 @@ public final class TcpProgramDriver implements ExternalProgramDriver {
             String text = "A program that uses " + protocol.name() + " does not support " + unsupported + ": only "
                     + supported + ".";
             callback.accept(new Response.Refused(Code.BAD_REQUEST, text, 0));
+        } else if (encodingProblem != null) {
+            callback.accept(new Response.Refused(Code.BAD_REQUEST, encodingProblem, 0));
         } else if (state.role == Role.FOLLOWER) {
             callback.accept(new Response.Refused(Code.NOT_LEADER, "it is a replica", 0));
         } else {
