@@ -54,6 +54,9 @@ final class NemesisOptions {
         }
         List<NemesisSchedule.FaultType> supportedKinds =
                 NemesisSchedule.parseExternalProgramFaultTypes(kinds, cluster.runsExternalTcpProgram());
+        if (!supportedKinds.stream().allMatch(NemesisSchedule.FaultType::stopsProcess)) {
+            cluster.requireLinkTraffic();
+        }
         NemesisSchedule schedule = NemesisSchedule.generate(
                         seed, supportedKinds, layout, durationMs, intervalMs, keepQuorum)
                 .withPartitionFirst();
