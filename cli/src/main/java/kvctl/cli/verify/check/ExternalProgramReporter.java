@@ -122,7 +122,9 @@ final class ExternalProgramReporter {
                     "This run, with " + CliText.formatCount(timeline.faults().size(), "fault") + elections
                             + ", found no bug. A rare one takes minutes to appear: try --for 5m --nemesis"
                             + " isolate --every 3s.");
-        } else if (verdict.kind() == Verdict.Kind.UNKNOWN && recording.lastFailure() != null) {
+        } else if (verdict.kind() == Verdict.Kind.UNKNOWN
+                && recording.lastFailure() != null
+                && !recording.coverage().explains(verdict)) {
             shell.printInfo("The last request that failed: " + recording.lastFailure());
         } else if (verdict.kind() == Verdict.Kind.VIOLATED) {
             if (!persistsData

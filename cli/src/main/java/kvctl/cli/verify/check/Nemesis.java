@@ -25,6 +25,11 @@ final class Nemesis implements AutoCloseable {
             return true;
         }
 
+        /** Returns true to shift the schedule by the time that an injection takes, which would shorten the fault. */
+        default boolean needsFullDuration() {
+            return false;
+        }
+
         /** Returns the command that injects the fault. */
         default String beforeInjection(NemesisSchedule.ScheduledFault fault) {
             return fault.command();
@@ -119,6 +124,9 @@ final class Nemesis implements AutoCloseable {
             }
             synchronized (this) {
                 injectedFaultCount += injected ? 1 : 0;
+            }
+            if (listener.needsFullDuration()) {
+                startNs = injectedNs - TimeUnit.MILLISECONDS.toNanos(fault.atMs());
             }
             sleepUntilTimeOrStop(fault.healAtMs());
             if (injected) {

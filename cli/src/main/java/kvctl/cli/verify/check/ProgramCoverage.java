@@ -16,6 +16,12 @@ record ProgramCoverage(
         List<String> summary,
         @Nullable String livenessProblem,
         @Nullable String coverageProblem) {
+    /** Returns whether one of the problems is the reason for the verdict. */
+    boolean explains(Verdict verdict) {
+        String reason = verdict.reason();
+        return reason != null && (reason.equals(livenessProblem) || reason.equals(coverageProblem));
+    }
+
     /**
      * Returns the verdict {@code UNKNOWN} if the run had a problem. A violation is never replaced. A liveness problem
      * also replaces another reason for {@code UNKNOWN}, because it is usually the cause of too little load.

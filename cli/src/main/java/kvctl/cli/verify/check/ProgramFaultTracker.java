@@ -51,6 +51,11 @@ final class ProgramFaultTracker implements Nemesis.Listener {
     }
 
     @Override
+    public boolean needsFullDuration() {
+        return true;
+    }
+
+    @Override
     public String beforeInjection(ScheduledFault fault) {
         leaderBeforeFault = estimator.estimateLeader(System.nanoTime() - LEADER_WINDOW_NS);
         if (reportsRoles || !fault.command().contains(LEADER_SELECTOR)) {
