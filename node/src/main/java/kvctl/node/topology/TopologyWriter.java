@@ -61,7 +61,7 @@ final class TopologyWriter {
         return top;
     }
 
-    /** Adds the settings that differ from their defaults. The others are omitted, because older releases reject them. */
+    /** Adds only the settings that differ from their defaults, because older releases reject these fields. */
     private static void putHttpFormat(Map<String, Object> program, HttpFormat format) {
         program.put("put_body", format.putBody());
         program.put("content_type", format.contentType());

@@ -21,8 +21,8 @@ final class ExternalProgramOptions {
             paramLabel = "PROTOCOL",
             description =
                     "The protocol of the program: maelstrom (default), resp or http. With resp and http, {port} in "
-                            + "COMMAND is where it must listen, {peer_port} is an optional second port for the other nodes,"
-                            + " and {peers} lists their addresses.")
+                            + "COMMAND is where it must listen, {peer_port} is an optional second port for the other"
+                            + " nodes, and {peers} lists their addresses.")
     private @Nullable String protocolName;
 
     @Option(

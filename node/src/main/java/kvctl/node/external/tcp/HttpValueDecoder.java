@@ -13,7 +13,7 @@ import kvctl.protocol.Response;
 import kvctl.text.Bytes;
 import org.jspecify.annotations.Nullable;
 
-/** Extracts the value from the body of a successful response to a get, as the topology's {@link HttpFormat} specifies. */
+/** Extracts the value from the body of a successful response to a get, as the {@link HttpFormat} specifies. */
 record HttpValueDecoder(HttpFormat format) {
     private static final JsonMapper JSON_MAPPER = new JsonMapper();
     private static final int MAX_QUOTED_CHARS = 200;
