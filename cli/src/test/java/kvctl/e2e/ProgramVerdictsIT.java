@@ -58,7 +58,7 @@ final class ProgramVerdictsIT {
                 .containsPattern("the faults had no effect|none was injected");
         assertThat(checkWithFlaw("ignores zero").assertExitCode(11).out()).contains("impossible", "-> \"1\"");
         assertThat(checkWithFlaw("creates keys in cas").assertExitCode(11).out())
-                .contains("had not been written");
+                .containsPattern("impossible: p\\d+ cas \\d+ \"0\" \"1\" -> done");
         KvctlRunner.CommandResult withoutCas = checkWithFlaw("rejects cas").assertExitCode(12);
         assertThat(withoutCas.out()).contains("no cas succeeded", "not implemented");
         assertThat(withoutCas.err()).contains("Left out: cas");
