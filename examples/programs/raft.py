@@ -246,7 +246,8 @@ class Raft:
             self.replicate(is_heartbeat)
         self.save()
         self.apply()
-        self.report_state()
+        if "KVCTL_NODE" in os.environ:  # Maelstrom has no node named kvctl.
+            self.report_state()
         sys.stdout.writelines(json.dumps(message) + "\n" for message in self.outbox)
         sys.stdout.flush()
         self.outbox.clear()

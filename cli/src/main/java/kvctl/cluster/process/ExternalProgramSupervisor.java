@@ -54,6 +54,7 @@ final class ExternalProgramSupervisor {
             "--- started again at " + ExternalProgramDiagnostic.formatTimeOfDay(System.currentTimeMillis()) + " ---";
 
     private volatile boolean hasLogged;
+    private volatile boolean wasReady;
     private volatile boolean finished;
 
     private ExternalProgramSupervisor(
@@ -115,12 +116,17 @@ final class ExternalProgramSupervisor {
         return finished;
     }
 
+    /** Returns true once the external program has become ready to accept requests. */
+    boolean wasReady() {
+        return wasReady;
+    }
+
     private void supervise(long startTimeoutMs) {
         try {
             ExternalProgramNode programNode = host.registerProcess(
                     node, new ExternalProgramNode.ProcessInfo(process, this::isPaused, this::dataDirSizeBytes));
             String problem = programNode.bindWhenReady(startTimeoutMs);
-            boolean wasReady = problem == null && process.isAlive();
+            wasReady = problem == null && process.isAlive();
             while (problem == null && !process.waitFor(HEALTH_CHECK_INTERVAL_MS, TimeUnit.MILLISECONDS)) {
                 problem = programNode.findReasonToTerminate();
             }

@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -36,6 +37,9 @@ public final class ExternalProgramHost implements AutoCloseable {
 
     private static final long TICK_INTERVAL_MS = 50;
 
+    /** A deadline that never passes and to which a grace period can be added without overflow. */
+    private static final long NO_DEADLINE_MS = Long.MAX_VALUE / 2;
+
     private final Topology topology;
     private final AccessPolicy access;
     private final ShardMap shardMap;
@@ -52,6 +56,9 @@ public final class ExternalProgramHost implements AutoCloseable {
      * before it exited.
      */
     private final Map<String, NodeEventLog> eventLogs = new HashMap<>();
+
+    /** Decides the fate of each message between the nodes of an embedded host; null for any other host. */
+    private volatile @Nullable Consumer<InterceptedMessage> interceptor;
 
     /**
      * Creates the program host and starts its event loop.
@@ -74,6 +81,31 @@ public final class ExternalProgramHost implements AutoCloseable {
         this.diagnostics = new ProgramDiagnosticLog(directory);
         this.driver = driverFactory == null ? new MaelstromDriver(this, directory) : driverFactory.apply(this);
         eventLoop().scheduleWithFixedDelay(this::tick, TICK_INTERVAL_MS, TICK_INTERVAL_MS, TimeUnit.MILLISECONDS);
+    }
+
+    /**
+     * Creates a host for a Maelstrom program that is controlled from within this JVM. Its nodes open no ports, and
+     * requests reach them through {@link #sendRequest}.
+     *
+     * @param interceptor receives every message between the nodes, on the host's thread
+     */
+    public static ExternalProgramHost embedded(
+            Topology topology, Path directory, Consumer<InterceptedMessage> interceptor) throws IOException {
+        ExternalProgramHost host = new ExternalProgramHost(topology, AccessPolicy.OPEN, directory, null);
+        host.interceptor = interceptor;
+        return host;
+    }
+
+    /** Sends a request to one node without a deadline. The future is not completed unless the program replies. */
+    public CompletableFuture<Response> sendRequest(String node, Request request) {
+        CompletableFuture<Response> response = new CompletableFuture<>();
+        eventLoop().execute(() -> {
+            ExternalProgramNode programNode = runningNodes.get(node);
+            if (programNode != null) {
+                driver.sendRequest(programNode, request, NO_DEADLINE_MS, response::complete);
+            }
+        });
+        return response;
     }
 
     /**
@@ -230,6 +262,11 @@ public final class ExternalProgramHost implements AutoCloseable {
 
     public Topology topology() {
         return topology;
+    }
+
+    @Nullable
+    Consumer<InterceptedMessage> interceptor() {
+        return interceptor;
     }
 
     ShardMap shardMap() {

@@ -89,14 +89,15 @@ public final class ExternalProgramNode {
     }
 
     /**
-     * Waits until the program accepts requests, and then opens the node's port unless the process has exited.
+     * Waits until the program accepts requests, and then opens the node's port unless the process has exited or
+     * the host is embedded.
      *
      * @return one or two sentences that explain why the node is unusable, or null if there is no such problem
      */
     public @Nullable String bindWhenReady(long timeoutMs) throws InterruptedException {
         String problem = host.driver().awaitReady(this, timeoutMs);
         try {
-            if (problem == null && process().isAlive()) {
+            if (problem == null && process().isAlive() && host.interceptor() == null) {
                 server.bind(host.eventLoopGroup(), node);
             }
             return problem;

@@ -196,7 +196,9 @@ final class MaelstromDriver implements ExternalProgramDriver {
             return;
         }
         Integer toId = nodeIdsByName.get(message.dest());
-        if (toId != null) {
+        if (toId != null && host.interceptor() != null) {
+            host.interceptor().accept(state.network.intercept(message));
+        } else if (toId != null) {
             state.network.send(toId, message);
         } else if (message.dest().equals(STATE_REPORT_DEST)) {
             handleRaftStateReport(programNode, message);

@@ -100,6 +100,17 @@ final class ProgramOutboundLinks {
         }
     }
 
+    /** Wraps a message whose fate the caller decides. Injected faults do not apply to it. */
+    InterceptedMessage intercept(MaelstromMessage message) {
+        InFlightMessage inFlight = new InFlightMessage(log.nextSequenceNumber(), sender.id(), message);
+        return new InterceptedMessage(
+                sender.name(),
+                message,
+                loop,
+                () -> delivery.apply(inFlight),
+                outcome -> logDeliveryOutcome(inFlight, outcome));
+    }
+
     private void logDeliveryOutcome(InFlightMessage inFlight, Outcome outcome) {
         inFlight.isCompleted = true;
         log.append(inFlight.number, inFlight.sentUs, sender.name(), inFlight.message, outcome);

@@ -1,6 +1,7 @@
 package kvctl.cli.core.monitor;
 
 import java.util.List;
+import kvctl.node.external.ExternalProgramDiagnostic;
 import kvctl.node.external.MessageLogEntry;
 import kvctl.node.external.MessageLogEntry.Outcome;
 import kvctl.text.Bytes;
@@ -41,6 +42,14 @@ public final class MessageFormatter {
             case DROPPED -> "lost: dropped";
             case UNHEARD -> "lost: " + escape(message.to()) + " is not running";
         };
+    }
+
+    /** Formats a message as one line with its time, route, type and body, and its outcome unless it arrived. */
+    public static String formatLine(MessageLogEntry message) {
+        String outcome = message.outcome() == Outcome.ARRIVED ? "" : message.outcome().label();
+        return ExternalProgramDiagnostic.formatTimeOfDay(message.loggedUs() / 1000) + "  "
+                + escape("%3s > %-3s %-7s %s ".formatted(message.from(), message.to(), outcome, message.type()))
+                + bodyWithoutType(message);
     }
 
     /**

@@ -151,7 +151,7 @@ public final class CommandTable {
               start       changes  verify.check.NemesisCommand$StartSubcommand plain
               stop        changes  verify.check.NemesisCommand$StopSubcommand plain
             simulate      reads    verify.simulate.SimulateCommand
-            verify        changes  verify.suite.VerifyCommand*
+            verify        changes  verify.suite.VerifyCommand
             bench         writes   verify.bench.BenchCommand                        : benchmark
               compare     writes   verify.bench.BenchCompareCommand
             = learn : Raft and weaker consistency, demonstrated on the running cluster

@@ -20,13 +20,13 @@ public final class CaseLog {
         this.clockNs = clockNs;
     }
 
-    void startCase() {
+    public void startCase() {
         steps = new ArrayList<>();
         metrics = new CaseMetrics();
         startNs = clockNs.getAsLong();
     }
 
-    void logStep(String message) {
+    public void logStep(String message) {
         String step = String.format(Locale.ROOT, "%6.1f s  %s", elapsedMs() / 1000.0, message);
         steps.add(step.strip());
         stepListener.accept(step);

@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  * @param skipReason why the case was skipped, or null if it was not
  */
 public record CaseOutcome(
-        TestCaseDefinition scenario,
+        NamedCase scenario,
         Verdict kind,
         long durationMs,
         CaseMetrics metrics,

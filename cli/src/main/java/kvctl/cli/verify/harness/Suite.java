@@ -22,7 +22,9 @@ public enum Suite {
      * The demos of {@code kvctl demo}, defined in {@code ConsistencyDemos}. They are not part of the MIT 6.5840 course
      * and are not listed in the catalogue of test cases.
      */
-    DEMO;
+    DEMO,
+    /** The scenarios of {@code kvctl verify --program}, which are not part of the course either. */
+    PROGRAM;
 
     public String label() {
         return name().toLowerCase(Locale.ROOT);

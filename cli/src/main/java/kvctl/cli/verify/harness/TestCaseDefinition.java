@@ -21,7 +21,8 @@ public record TestCaseDefinition(
         String description,
         @Nullable Body body,
         @Nullable String simulatedTest,
-        @Nullable String part) {
+        @Nullable String part)
+        implements NamedCase {
     /** The code of a test case, which returns normally if the case passes. */
     public interface Body {
         /**
@@ -61,10 +62,5 @@ public record TestCaseDefinition(
 
     public boolean isRunnable() {
         return body != null;
-    }
-
-    /** Returns the name of the case qualified by its suite, because two suites may contain cases with the same name. */
-    public String fullName() {
-        return suite.label() + "/" + name;
     }
 }

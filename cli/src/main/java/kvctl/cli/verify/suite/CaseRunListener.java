@@ -2,6 +2,7 @@ package kvctl.cli.verify.suite;
 
 import kvctl.cli.verify.harness.CaseLog;
 import kvctl.cli.verify.harness.CaseOutcome;
+import kvctl.cli.verify.harness.NamedCase;
 import kvctl.cli.verify.harness.TestCaseDefinition;
 
 /**
@@ -9,7 +10,7 @@ import kvctl.cli.verify.harness.TestCaseDefinition;
  * separately, through {@link CaseLog}.
  */
 interface CaseRunListener {
-    void onCaseStarted(TestCaseDefinition scenario);
+    void onCaseStarted(NamedCase scenario);
 
     void onCaseFinished(CaseOutcome outcome);
 

@@ -9,6 +9,7 @@ import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.verify.harness.CaseOutcome;
+import kvctl.cli.verify.harness.NamedCase;
 import kvctl.cli.verify.harness.TestCaseDefinition;
 import org.jspecify.annotations.Nullable;
 
@@ -41,7 +42,7 @@ final class DemoReport implements CaseRunListener, AutoCloseable {
     }
 
     @Override
-    public void onCaseStarted(TestCaseDefinition scenario) {
+    public void onCaseStarted(NamedCase scenario) {
         printMessage(console.colorize(Color.BOLD, scenario.name()) + ": " + scenario.description());
     }
 

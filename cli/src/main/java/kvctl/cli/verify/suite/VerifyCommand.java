@@ -1,5 +1,6 @@
 package kvctl.cli.verify.suite;
 
+import java.io.IOException;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
@@ -15,6 +16,7 @@ import kvctl.cli.verify.harness.CaseLog;
 import kvctl.cli.verify.harness.ClusterRequirements;
 import kvctl.cli.verify.harness.TestCaseDefinition;
 import kvctl.cli.verify.harness.TestContext;
+import kvctl.cli.verify.program.ProgramScenario;
 import kvctl.cli.verify.workload.SystemUnderTest;
 import kvctl.cluster.FaultSpec;
 import kvctl.cluster.view.ClusterView;
@@ -27,15 +29,21 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** Implements {@code kvctl verify}, which runs the test cases of the MIT 6.5840 suites against the running cluster. */
+/**
+ * Implements {@code kvctl verify}, which runs the test cases of the MIT 6.5840 suites against the running cluster, or
+ * grades an external program.
+ */
 @Command(
         name = "verify",
-        header = "Run the cases of the MIT 6.5840 test suites against the running cluster.",
+        header = "Run the MIT 6.5840 test suites against the cluster, or grade your own Raft program.",
         description = "%nA case breaks the cluster on purpose: it cuts links, kills nodes, adds groups."
                 + " Afterwards it repairs the cluster, also after Ctrl-C or a failure. Its keys begin with"
                 + " 'verify:', its groups with 'verify-'. Without names, all cases that are possible on"
                 + " this cluster run. Exit codes: 0 no case failed, 10 a case failed, 11 data was lost,"
-                + " duplicated or stale, 12 no case could run.%n%nTo test linearizability, use 'check run'."
+                + " duplicated or stale, 12 no case could run.%n%nWith --program, no cluster is needed: kvctl"
+                + " starts your program, forces the situations in which Raft implementations tend to fail, and"
+                + " saves the evidence of a failure in verify-failures/. Exit code 12 then means that a scenario"
+                + " could not be set up.%n%nTo test linearizability, use 'check run'."
                 + " To compare the data of the replicas, use 'cluster verify'.",
         footer = {
             "  List all cases:",
@@ -44,7 +52,9 @@ import picocli.CommandLine.Parameters;
             "    kvctl verify TestReElection3A",
             "  Run part 3A of the course, or a whole suite:",
             "    kvctl verify 3A",
-            "    kvctl verify raft"
+            "    kvctl verify raft",
+            "  Grade your own program:",
+            "    kvctl verify --program './my-raft {data}'"
         })
 public final class VerifyCommand implements Callable<Integer> {
     private static final int RANDOM_SEED_BOUND = 1_000_000;
@@ -67,6 +77,13 @@ public final class VerifyCommand implements Callable<Integer> {
             description =
                     "A name from --list, SUITE/NAME, a name that 'go test' prints, a part such as 3A, or a suite.")
     private List<String> selectors = List.of();
+
+    @Option(
+            names = "--program",
+            paramLabel = "COMMAND",
+            description = "Grade a program that uses the Maelstrom protocol. {data} in COMMAND is a node's data"
+                    + " directory. The program runs with your privileges.")
+    private @Nullable String program;
 
     @Option(names = "--list", description = "List all cases, or only those named.")
     private boolean list;
@@ -95,15 +112,22 @@ public final class VerifyCommand implements Callable<Integer> {
     }
 
     @Override
-    public Integer call() {
+    public Integer call() throws IOException {
+        if (!(patience > 0 && patience <= 1_000)) {
+            throw UserException.usage("--patience must be more than 0 and at most 1000, not " + patience + ".", null);
+        }
+        if (program != null) {
+            return verifyProgram(program);
+        } else if (shell.targetsExternalProgram()) {
+            throw UserException.usage(
+                    "'verify' needs kvctl's own nodes, but this cluster runs an external program.",
+                    "kvctl verify --program COMMAND grades a program on clusters of its own");
+        }
         List<TestCaseDefinition> scenarios =
                 selectors.isEmpty() ? TestCaseCatalogue.all() : TestCaseCatalogue.find(selectors);
         if (list) {
             VerifyReport.printCaseList(shell, scenarios);
             return 0;
-        }
-        if (!(patience > 0 && patience <= 1_000)) {
-            throw UserException.usage("--patience must be more than 0 and at most 1000, not " + patience + ".", null);
         }
         try (StopSignalHandler stop = new StopSignalHandler(shell);
                 SystemUnderTest cluster = clusterOpener.get()) {
@@ -115,9 +139,25 @@ public final class VerifyCommand implements Callable<Integer> {
         }
     }
 
+    private int verifyProgram(String command) throws IOException {
+        if (full) {
+            throw UserException.usage("--full can't be combined with --program.", null);
+        }
+        List<ProgramScenario> scenarios = ProgramScenario.select(selectors);
+        if (list) {
+            ProgramVerification.printScenarios(shell, scenarios);
+            return 0;
+        }
+        return ProgramVerification.run(shell, command, scenarios, chooseSeed(), patience);
+    }
+
+    private long chooseSeed() {
+        return seed == null ? ThreadLocalRandom.current().nextInt(RANDOM_SEED_BOUND) : seed;
+    }
+
     private int run(
             List<TestCaseDefinition> scenarios, SystemUnderTest cluster, VerifyReport report, StopSignalHandler stop) {
-        long effectiveSeed = seed == null ? ThreadLocalRandom.current().nextInt(RANDOM_SEED_BOUND) : seed;
+        long effectiveSeed = chooseSeed();
         CaseLog caseLog = new CaseLog(report::onStep, System::nanoTime);
         TestContext context = new TestContext(
                 cluster.runningCluster(),
@@ -129,7 +169,7 @@ public final class VerifyCommand implements Callable<Integer> {
             report.printMessage(formatHeader(cluster.shardMap(), effectiveSeed));
             TestCaseRunner run = lockClusterAndCreateRunner(shell, context, caseLog, report, stop);
             run.run(scenarios, capabilities);
-            report.printSummary(effectiveSeed);
+            report.printSummary(effectiveSeed, names -> "kvctl verify " + names + " --seed " + effectiveSeed);
             return run.exitCode();
         } finally {
             context.close();

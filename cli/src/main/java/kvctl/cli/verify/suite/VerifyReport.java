@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Column;
@@ -15,6 +16,7 @@ import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.verify.harness.CaseFailedException;
 import kvctl.cli.verify.harness.CaseOutcome;
+import kvctl.cli.verify.harness.NamedCase;
 import kvctl.cli.verify.harness.TestCaseDefinition;
 import kvctl.text.Durations;
 import org.jspecify.annotations.Nullable;
@@ -60,7 +62,7 @@ public final class VerifyReport implements CaseRunListener, AutoCloseable {
     }
 
     @Override
-    public void onCaseStarted(TestCaseDefinition scenario) {
+    public void onCaseStarted(NamedCase scenario) {
         if (rows == null && !shell.settings().isQuiet()) {
             printLine("");
             printLine(console.colorize(Color.BOLD, scenario.fullName()) + "  " + scenario.description());
@@ -143,8 +145,10 @@ public final class VerifyReport implements CaseRunListener, AutoCloseable {
     /**
      * Prints the number of passed, failed and skipped cases, the reasons for skipping, and the command that reruns the
      * failed cases.
+     *
+     * @param rerunCommand returns that command for the names of the cases
      */
-    void printSummary(long seed) {
+    void printSummary(long seed, UnaryOperator<String> rerunCommand) {
         if (rows == null && !shell.settings().isQuiet()) {
             printLine("");
         }
@@ -168,7 +172,7 @@ public final class VerifyReport implements CaseRunListener, AutoCloseable {
                 .map(outcome -> outcome.scenario().fullName())
                 .collect(Collectors.joining(" "));
         if (!failed.isEmpty()) {
-            printMessage("rerun the failed cases: kvctl verify " + failed + " --seed " + seed);
+            printMessage("rerun the failed cases: " + rerunCommand.apply(failed));
         }
         if (rows != null) {
             rows.writeTrailingField("passed", countOutcomes(CaseOutcome.Verdict.PASS));

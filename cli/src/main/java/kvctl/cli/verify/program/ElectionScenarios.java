@@ -1,0 +1,180 @@
+package kvctl.cli.verify.program;
+
+import static kvctl.cli.verify.program.ProgramScenario.Requirement.DATA_DIRECTORY;
+import static kvctl.cli.verify.program.ProgramScenario.Requirement.RAFT_MESSAGES;
+
+import java.util.List;
+import java.util.Optional;
+import java.util.function.IntSupplier;
+import java.util.function.Supplier;
+import kvctl.cli.verify.harness.CaseSkippedException;
+import kvctl.cli.verify.program.Elections.Roles;
+import kvctl.cli.verify.program.MessageClassifier.Kind;
+import kvctl.cli.verify.program.ScenarioClient.Attempt;
+import kvctl.cli.verify.program.ScenarioNetwork.Action;
+import kvctl.cli.verify.program.ScenarioNetwork.Rule;
+
+/** The scenarios for the rules of leader election. Sections (§) refer to the Raft paper. */
+final class ElectionScenarios {
+    private ElectionScenarios() {}
+
+    static List<ProgramScenario> all() {
+        return List.of(
+                new ProgramScenario(
+                        "LeaderCrash",
+                        3,
+                        "A new leader takes over with all acknowledged writes (§5.2).",
+                        ElectionScenarios::leaderCrash,
+                        RAFT_MESSAGES),
+                new ProgramScenario(
+                        "LostVoteRequests",
+                        3,
+                        "Candidates try again after an election without a winner (§5.2).",
+                        ElectionScenarios::lostVoteRequests,
+                        RAFT_MESSAGES),
+                new ProgramScenario(
+                        "StaleCandidate",
+                        3,
+                        "A node that has missed committed entries cannot win an election (§5.4.1).",
+                        ElectionScenarios::staleCandidate,
+                        RAFT_MESSAGES),
+                new ProgramScenario(
+                        "TwoCandidates",
+                        3,
+                        "A node votes for only one of two candidates in a term (§5.2).",
+                        context -> twoCandidates(context, /* restartsVoter= */ false),
+                        RAFT_MESSAGES),
+                new ProgramScenario(
+                        "VoteAfterRestart",
+                        3,
+                        "A restarted node remembers its term and its vote (Figure 2).",
+                        context -> twoCandidates(context, /* restartsVoter= */ true),
+                        RAFT_MESSAGES,
+                        DATA_DIRECTORY),
+                new ProgramScenario(
+                        "DelayedVote",
+                        3,
+                        "A candidate does not count a vote from an earlier term (§5.1).",
+                        ElectionScenarios::delayedVote,
+                        RAFT_MESSAGES));
+    }
+
+    private static void leaderCrash(ScenarioContext context) {
+        Roles roles = Elections.startCluster(context);
+        context.writeNewKey(context.nodes());
+        context.kill(List.of(roles.leader()));
+        context.readAllKeys(roles.followers());
+        context.writeNewKey(roles.followers());
+    }
+
+    private static void lostVoteRequests(ScenarioContext context) {
+        context.logStep("drop all messages until every node has requested votes");
+        context.network().setRule(ScenarioNetwork.DISCONNECTED);
+        context.start(context.nodes());
+        context.await(
+                () -> context.nodes().stream().allMatch(node -> hasRequestedVotes(context, node)),
+                context.progressLimitMs());
+        context.writeNewKey(context.heal());
+    }
+
+    private static boolean hasRequestedVotes(ScenarioContext context, String node) {
+        return context.nodesExcept(node).stream()
+                .allMatch(peer -> context.network().countSent(node, peer, Kind.VOTE_REQUEST) > 0);
+    }
+
+    private static void staleCandidate(ScenarioContext context) {
+        Roles roles = Elections.startCluster(context);
+        List<String> majority = context.partition(List.of(roles.leader(), roles.first()));
+        context.writeNewKey(majority);
+        context.writeNewKey(majority);
+        Elections.offerLeadership(context, roles.second(), roles.first());
+        context.readAllKeys(context.partition(roles.followers()));
+    }
+
+    /**
+     * Lets two nodes run for the first term. The second one is paused until the first has won, so that it cannot move on
+     * to a later term. If both win, each commits a different entry with the same index and term.
+     */
+    private static void twoCandidates(ScenarioContext context, boolean restartsVoter) {
+        ScenarioNetwork network = context.network();
+        String first = startAndAwaitFirstCandidate(context);
+        String second = context.nodesExcept(first).get(0);
+        String voter = context.nodesExcept(first).get(1);
+        context.pause(second);
+        Rule favourFirst = Elections.favour(first, voter, Action.DROP);
+        Rule holdSecond = message -> message.from().equals(second) ? Action.HOLD : favourFirst.decide(message);
+        context.logStep("let only %s collect votes, from %s, and drop its appends", first, voter);
+        network.setRule(holdSecond);
+        network.release(holdSecond);
+        if (!context.await(() -> network.countElectionsWon(first) > 0, context.progressLimitMs())) {
+            throw new CaseSkippedException("kvctl could not make a chosen node the leader");
+        }
+        if (restartsVoter) {
+            context.kill(List.of(voter));
+            context.start(List.of(voter));
+        }
+        Rule favourSecond = Elections.favour(second, voter, Action.DROP);
+        context.logStep("%s is elected; now let %s ask %s for its vote", first, second, voter);
+        network.setRule(favourSecond);
+        network.release(favourSecond);
+        int repliesBefore = network.countSent(voter, second, Kind.VOTE_REPLY);
+        context.resume(second);
+        // Some programs do not reply to a vote request that they deny.
+        context.await(() -> network.countSent(voter, second, Kind.VOTE_REPLY) > repliesBefore, 3 * context.graceMs());
+        context.await(() -> network.countElectionsWon(second) > 0, context.graceMs() / 4);
+
+        context.partition(List.of(first, voter));
+        Attempt write = context.startWrite(first);
+        context.awaitOptionalReply(write);
+        context.partition(List.of(second, voter));
+        context.awaitOptionalReply(context.startWrite(second));
+        context.awaitOptionalReply(context.client().read(second, write.call().key()));
+        context.readAllKeys(context.heal());
+    }
+
+    /** Starts the nodes with all messages held, and returns the first one that requests votes. */
+    private static String startAndAwaitFirstCandidate(ScenarioContext context) {
+        context.logStep("hold all messages");
+        context.network().setRule(message -> Action.HOLD);
+        context.start(context.nodes());
+        Supplier<Optional<String>> candidate = () -> context.nodes().stream()
+                .filter(node -> hasRequestedVotes(context, node))
+                .findFirst();
+        context.await(() -> candidate.get().isPresent(), context.progressLimitMs());
+        return candidate.get().orElseThrow(() -> new CaseSkippedException("no node started an election"));
+    }
+
+    /**
+     * Holds a vote until its candidate has missed a committed entry and has reached the highest term. If the candidate
+     * counts the vote, it becomes the leader and overwrites that entry.
+     */
+    private static void delayedVote(ScenarioContext context) {
+        Roles roles = Elections.startCluster(context);
+        ScenarioNetwork network = context.network();
+        String candidate = roles.first();
+        String voter = roles.second();
+        Elections.awaitAppends(context, roles.leader(), candidate, 2);
+        Rule favour = Elections.favour(candidate, voter, Action.DROP);
+        context.logStep("hold the vote of %s for %s", voter, candidate);
+        network.setRule(message -> message.kind() == Kind.VOTE_REPLY && favour.decide(message) == Action.DELIVER
+                ? Action.HOLD
+                : favour.decide(message));
+        if (!context.await(network::hasHeldMessages, context.progressLimitMs())) {
+            throw new CaseSkippedException("no node voted");
+        }
+        // Each election raises a term by one, so the counts of vote requests show who has the highest term.
+        IntSupplier termLead = () -> network.countSent(candidate, voter, Kind.VOTE_REQUEST)
+                - network.countSent(voter, candidate, Kind.VOTE_REQUEST)
+                - network.countSent(roles.leader(), candidate, Kind.VOTE_REQUEST);
+        int leadBefore = termLead.getAsInt();
+        context.writeNewKey(context.partition(List.of(roles.leader(), voter)));
+        context.await(() -> termLead.getAsInt() > leadBefore, context.progressLimitMs());
+        context.logStep("deliver the held vote to %s", candidate);
+        int winsBefore = network.countElectionsWon(candidate);
+        network.release(ScenarioNetwork.CONNECTED);
+        context.await(() -> network.countElectionsWon(candidate) > winsBefore, context.graceMs());
+        context.partition(roles.followers());
+        context.awaitOptionalReply(context.startWrite(candidate));
+        context.readAllKeys(roles.followers());
+    }
+}

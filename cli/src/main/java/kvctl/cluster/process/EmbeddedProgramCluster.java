@@ -1,0 +1,137 @@
+package kvctl.cluster.process;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import java.util.stream.IntStream;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.NodeRun;
+import kvctl.cluster.local.ProgramHostDir;
+import kvctl.cluster.view.Poll;
+import kvctl.node.external.ExternalProgramDiagnostic;
+import kvctl.node.external.ExternalProgramHost;
+import kvctl.node.external.InterceptedMessage;
+import kvctl.node.topology.Program;
+import kvctl.node.topology.Topology;
+import kvctl.protocol.Request;
+import kvctl.protocol.Response;
+
+/**
+ * A temporary cluster of a Maelstrom program, whose host runs in this JVM and passes every message between the nodes to
+ * an interceptor. The nodes are named n0, n1, ... as in Maelstrom. They open no ports, and their files are in a
+ * temporary directory, so any number of these clusters can run at once. This class is used by a single thread.
+ */
+public final class EmbeddedProgramCluster implements AutoCloseable {
+    private static final long EXIT_TIMEOUT_MS = 10_000;
+    private static final long POLL_INTERVAL_MS = 2;
+
+    private final Topology topology;
+    private final ClusterDir dir;
+    private final ProgramHostDir hostDir;
+    private final ExternalProgramHost host;
+    private final Map<String, ExternalProgramSupervisor> running = new HashMap<>();
+    private boolean isStopped;
+
+    /** Creates the cluster without starting its nodes. */
+    public EmbeddedProgramCluster(Program program, int nodeCount, Consumer<InterceptedMessage> interceptor)
+            throws IOException {
+        List<Topology.Node> nodes = IntStream.rangeClosed(1, nodeCount)
+                .mapToObj(id -> new Topology.Node(id, "n" + (id - 1), "127.0.0.1", id, Topology.Settings.DEFAULT))
+                .toList();
+        this.topology =
+                new Topology("verify", 1, nodes, List.of(), List.of(), Topology.Service.DEFAULT).running(program);
+        this.dir = new ClusterDir(Files.createTempDirectory("kvctl-verify-"));
+        this.hostDir = ProgramHostDir.forCluster(dir);
+        ClusterDir.createDirectories(hostDir.root());
+        this.host = ExternalProgramHost.embedded(topology, hostDir.root(), interceptor);
+    }
+
+    public List<String> nodes() {
+        return topology.nodes().stream().map(Topology.Node::name).toList();
+    }
+
+    /** Starts a node's process without waiting until it {@linkplain #isReady is ready}. */
+    public void start(String node) throws IOException {
+        ClusterDir.createDirectories(dir.dataDir(node));
+        ClusterDir.writeAtomically(NodeLauncher.jvmOutputFile(dir, node), new byte[0]);
+        running.put(node, ExternalProgramSupervisor.start(dir, topology, topology.node(node), Map.of(), host));
+    }
+
+    /** Returns whether a started node has answered {@code init}. */
+    public boolean isReady(String node) {
+        return running.get(node).wasReady();
+    }
+
+    /** Returns whether a process has exited without being killed. The {@link #diagnostics} then have the reason. */
+    public boolean hasCrashedNode() {
+        return running.values().stream().anyMatch(ExternalProgramSupervisor::isFinished);
+    }
+
+    /** Kills a node's processes with SIGKILL and waits until they have exited. */
+    public void kill(String node) throws IOException {
+        ExternalProgramSupervisor supervisor = running.remove(node);
+        if (!supervisor.isFinished()) {
+            signal(node, NodeRun.State.KILLED, "KILL");
+            Poll.until(EXIT_TIMEOUT_MS, POLL_INTERVAL_MS, supervisor::isFinished);
+        }
+    }
+
+    public void pause(String node) throws IOException {
+        signal(node, NodeRun.State.PAUSED, "STOP");
+    }
+
+    public void resume(String node) throws IOException {
+        signal(node, NodeRun.State.RUNNING, "CONT");
+    }
+
+    private void signal(String node, NodeRun.State state, String signal) throws IOException {
+        NodeRun run = dir.run(node).orElseThrow();
+        dir.write(node, run.with(state, System.currentTimeMillis()));
+        run.process().signalGroup(signal);
+    }
+
+    /** Sends a request to one node, once. The future never completes exceptionally. */
+    public CompletableFuture<Response> send(String node, Request request) {
+        return host.sendRequest(node, request);
+    }
+
+    public List<ExternalProgramDiagnostic> diagnostics() {
+        return hostDir.readDiagnostics(0);
+    }
+
+    /** Returns the directory of the message log, which is complete after {@link #stop}. */
+    public Path messageLogDir() {
+        return hostDir.root();
+    }
+
+    /** Returns the file with a node's standard error, which exists if the node has been started. */
+    public Path logFile(String node) {
+        return NodeLauncher.logFile(dir, node);
+    }
+
+    /** Kills all nodes and stops the host. The files remain until {@link #close}. */
+    public void stop() throws IOException {
+        if (!isStopped) {
+            isStopped = true;
+            for (String node : List.copyOf(running.keySet())) {
+                kill(node);
+            }
+            host.close();
+        }
+    }
+
+    /** Stops the cluster and deletes its files. */
+    @Override
+    public void close() throws IOException {
+        try {
+            stop();
+        } finally {
+            ClusterDir.deleteTree(dir.root());
+        }
+    }
+}
