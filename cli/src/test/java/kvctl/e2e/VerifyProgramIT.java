@@ -71,7 +71,8 @@ final class VerifyProgramIT {
         "counts-old-votes, DelayedVote",
         "accepts-old-terms, DeposedLeader",
         "ignores-previous-term, DivergentLog",
-        "always-truncates, DelayedAppend"
+        "always-truncates, DelayedAppend",
+        "follower-forgets-its-log, Restart"
     })
     void scenarioFindsTheBugThatItTargets(String bug, String scenario) throws Exception {
         assertThat(kvctl.run("verify", "--program", programWith(bug), scenario)
@@ -127,7 +128,7 @@ final class VerifyProgramIT {
         KvctlRunner.RunningCommand running = kvctl.startCommand("verify", "--program", programWith("none"));
         assertThat(Poll.until(60_000, 20, () -> running.readStderr().contains("succeeded")))
                 .isTrue();
-        List<ProcessHandle> nodes = running.process().descendants().toList();
+        List<ProcessHandle> nodes = Poll.until(60_000, 20, () -> running.process().descendants().toList(), found -> !found.isEmpty());
 
         running.process().destroy();
 

@@ -36,6 +36,15 @@ final class NodeLogging {
      * @param directory the log directory, or null to log to standard output
      */
     static void configure(@Nullable Path directory) {
+        configure(directory, "System.out");
+    }
+
+    /** Sends the log to standard error, for a process whose standard output carries results. */
+    static void configureStandardError() {
+        configure(null, "System.err");
+    }
+
+    private static void configure(@Nullable Path directory, String consoleTarget) {
         LoggerContext context = MinimalLogbackProvider.initLoggerContext();
         context.reset();
 
@@ -53,7 +62,7 @@ final class NodeLogging {
         async.setDiscardingThreshold(0);
         async.addAppender(
                 directory == null
-                        ? createConsoleAppender(context, encoder)
+                        ? createConsoleAppender(context, encoder, consoleTarget)
                         : createFileAppender(context, encoder, directory));
         async.start();
 
@@ -74,8 +83,9 @@ final class NodeLogging {
         }
     }
 
-    private static Appender<ILoggingEvent> createConsoleAppender(LoggerContext context, PatternLayoutEncoder encoder) {
+    private static Appender<ILoggingEvent> createConsoleAppender(LoggerContext context, PatternLayoutEncoder encoder, String target) {
         ConsoleAppender<ILoggingEvent> appender = new ConsoleAppender<>();
+        appender.setTarget(target);
         appender.setContext(context);
         appender.setEncoder(encoder);
         appender.start();

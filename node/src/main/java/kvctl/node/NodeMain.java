@@ -75,7 +75,7 @@ public final class NodeMain {
      */
     public static void initExternalProgramHost() {
         speedUpNettyStartup();
-        NodeLogging.configure(null);
+        NodeLogging.configureStandardError();
     }
 
     /**

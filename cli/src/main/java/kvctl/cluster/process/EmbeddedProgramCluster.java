@@ -10,7 +10,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import kvctl.cluster.local.ClusterDir;
-import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.local.ProgramHostDir;
 import kvctl.cluster.view.Poll;
 import kvctl.node.external.ExternalProgramDiagnostic;
@@ -73,29 +72,21 @@ public final class EmbeddedProgramCluster implements AutoCloseable {
     }
 
     /** Kills a node's processes with SIGKILL and waits until they have exited. */
-    public void kill(String node) throws IOException {
+    public void kill(String node) {
         ExternalProgramSupervisor supervisor = running.remove(node);
-        if (!supervisor.isFinished()) {
-            signal(node, NodeRun.State.KILLED, "KILL");
-            Poll.until(EXIT_TIMEOUT_MS, POLL_INTERVAL_MS, supervisor::isFinished);
-        }
+        supervisor.kill();
+        Poll.until(EXIT_TIMEOUT_MS, POLL_INTERVAL_MS, supervisor::isFinished);
     }
 
     public void pause(String node) throws IOException {
-        signal(node, NodeRun.State.PAUSED, "STOP");
+        dir.run(node).orElseThrow().process().signalGroup("STOP");
     }
 
     public void resume(String node) throws IOException {
-        signal(node, NodeRun.State.RUNNING, "CONT");
+        dir.run(node).orElseThrow().process().signalGroup("CONT");
     }
 
-    private void signal(String node, NodeRun.State state, String signal) throws IOException {
-        NodeRun run = dir.run(node).orElseThrow();
-        dir.write(node, run.with(state, System.currentTimeMillis()));
-        run.process().signalGroup(signal);
-    }
-
-    /** Sends a request to one node, once. The future never completes exceptionally. */
+    /** Sends a request to one node, once. The future is not completed unless the node replies. */
     public CompletableFuture<Response> send(String node, Request request) {
         return host.sendRequest(node, request);
     }
@@ -115,12 +106,11 @@ public final class EmbeddedProgramCluster implements AutoCloseable {
     }
 
     /** Kills all nodes and stops the host. The files remain until {@link #close}. */
-    public void stop() throws IOException {
+    public void stop() {
         if (!isStopped) {
             isStopped = true;
-            for (String node : List.copyOf(running.keySet())) {
-                kill(node);
-            }
+            running.values().forEach(ExternalProgramSupervisor::kill);
+            List.copyOf(running.keySet()).forEach(this::kill);
             host.close();
         }
     }

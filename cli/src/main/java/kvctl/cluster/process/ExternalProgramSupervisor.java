@@ -55,6 +55,7 @@ final class ExternalProgramSupervisor {
 
     private volatile boolean hasLogged;
     private volatile boolean wasReady;
+    private volatile boolean wasKilled;
     private volatile boolean finished;
 
     private ExternalProgramSupervisor(
@@ -121,6 +122,17 @@ final class ExternalProgramSupervisor {
         return wasReady;
     }
 
+    /** Kills the external program and its child processes with SIGKILL, without waiting for them. */
+    void kill() {
+        wasKilled = true;
+        try {
+            guard.getOutputStream().close();
+        } catch (IOException e) {
+            // The guard shell has exited, so only the program itself can be killed.
+        }
+        process.toHandle().destroyForcibly();
+    }
+
     private void supervise(long startTimeoutMs) {
         try {
             ExternalProgramNode programNode = host.registerProcess(
@@ -135,7 +147,7 @@ final class ExternalProgramSupervisor {
                 process.destroyForcibly();
             }
             int code = process.waitFor();
-            boolean wasRequested = !lastRequestedState().alive();
+            boolean wasRequested = wasKilled || !lastRequestedState().alive();
             programNode.unregister();
             logThread.join(CHILD_EXIT_GRACE_MS);
             guard.getOutputStream().close();

@@ -56,6 +56,9 @@ public interface ExternalProgramDriver {
     /** Performs periodic maintenance. Called about twenty times per second. */
     void tick() throws IOException;
 
+    /** Closes the driver's files. Called after the program host's thread has ended. */
+    default void close() {}
+
     /**
      * Creates kvctl responses for the replies of an external program, independent of its protocol. The keys of external
      * programs have no versions.

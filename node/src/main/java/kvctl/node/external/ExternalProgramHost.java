@@ -57,7 +57,7 @@ public final class ExternalProgramHost implements AutoCloseable {
      */
     private final Map<String, NodeEventLog> eventLogs = new HashMap<>();
 
-    /** Decides the fate of each message between the nodes of an embedded host; null for any other host. */
+    /** Delivers, holds or drops each message between the nodes of an embedded host; null for any other host. */
     private volatile @Nullable Consumer<InterceptedMessage> interceptor;
 
     /**
@@ -138,6 +138,7 @@ public final class ExternalProgramHost implements AutoCloseable {
         eventLoopGroup
                 .shutdownGracefully(0, TICK_INTERVAL_MS, TimeUnit.MILLISECONDS)
                 .syncUninterruptibly();
+        driver.close();
     }
 
     // --- called on the program host's thread ---

@@ -174,6 +174,11 @@ final class MaelstromDriver implements ExternalProgramDriver {
         log.flush();
     }
 
+    @Override
+    public void close() {
+        log.close();
+    }
+
     // --- output of external programs ---
 
     private void handleOutputLine(ExternalProgramNode programNode, ProcessState state, ProcessPipes.Line output) {

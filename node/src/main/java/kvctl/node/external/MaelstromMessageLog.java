@@ -92,6 +92,14 @@ public final class MaelstromMessageLog {
         out = new BufferedWriter(new OutputStreamWriter(Files.newOutputStream(file), StandardCharsets.UTF_8), 1 << 16);
     }
 
+    void close() {
+        try {
+            out.close();
+        } catch (IOException e) {
+            failure = e;
+        }
+    }
+
     /**
      * Flushes buffered log lines to the file.
      *

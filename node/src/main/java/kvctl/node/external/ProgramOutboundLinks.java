@@ -100,7 +100,7 @@ final class ProgramOutboundLinks {
         }
     }
 
-    /** Wraps a message whose fate the caller decides. Injected faults do not apply to it. */
+    /** Wraps a message that the caller delivers, holds or drops. Injected faults do not apply to it. */
     InterceptedMessage intercept(MaelstromMessage message) {
         InFlightMessage inFlight = new InFlightMessage(log.nextSequenceNumber(), sender.id(), message);
         return new InterceptedMessage(

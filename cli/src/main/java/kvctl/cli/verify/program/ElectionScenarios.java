@@ -3,10 +3,11 @@ package kvctl.cli.verify.program;
 import static kvctl.cli.verify.program.ProgramScenario.Requirement.DATA_DIRECTORY;
 import static kvctl.cli.verify.program.ProgramScenario.Requirement.RAFT_MESSAGES;
 
+import java.util.HashMap;
 import java.util.List;
-import java.util.Optional;
+import java.util.Map;
 import java.util.function.IntSupplier;
-import java.util.function.Supplier;
+import java.util.function.Predicate;
 import kvctl.cli.verify.harness.CaseSkippedException;
 import kvctl.cli.verify.program.Elections.Roles;
 import kvctl.cli.verify.program.MessageClassifier.Kind;
@@ -16,6 +17,9 @@ import kvctl.cli.verify.program.ScenarioNetwork.Rule;
 
 /** The scenarios for the rules of leader election. Sections (§) refer to the Raft paper. */
 final class ElectionScenarios {
+    /** The time allowed for an election that a node starts as soon as it has answered {@code init}. */
+    private static final long STARTUP_ELECTION_MS = 40;
+
     private ElectionScenarios() {}
 
     static List<ProgramScenario> all() {
@@ -72,51 +76,53 @@ final class ElectionScenarios {
         context.network().setRule(ScenarioNetwork.DISCONNECTED);
         context.start(context.nodes());
         context.await(
-                () -> context.nodes().stream().allMatch(node -> hasRequestedVotes(context, node)),
+                () -> context.nodes().stream().allMatch(node -> Elections.countVoteRequests(context, node) > 0),
                 context.progressLimitMs());
         context.writeNewKey(context.heal());
     }
 
-    private static boolean hasRequestedVotes(ScenarioContext context, String node) {
-        return context.nodesExcept(node).stream()
-                .allMatch(peer -> context.network().countSent(node, peer, Kind.VOTE_REQUEST) > 0);
-    }
-
     private static void staleCandidate(ScenarioContext context) {
         Roles roles = Elections.startCluster(context);
-        List<String> majority = context.partition(List.of(roles.leader(), roles.first()));
+        List<String> majority = context.partition(List.of(roles.leader(), roles.firstFollower()));
         context.writeNewKey(majority);
         context.writeNewKey(majority);
-        Elections.offerLeadership(context, roles.second(), roles.first());
+        Elections.attemptElection(context, roles.secondFollower(), roles.firstFollower());
         context.readAllKeys(context.partition(roles.followers()));
     }
 
     /**
-     * Lets two nodes run for the first term. The second one is paused until the first has won, so that it cannot move on
+     * Lets two nodes run for the same term. The second one is paused until the first has won, so that it cannot move on
      * to a later term. If both win, each commits a different entry with the same index and term.
      */
     private static void twoCandidates(ScenarioContext context, boolean restartsVoter) {
         ScenarioNetwork network = context.network();
-        String first = startAndAwaitFirstCandidate(context);
+        Predicate<String> isCandidate = startInSameTerm(context);
+        if (!context.await(() -> context.nodes().stream().anyMatch(isCandidate), context.progressLimitMs())) {
+            throw new CaseSkippedException("no node started an election");
+        }
+        String first = context.nodes().stream().filter(isCandidate).findFirst().orElseThrow();
         String second = context.nodesExcept(first).get(0);
         String voter = context.nodesExcept(first).get(1);
-        context.pause(second);
-        Rule favourFirst = Elections.favour(first, voter, Action.DROP);
-        Rule holdSecond = message -> message.from().equals(second) ? Action.HOLD : favourFirst.decide(message);
+        Rule onlyFirst = Elections.allowOnlyCandidate(first, voter, Action.DROP);
+        Rule holdSecond = message -> message.from().equals(second) ? Action.HOLD : onlyFirst.decide(message);
         context.logStep("let only %s collect votes, from %s, and drop its appends", first, voter);
         network.setRule(holdSecond);
         network.release(holdSecond);
+        context.pause(second);
         if (!context.await(() -> network.countElectionsWon(first) > 0, context.progressLimitMs())) {
             throw new CaseSkippedException("kvctl could not make a chosen node the leader");
+        }
+        if (isCandidate.test(voter)) {
+            context.markInconclusive(voter + " also ran for that term");
         }
         if (restartsVoter) {
             context.kill(List.of(voter));
             context.start(List.of(voter));
         }
-        Rule favourSecond = Elections.favour(second, voter, Action.DROP);
+        Rule onlySecond = Elections.allowOnlyCandidate(second, voter, Action.DROP);
         context.logStep("%s is elected; now let %s ask %s for its vote", first, second, voter);
-        network.setRule(favourSecond);
-        network.release(favourSecond);
+        network.setRule(onlySecond);
+        network.release(onlySecond);
         int repliesBefore = network.countSent(voter, second, Kind.VOTE_REPLY);
         context.resume(second);
         // Some programs do not reply to a vote request that they deny.
@@ -132,16 +138,23 @@ final class ElectionScenarios {
         context.readAllKeys(context.heal());
     }
 
-    /** Starts the nodes with all messages held, and returns the first one that requests votes. */
-    private static String startAndAwaitFirstCandidate(ScenarioContext context) {
+    /**
+     * Starts the nodes with all messages held, and brings them to the same term by delivering the vote requests that
+     * they sent while starting.
+     *
+     * @return a predicate that tells whether a node has started an election since then
+     */
+    private static Predicate<String> startInSameTerm(ScenarioContext context) {
         context.logStep("hold all messages");
         context.network().setRule(message -> Action.HOLD);
         context.start(context.nodes());
-        Supplier<Optional<String>> candidate = () -> context.nodes().stream()
-                .filter(node -> hasRequestedVotes(context, node))
-                .findFirst();
-        context.await(() -> candidate.get().isPresent(), context.progressLimitMs());
-        return candidate.get().orElseThrow(() -> new CaseSkippedException("no node started an election"));
+        context.sleep(STARTUP_ELECTION_MS);
+        Map<String, Integer> before = new HashMap<>();
+        context.nodes().forEach(node -> before.put(node, Elections.countVoteRequests(context, node)));
+        context.network().release(message -> message.kind() == Kind.VOTE_REQUEST ? Action.DELIVER : Action.DROP);
+        context.sleep(STARTUP_ELECTION_MS);
+        context.network().release(message -> message.kind() == Kind.VOTE_REQUEST ? Action.HOLD : Action.DROP);
+        return node -> Elections.countVoteRequests(context, node) > before.get(node);
     }
 
     /**
@@ -151,24 +164,24 @@ final class ElectionScenarios {
     private static void delayedVote(ScenarioContext context) {
         Roles roles = Elections.startCluster(context);
         ScenarioNetwork network = context.network();
-        String candidate = roles.first();
-        String voter = roles.second();
+        String candidate = roles.firstFollower();
+        String voter = roles.secondFollower();
         Elections.awaitAppends(context, roles.leader(), candidate, 2);
-        Rule favour = Elections.favour(candidate, voter, Action.DROP);
+        Rule onlyCandidate = Elections.allowOnlyCandidate(candidate, voter, Action.DROP);
         context.logStep("hold the vote of %s for %s", voter, candidate);
-        network.setRule(message -> message.kind() == Kind.VOTE_REPLY && favour.decide(message) == Action.DELIVER
+        network.setRule(message -> message.kind() == Kind.VOTE_REPLY && onlyCandidate.decide(message) == Action.DELIVER
                 ? Action.HOLD
-                : favour.decide(message));
+                : onlyCandidate.decide(message));
         if (!context.await(network::hasHeldMessages, context.progressLimitMs())) {
             throw new CaseSkippedException("no node voted");
         }
         // Each election raises a term by one, so the counts of vote requests show who has the highest term.
-        IntSupplier termLead = () -> network.countSent(candidate, voter, Kind.VOTE_REQUEST)
+        IntSupplier termDifference = () -> network.countSent(candidate, voter, Kind.VOTE_REQUEST)
                 - network.countSent(voter, candidate, Kind.VOTE_REQUEST)
                 - network.countSent(roles.leader(), candidate, Kind.VOTE_REQUEST);
-        int leadBefore = termLead.getAsInt();
+        int differenceBefore = termDifference.getAsInt();
         context.writeNewKey(context.partition(List.of(roles.leader(), voter)));
-        context.await(() -> termLead.getAsInt() > leadBefore, context.progressLimitMs());
+        context.await(() -> termDifference.getAsInt() > differenceBefore, context.progressLimitMs());
         context.logStep("deliver the held vote to %s", candidate);
         int winsBefore = network.countElectionsWon(candidate);
         network.release(ScenarioNetwork.CONNECTED);

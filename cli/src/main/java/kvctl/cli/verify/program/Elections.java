@@ -14,9 +14,9 @@ final class Elections {
     private Elections() {}
 
     /** The leader and two of its followers. */
-    record Roles(String leader, String first, String second) {
+    record Roles(String leader, String firstFollower, String secondFollower) {
         List<String> followers() {
-            return List.of(first, second);
+            return List.of(firstFollower, secondFollower);
         }
     }
 
@@ -48,9 +48,9 @@ final class Elections {
      * requests are delivered and only their replies are dropped. This keeps the two terms equal, so the candidate's
      * next election is always in a term in which the voter has not voted.
      *
-     * @param appends the fate of the candidate's appends
+     * @param appends what to do with the candidate's appends
      */
-    static Rule favour(String candidate, String voter, Action appends) {
+    static Rule allowOnlyCandidate(String candidate, String voter, Action appends) {
         return message -> {
             if (message.from().equals(candidate) && message.to().equals(voter)) {
                 return switch (message.kind()) {
@@ -75,7 +75,7 @@ final class Elections {
     }
 
     /** Gives a node the chance to become the leader, which a correct voter may deny. */
-    static void offerLeadership(ScenarioContext context, String candidate, String voter) {
+    static void attemptElection(ScenarioContext context, String candidate, String voter) {
         campaign(context, candidate, voter, Action.DELIVER, MAX_VOTE_REQUESTS);
     }
 
@@ -87,7 +87,7 @@ final class Elections {
         context.logStep(
                 "let only %s collect votes, from %s%s",
                 candidate, voter, appends == Action.DROP ? ", and drop its appends" : "");
-        network.setRule(favour(candidate, voter, appends));
+        network.setRule(allowOnlyCandidate(candidate, voter, appends));
         context.await(
                 () -> network.countElectionsWon(candidate) > winsBefore
                         || network.countSent(candidate, voter, Kind.VOTE_REQUEST) - requestsBefore > maxRequests,
@@ -97,7 +97,15 @@ final class Elections {
         return hasWon;
     }
 
-    /** Waits briefly until a leader has sent a follower {@code count} more appends, whatever their fate is. */
+    /** Returns how many vote requests a node has sent to each of its peers. */
+    static int countVoteRequests(ScenarioContext context, String node) {
+        return context.nodesExcept(node).stream()
+                .mapToInt(peer -> context.network().countSent(node, peer, Kind.VOTE_REQUEST))
+                .min()
+                .orElseThrow();
+    }
+
+    /** Waits briefly until a leader has sent a follower {@code count} more appends, even if they are not delivered. */
     static void awaitAppends(ScenarioContext context, String leader, String follower, int count) {
         int before = context.network().countSent(leader, follower, Kind.APPEND);
         context.await(
@@ -106,8 +114,8 @@ final class Elections {
     }
 
     /**
-     * Reads all keys from the state machine of one node of a three-node cluster. Only a leader shows its state, so the
-     * node first stores an entry that a second node does not have, and is then left alone with that node.
+     * Reads all keys from the state machine of one node of a three-node cluster. Only a leader serves reads, so the
+     * node first stores an entry that the third node does not have, and is then partitioned with that node.
      *
      * @param helper the node that commits the entry together with {@code node}
      */

@@ -6,8 +6,7 @@ import org.jspecify.annotations.Nullable;
  * What the scenario {@code Startup} has learned about a program.
  *
  * @param classifier the roles of the program's message types, or null if they were not recognized
- * @param electionMs the time from the start of the nodes to the first successful write, which is an estimate of the
- *     election timeout
+ * @param electionMs an estimate of the election timeout
  */
 record ProgramProfile(@Nullable MessageClassifier classifier, long electionMs) {
     static final ProgramProfile UNKNOWN = new ProgramProfile(null, 0);

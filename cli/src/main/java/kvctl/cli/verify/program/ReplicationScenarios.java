@@ -86,7 +86,7 @@ final class ReplicationScenarios {
         context.readAllKeys(roles.followers());
         context.heal();
         Elections.awaitAppends(context, Elections.findLeader(context, roles.followers()), roles.leader(), 2);
-        context.writeNewKey(context.partition(List.of(roles.leader(), roles.first())));
+        context.writeNewKey(context.partition(List.of(roles.leader(), roles.firstFollower())));
         context.readAllKeys(context.heal());
     }
 
@@ -107,22 +107,24 @@ final class ReplicationScenarios {
         context.partition(roles.followers());
         Attempt write = context.startWrite(roles.leader());
         context.awaitOptionalReply(write);
-        Elections.offerLeadership(context, roles.first(), roles.second());
+        Elections.attemptElection(context, roles.firstFollower(), roles.secondFollower());
         context.partition(roles.followers());
-        context.awaitOptionalReply(context.client().read(roles.first(), write.call().key()));
+        context.awaitOptionalReply(context.client().read(roles.firstFollower(), write.call().key()));
         context.writeNewKey(context.heal());
         context.readAllKeys(context.nodes());
     }
 
     private static void delayedAppend(ScenarioContext context) {
         Roles roles = Elections.startCluster(context);
-        holdAppendsOfOneWrite(context, roles, List.of(roles.first()));
-        List<String> majority = context.partition(List.of(roles.leader(), roles.first()));
+        holdAppendsOfOneWrite(context, roles, List.of(roles.firstFollower()));
+        List<String> majority = context.partition(List.of(roles.leader(), roles.firstFollower()));
         context.writeNewKey(majority);
         context.writeNewKey(majority);
         context.partition(roles.followers());
         deliverHeldMessages(context);
         context.readAllKeys(roles.followers());
+        // The first follower may have applied the entries before it lost them.
+        Elections.readStateOf(context, roles.secondFollower(), roles.firstFollower());
     }
 
     private static void delayedAck(ScenarioContext context) {
@@ -134,7 +136,7 @@ final class ReplicationScenarios {
         context.await(network::hasHeldMessages, context.graceMs());
         context.partition(roles.followers());
         Attempt unreplicated = context.startWrite(roles.leader());
-        Elections.awaitAppends(context, roles.leader(), roles.first(), 1);
+        Elections.awaitAppends(context, roles.leader(), roles.firstFollower(), 1);
         deliverHeldMessages(context);
         context.awaitOptionalReply(unreplicated);
         context.readAllKeys(roles.followers());
@@ -145,10 +147,11 @@ final class ReplicationScenarios {
         holdAppendsOfOneWrite(context, roles, roles.followers());
         context.writeNewKey(context.partition(roles.followers()));
         context.writeNewKey(roles.followers());
-        List<String> others = context.nodesExcept(Elections.findLeader(context, roles.followers()));
-        context.partition(others);
+        String successor = Elections.findLeader(context, roles.followers());
+        String voter = context.nodesExcept(roles.leader(), successor).get(0);
+        context.partition(List.of(roles.leader(), voter));
         deliverHeldMessages(context);
-        context.readAllKeys(others);
+        Elections.readStateOf(context, roles.leader(), voter);
     }
 
     /** Sends the leader a write, holds its next appends to the given followers, and drops all other messages. */
@@ -180,19 +183,19 @@ final class ReplicationScenarios {
         context.writeNewKey(roles.followers());
         String successor = Elections.findLeader(context, roles.followers());
         String voter = context.nodesExcept(roles.leader(), successor).get(0);
-        Elections.offerLeadership(context, roles.leader(), voter);
+        Elections.attemptElection(context, roles.leader(), voter);
         Elections.readStateOf(context, roles.leader(), voter);
     }
 
     /**
-     * Plays Figure 8 with three nodes. No request is sent while the old entry is replicated, because an entry from the
+     * Reproduces Figure 8 with three nodes. No request is sent while the old entry is replicated, because an entry from the
      * current term would commit it legitimately. The client of that entry may get no reply, so the wrong commit is
      * detected in the state machine of the node that applied it.
      */
     private static void figure8(ScenarioContext context) {
         Roles roles = Elections.startCluster(context);
-        String rival = roles.first();
-        String voter = roles.second();
+        String rival = roles.firstFollower();
+        String voter = roles.secondFollower();
         Elections.awaitAppends(context, roles.leader(), rival, 2);
         context.logStep("drop all messages");
         context.network().setRule(ScenarioNetwork.DISCONNECTED);
@@ -201,7 +204,7 @@ final class ReplicationScenarios {
         context.startWrite(rival);
         Elections.elect(context, roles.leader(), voter, Action.DELIVER);
         Elections.awaitAppends(context, roles.leader(), voter, APPENDS_TO_REPLICATE);
-        Elections.offerLeadership(context, rival, voter);
+        Elections.attemptElection(context, rival, voter);
         context.readAllKeys(context.partition(roles.followers()));
         Elections.readStateOf(context, roles.leader(), rival);
     }

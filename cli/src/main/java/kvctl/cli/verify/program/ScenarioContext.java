@@ -41,6 +41,7 @@ final class ScenarioContext {
     private final List<String> keys = new ArrayList<>();
     private ProgramProfile profile;
     private String lastResponder = "";
+    private boolean isInconclusive;
 
     /**
      * The settings of one run of a scenario.
@@ -102,6 +103,16 @@ final class ScenarioContext {
         stepLog.accept(String.format(Locale.ROOT, format, args));
     }
 
+    /** Records that the program's timers have prevented the intended situation, so a pass should be repeated. */
+    void markInconclusive(String reason) {
+        logStep("the intended situation was not reached: %s", reason);
+        isInconclusive = true;
+    }
+
+    boolean isInconclusive() {
+        return isInconclusive;
+    }
+
     // --- time ---
 
     /** Returns how long to wait for a reply or message that a correct program need not send. */
@@ -121,7 +132,7 @@ final class ScenarioContext {
             if (settings.stopRequested().getAsBoolean() || Thread.currentThread().isInterrupted()) {
                 throw new CaseSkippedException("interrupted");
             } else if (cluster.hasCrashedNode()) {
-                throw new CaseFailedException("no node to exit", "a node exited", "", false);
+                throw new CaseFailedException("all nodes to keep running", "a node exited", "", false);
             }
             return condition.getAsBoolean();
         });
@@ -194,7 +205,7 @@ final class ScenarioContext {
     }
 
     void write(List<String> nodes, String key) {
-        logResult(require("write", nodes, node -> client.write(node, key, client.newValue())));
+        logResult(retryUntilSuccess("write", nodes, node -> client.write(node, key, client.newValue())));
     }
 
     /** Sends a write of a new key without waiting for the reply. */
@@ -206,7 +217,7 @@ final class ScenarioContext {
 
     /** Reads every key of the scenario through one of the nodes, which must succeed. */
     void readAllKeys(List<String> nodes) {
-        keys.forEach(key -> require("read", nodes, node -> client.read(node, key)));
+        keys.forEach(key -> retryUntilSuccess("read", nodes, node -> client.read(node, key)));
         logStep("read all keys at %s", lastResponder);
     }
 
@@ -226,7 +237,7 @@ final class ScenarioContext {
      * @param nodes running nodes that form a connected majority
      * @throws CaseFailedException if the program rejects the request, or if no node returns a result in time
      */
-    Attempt require(String operation, List<String> nodes, Function<String, Attempt> request) {
+    Attempt retryUntilSuccess(String operation, List<String> nodes, Function<String, Attempt> request) {
         long deadlineNs = System.nanoTime() + progressLimitMs() * 1_000_000;
         List<Attempt> attempts = new ArrayList<>();
         BooleanSupplier hasSucceeded = () -> attempts.stream().anyMatch(Attempt::succeeded);

@@ -25,20 +25,20 @@ final class ScenarioNetwork implements Consumer<InterceptedMessage> {
 
     private static final int MAX_SAMPLES = 200_000;
 
-    private final MessageClassifier classifier;
     private final List<InterceptedMessage> held = new ArrayList<>();
     private final List<MessageClassifier.Sample> samples = new ArrayList<>();
     private final Map<Message, Integer> sentCounts = new HashMap<>();
     private final Map<String, Integer> electionsWon = new HashMap<>();
     private final Set<String> candidates = new HashSet<>();
     private @Nullable String lastElected;
+    private MessageClassifier classifier;
     private Rule rule = CONNECTED;
     private boolean isSampling;
 
     /** What a rule knows about a message. */
     record Message(String from, String to, Kind kind) {}
 
-    /** The fate of a message. */
+    /** What the network does with a message. */
     enum Action {
         DELIVER,
         /** Keeps the message until the scenario releases it. */
@@ -46,7 +46,7 @@ final class ScenarioNetwork implements Consumer<InterceptedMessage> {
         DROP
     }
 
-    /** Decides the fate of each message. */
+    /** Decides whether each message is delivered, held or dropped. */
     interface Rule {
         Action decide(Message message);
     }
@@ -57,7 +57,7 @@ final class ScenarioNetwork implements Consumer<InterceptedMessage> {
 
     @Override
     public synchronized void accept(InterceptedMessage intercepted) {
-        if (isSampling && samples.size() < MAX_SAMPLES) {
+        if (isSampling && samples.size() < MAX_SAMPLES && !intercepted.from().equals(intercepted.to())) {
             samples.add(new MessageClassifier.Sample(
                     intercepted.from(), intercepted.to(), intercepted.type(), intercepted.hasReplyId()));
         }
@@ -116,7 +116,7 @@ final class ScenarioNetwork implements Consumer<InterceptedMessage> {
         return !held.isEmpty();
     }
 
-    /** Returns how many messages of a kind one node has sent to another, whatever their fate was. */
+    /** Returns how many messages of a kind one node has sent to another, whether or not they were delivered. */
     synchronized int countSent(String from, String to, Kind kind) {
         return sentCounts.getOrDefault(new Message(from, to, kind), 0);
     }
@@ -129,6 +129,10 @@ final class ScenarioNetwork implements Consumer<InterceptedMessage> {
     /** Returns the winner of the most recent election, or null if no election was recognized. */
     synchronized @Nullable String lastElected() {
         return lastElected;
+    }
+
+    synchronized void setClassifier(MessageClassifier learned) {
+        classifier = learned;
     }
 
     synchronized void startSampling() {

@@ -25,10 +25,10 @@ import org.jspecify.annotations.Nullable;
 
 /** Runs scenarios against one program, each on a new cluster, and judges what happened. */
 public final class ScenarioRunner {
-    /** The reason for skipping a scenario that restarts nodes. Unlike all other reasons, it leaves no doubt. */
+    /** The reason for skipping a scenario that restarts nodes. This skip does not affect the exit code. */
     public static final String NO_DATA_DIRECTORY = "the command has no {data}";
 
-    /** How often a scenario is started before it is skipped because its situation could not be set up. */
+    /** How often a scenario is started if its situation cannot be set up. */
     private static final int MAX_ATTEMPTS = 3;
 
     private static final int MAX_OPERATIONS_SHOWN = 6;
@@ -45,6 +45,9 @@ public final class ScenarioRunner {
     private final BooleanSupplier stopRequested;
     private ProgramProfile profile = ProgramProfile.UNKNOWN;
     private boolean hasStarted;
+
+    /** Whether the last attempt neither failed nor reached the situation that its scenario tests. */
+    private boolean shouldRepeat;
 
     /**
      * Creates a runner. Its first scenario must be {@code Startup}.
@@ -75,10 +78,8 @@ public final class ScenarioRunner {
     public CaseOutcome run(ProgramScenario scenario) throws IOException {
         caseLog.startCase();
         CaseOutcome outcome = runOnNewCluster(scenario);
-        for (int attempt = 1;
-                attempt < MAX_ATTEMPTS && outcome.skipReason() != null && !stopRequested.getAsBoolean();
-                attempt++) {
-            caseLog.logStep(outcome.skipReason() + "; starting again");
+        for (int attempt = 1; attempt < MAX_ATTEMPTS && shouldRepeat && !stopRequested.getAsBoolean(); attempt++) {
+            caseLog.logStep((outcome.skipReason() == null ? "" : outcome.skipReason() + "; ") + "repeat on a new cluster");
             outcome = runOnNewCluster(scenario);
         }
         hasStarted |= outcome.kind() == CaseOutcome.Verdict.PASS;
@@ -115,6 +116,7 @@ public final class ScenarioRunner {
             profile = context.profile();
             Verdict verdict = HistoryChecker.check(context.client().history(), MinimumLoad.ANY);
             failure = findWorstFailure(verdict, context.client(), cluster.diagnostics(), failure);
+            shouldRepeat = failure == null && (skipReason != null || context.isInconclusive());
             if (failure != null) {
                 return toOutcome(scenario, saveEvidence(scenario, failure, files, cluster, context.client()), null);
             }

@@ -16,6 +16,10 @@ final class StoreScenarios {
     static final String STARTUP = "Startup";
 
     private static final int MAX_LEARNING_ATTEMPTS = 3;
+
+    /** The time for which an idle leader is observed. It exceeds the heartbeat interval of Maelstrom's tutorial. */
+    private static final long MIN_OBSERVATION_MS = 1_500;
+
     private static final int CONCURRENT_ROUNDS = 60;
     private static final int UNRELIABLE_PARTITIONS = 4;
     private static final int DROP_PERCENT = 5;
@@ -46,49 +50,62 @@ final class StoreScenarios {
                         StoreScenarios::unreliable));
     }
 
-    /** Measures the time to the first write, and learns the message types from an election, a write and an idle period. */
+    /** Learns the message types from an election, a write and an idle period, and measures the election timeout. */
     private static void startup(ScenarioContext context) {
         ScenarioNetwork network = context.network();
         network.startSampling();
         context.start(context.nodes());
         long startNs = System.nanoTime();
         context.writeNewKey(context.nodes());
-        long electionMs = (System.nanoTime() - startNs) / 1_000_000;
-        context.setProfile(new ProgramProfile(null, electionMs));
+        long firstWriteMs = (System.nanoTime() - startNs) / 1_000_000;
+        context.setProfile(new ProgramProfile(null, firstWriteMs));
         MessageClassifier classifier = null;
         // An election during the observation makes vote requests look like appends, so observe again in that case.
         for (int i = 0; i < MAX_LEARNING_ATTEMPTS && classifier == null; i++) {
             int steadyFrom = network.samples().size();
             context.writeNewKey(context.nodes());
-            context.sleep(context.graceMs());
+            context.sleep(Math.max(context.graceMs(), MIN_OBSERVATION_MS));
             classifier = MessageClassifier.learn(
                     network.samples(), steadyFrom, context.nodes().size());
         }
         if (classifier != null) {
-            context.setProfile(new ProgramProfile(classifier, electionMs));
             context.logStep(
                     "vote requests: %s; votes: %s; appends: %s",
                     String.join(", ", classifier.typesOf(Kind.VOTE_REQUEST)),
                     String.join(", ", classifier.typesOf(Kind.VOTE_REPLY)),
                     String.join(", ", classifier.typesOf(Kind.APPEND)));
+            network.setClassifier(classifier);
+            context.setProfile(new ProgramProfile(classifier, Math.max(firstWriteMs, measureElectionTimeoutMs(context))));
         }
-        context.readAllKeys(context.nodes());
+        context.readAllKeys(context.heal());
+    }
+
+    /** Returns the time until a node misses its leader. Some programs start their first election without waiting. */
+    private static long measureElectionTimeoutMs(ScenarioContext context) {
+        context.network().setRule(ScenarioNetwork.DISCONNECTED);
+        long startNs = System.nanoTime();
+        boolean hasCandidate = context.await(
+                () -> context.nodes().stream().anyMatch(node -> Elections.countVoteRequests(context, node) > 0),
+                context.progressLimitMs());
+        long timeoutMs = hasCandidate ? (System.nanoTime() - startNs) / 1_000_000 : 0;
+        context.logStep("drop all messages: %s", hasCandidate ? "an election starts after " + timeoutMs + " ms" : "no election starts");
+        return timeoutMs;
     }
 
     private static void operations(ScenarioContext context) {
         List<String> nodes = context.nodes();
         ScenarioClient client = context.client();
         String key = context.newKey();
-        Runnable read = () -> context.logResult(context.require("read", nodes, node -> client.read(node, key)));
+        Runnable read = () -> context.logResult(context.retryUntilSuccess("read", nodes, node -> client.read(node, key)));
         context.start(nodes);
         read.run();
-        context.logResult(context.require("cas", nodes, node -> client.cas(node, key, "0", "1")));
+        context.logResult(context.retryUntilSuccess("cas", nodes, node -> client.cas(node, key, "0", "1")));
         read.run();
-        context.logResult(context.require("write", nodes, node -> client.write(node, key, "0")));
+        context.logResult(context.retryUntilSuccess("write", nodes, node -> client.write(node, key, "0")));
         read.run();
         for (List<String> change : List.of(List.of("5", "6"), List.of("0", "7"), List.of("7", "0"))) {
             context.logResult(
-                    context.require("cas", nodes, node -> client.cas(node, key, change.get(0), change.get(1))));
+                    context.retryUntilSuccess("cas", nodes, node -> client.cas(node, key, change.get(0), change.get(1))));
             read.run();
         }
         for (String reader : nodes) {

@@ -3,7 +3,6 @@ package kvctl.cli.verify.suite;
 import kvctl.cli.verify.harness.CaseLog;
 import kvctl.cli.verify.harness.CaseOutcome;
 import kvctl.cli.verify.harness.NamedCase;
-import kvctl.cli.verify.harness.TestCaseDefinition;
 
 /**
  * Receives the start and the outcome of each test case in a run. The individual steps of a case are reported

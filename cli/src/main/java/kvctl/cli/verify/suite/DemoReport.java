@@ -10,7 +10,6 @@ import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.verify.harness.CaseOutcome;
 import kvctl.cli.verify.harness.NamedCase;
-import kvctl.cli.verify.harness.TestCaseDefinition;
 import org.jspecify.annotations.Nullable;
 
 /**
