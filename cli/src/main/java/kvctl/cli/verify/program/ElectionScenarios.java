@@ -132,6 +132,9 @@ final class ElectionScenarios {
         context.partition(List.of(first, voter));
         Attempt write = context.startWrite(first);
         context.awaitOptionalReply(write);
+        if (!write.succeeded()) {
+            context.markInconclusive(first + " lost its leadership too soon");
+        }
         context.partition(List.of(second, voter));
         context.awaitOptionalReply(context.startWrite(second));
         context.awaitOptionalReply(context.client().read(second, write.call().key()));

@@ -116,11 +116,14 @@ public final class ScenarioRunner {
             profile = context.profile();
             Verdict verdict = HistoryChecker.check(context.client().history(), MinimumLoad.ANY);
             failure = findWorstFailure(verdict, context.client(), cluster.diagnostics(), failure);
+            if (skipReason == null && verdict.kind() == Verdict.Kind.UNKNOWN) {
+                skipReason = "the checker " + verdict.reason();
+            }
             shouldRepeat = failure == null && (skipReason != null || context.isInconclusive());
             if (failure != null) {
                 return toOutcome(scenario, saveEvidence(scenario, failure, files, cluster, context.client()), null);
             }
-            return toOutcome(scenario, null, skipReason != null ? skipReason : verdict.reason());
+            return toOutcome(scenario, null, skipReason);
         }
     }
 

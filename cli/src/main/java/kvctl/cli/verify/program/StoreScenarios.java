@@ -8,7 +8,6 @@ import java.util.List;
 import java.util.Random;
 import java.util.SplittableRandom;
 import kvctl.cli.verify.program.MessageClassifier.Kind;
-import kvctl.cli.verify.program.ScenarioClient.Attempt;
 import kvctl.cli.verify.program.ScenarioNetwork.Action;
 
 /** The scenarios that apply to any fault-tolerant, linearizable store, whatever its algorithm is. */
@@ -176,48 +175,5 @@ final class StoreScenarios {
             }
             return roll < DROP_PERCENT + REORDER_PERCENT ? Action.HOLD : Action.DELIVER;
         });
-    }
-
-    /** Sends rounds of concurrent requests for one key. A few rounds share a key, which keeps the check quick. */
-    private static final class ConcurrentRequests {
-        private static final int ROUNDS_PER_KEY = 5;
-        private static final int REQUESTS_PER_NODE = 2;
-        private static final long MIN_ROUND_MS = 20;
-        private static final int GRACE_DIVISOR = 4;
-
-        private final ScenarioContext context;
-        private String key = "";
-        private String lastValue = "0";
-        private int rounds;
-
-        ConcurrentRequests(ScenarioContext context) {
-            this.context = context;
-        }
-
-        void runRound() {
-            boolean isNewKey = rounds++ % ROUNDS_PER_KEY == 0;
-            key = isNewKey ? context.newKey() : key;
-            ScenarioClient client = context.client();
-            List<Attempt> attempts = new ArrayList<>();
-            if (isNewKey) {
-                // One write at each node gives the key a value, whichever node is the leader.
-                context.nodes().forEach(node -> attempts.add(client.write(node, key, client.newValue())));
-            }
-            for (int i = 0; !isNewKey && i < REQUESTS_PER_NODE * context.nodes().size(); i++) {
-                String node = context.nodes().get(i % context.nodes().size());
-                attempts.add(
-                        context.random().nextBoolean()
-                                ? client.read(node, key)
-                                : client.cas(node, key, lastValue, client.newValue()));
-            }
-            context.sleep(MIN_ROUND_MS);
-            context.await(
-                    () -> attempts.stream().allMatch(attempt -> attempt.reply().isDone()),
-                    context.graceMs() / GRACE_DIVISOR);
-            attempts.stream().filter(Attempt::succeeded).map(Attempt::toOperation).forEach(operation -> {
-                String seen = operation.effective() ? operation.argument() : operation.value();
-                lastValue = seen != null && seen.matches("[0-9]{1,9}") ? seen : lastValue;
-            });
-        }
     }
 }
