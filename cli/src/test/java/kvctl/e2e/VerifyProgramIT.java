@@ -104,7 +104,9 @@ final class VerifyProgramIT {
                 .assertExitCode(10)
                 .out();
 
-        assertThat(out).contains("there is no ./missing", "Startup did not pass").containsOnlyOnce("\tfail\t");
+        assertThat(out)
+                .contains("there is no ./missing", "Startup did not pass")
+                .containsOnlyOnce("\tfail\t");
     }
 
     @Test
@@ -128,7 +130,8 @@ final class VerifyProgramIT {
         KvctlRunner.RunningCommand running = kvctl.startCommand("verify", "--program", programWith("none"));
         assertThat(Poll.until(60_000, 20, () -> running.readStderr().contains("succeeded")))
                 .isTrue();
-        List<ProcessHandle> nodes = Poll.until(60_000, 20, () -> running.process().descendants().toList(), found -> !found.isEmpty());
+        List<ProcessHandle> nodes =
+                Poll.until(60_000, 20, () -> running.process().descendants().toList(), found -> !found.isEmpty());
 
         running.process().destroy();
 

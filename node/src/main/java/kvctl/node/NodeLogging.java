@@ -83,7 +83,8 @@ final class NodeLogging {
         }
     }
 
-    private static Appender<ILoggingEvent> createConsoleAppender(LoggerContext context, PatternLayoutEncoder encoder, String target) {
+    private static Appender<ILoggingEvent> createConsoleAppender(
+            LoggerContext context, PatternLayoutEncoder encoder, String target) {
         ConsoleAppender<ILoggingEvent> appender = new ConsoleAppender<>();
         appender.setTarget(target);
         appender.setContext(context);

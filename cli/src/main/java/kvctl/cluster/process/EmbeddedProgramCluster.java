@@ -8,7 +8,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
-import java.util.stream.IntStream;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.ProgramHostDir;
 import kvctl.cluster.view.Poll;
@@ -39,11 +38,9 @@ public final class EmbeddedProgramCluster implements AutoCloseable {
     /** Creates the cluster without starting its nodes. */
     public EmbeddedProgramCluster(Program program, int nodeCount, Consumer<InterceptedMessage> interceptor)
             throws IOException {
-        List<Topology.Node> nodes = IntStream.rangeClosed(1, nodeCount)
-                .mapToObj(id -> new Topology.Node(id, "n" + (id - 1), "127.0.0.1", id, Topology.Settings.DEFAULT))
-                .toList();
-        this.topology =
-                new Topology("verify", 1, nodes, List.of(), List.of(), Topology.Service.DEFAULT).running(program);
+        this.topology = Topology.defaults("verify", nodeCount, 1, Topology.DEFAULT_BASE_PORT)
+                .withNodesNumberedFrom(0)
+                .running(program);
         this.dir = new ClusterDir(Files.createTempDirectory("kvctl-verify-"));
         this.hostDir = ProgramHostDir.forCluster(dir);
         ClusterDir.createDirectories(hostDir.root());

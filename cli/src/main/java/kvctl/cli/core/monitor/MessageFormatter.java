@@ -46,7 +46,8 @@ public final class MessageFormatter {
 
     /** Formats a message as one line with its time, route, type and body, and its outcome unless it arrived. */
     public static String formatLine(MessageLogEntry message) {
-        String outcome = message.outcome() == Outcome.ARRIVED ? "" : message.outcome().label();
+        String outcome =
+                message.outcome() == Outcome.ARRIVED ? "" : message.outcome().label();
         return ExternalProgramDiagnostic.formatTimeOfDay(message.loggedUs() / 1000) + "  "
                 + escape("%3s > %-3s %-7s %s ".formatted(message.from(), message.to(), outcome, message.type()))
                 + bodyWithoutType(message);

@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class ExternalProgramReporter {
     private static final int MAX_MESSAGES_SHOWN = 12;
-    private static final int MAX_LINE_WIDTH = 130;
+    private static final int MAX_LINE_WIDTH = 144;
 
     /**
      * Tolerance when matching logged messages to operations. A message is logged shortly before the client receives it,
@@ -207,7 +207,8 @@ final class ExternalProgramReporter {
         });
         if (!last.isEmpty()) {
             shell.printInfo("The last messages of " + node + " until then:");
-            last.forEach(message -> shell.printInfo("  " + formatMessage(message)));
+            last.forEach(message ->
+                    shell.printInfo("  " + TextWidth.truncate(MessageFormatter.formatLine(message), MAX_LINE_WIDTH)));
             shell.printInfo("More of them: " + shell.suggestedCommandPrefix() + " timeline --messages --until "
                     + ExternalProgramDiagnostic.formatTimeOfDay(untilUs / 1000));
         }
@@ -218,14 +219,6 @@ final class ExternalProgramReporter {
                 && message.to().equals(other.to())
                 && message.outcome() == other.outcome()
                 && message.body().equals(other.body());
-    }
-
-    private static String formatMessage(MessageLogEntry message) {
-        String fate = MessageFormatter.isLost(message) ? message.outcome().label() : "";
-        String route = "%3s > %-3s %-7s %s ".formatted(message.from(), message.to(), fate, message.type());
-        return ExternalProgramDiagnostic.formatTimeOfDay(message.loggedUs() / 1000) + "  "
-                + TextWidth.truncate(
-                        MessageFormatter.escape(route) + MessageFormatter.bodyWithoutType(message), MAX_LINE_WIDTH);
     }
 
     private static boolean isClientMessage(MessageLogEntry message) {

@@ -57,7 +57,8 @@ final class FailureFiles {
         writeMessages(cluster.messageLogDir());
         for (String node : cluster.nodes()) {
             if (Files.exists(cluster.logFile(node))) {
-                Files.copy(cluster.logFile(node), directory.resolve(node + ".log"), StandardCopyOption.REPLACE_EXISTING);
+                Files.copy(
+                        cluster.logFile(node), directory.resolve(node + ".log"), StandardCopyOption.REPLACE_EXISTING);
             }
         }
     }
@@ -68,7 +69,9 @@ final class FailureFiles {
         steps.forEach(step -> lines.add(Map.entry(step.atMs(), "== " + formatStep(step))));
         new MessageLogReader(messageLogDir)
                 .readForward(
-                        0, message -> lines.add(Map.entry(message.loggedUs() / 1000, MessageFormatter.formatLine(message))));
+                        0,
+                        message ->
+                                lines.add(Map.entry(message.loggedUs() / 1000, MessageFormatter.formatLine(message))));
         lines.sort(Map.Entry.comparingByKey());
         Files.write(
                 directory.resolve("messages.txt"),

@@ -109,7 +109,8 @@ final class ReplicationScenarios {
         context.awaitOptionalReply(write);
         Elections.attemptElection(context, roles.firstFollower(), roles.secondFollower());
         context.partition(roles.followers());
-        context.awaitOptionalReply(context.client().read(roles.firstFollower(), write.call().key()));
+        context.awaitOptionalReply(
+                context.client().read(roles.firstFollower(), write.call().key()));
         context.writeNewKey(context.heal());
         context.readAllKeys(context.nodes());
     }

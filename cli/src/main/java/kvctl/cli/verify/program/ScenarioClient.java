@@ -99,8 +99,8 @@ final class ScenarioClient {
         Operation observed = attempt.toOperation();
         String request = switch (observed.kind()) {
             case GET -> "read " + observed.key();
-            case CAS -> "cas " + observed.key() + " from " + observed.call().expectedValue() + " to "
-                    + observed.argument();
+            case CAS ->
+                "cas " + observed.key() + " from " + observed.call().expectedValue() + " to " + observed.argument();
             default -> "write " + observed.key() + "=" + observed.argument();
         };
         return request + " at " + attempt.node() + " " + describeResult(observed);

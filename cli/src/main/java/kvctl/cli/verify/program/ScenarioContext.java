@@ -76,7 +76,9 @@ final class ScenarioContext {
     }
 
     List<String> nodesExcept(String... excluded) {
-        return nodes().stream().filter(node -> !List.of(excluded).contains(node)).toList();
+        return nodes().stream()
+                .filter(node -> !List.of(excluded).contains(node))
+                .toList();
     }
 
     ScenarioNetwork network() {
@@ -129,7 +131,8 @@ final class ScenarioContext {
     /** Waits until a condition holds. Returns false if it still does not hold after {@code ms} milliseconds. */
     boolean await(BooleanSupplier condition, long ms) {
         return Poll.until(ms, POLL_INTERVAL_MS, () -> {
-            if (settings.stopRequested().getAsBoolean() || Thread.currentThread().isInterrupted()) {
+            if (settings.stopRequested().getAsBoolean()
+                    || Thread.currentThread().isInterrupted()) {
                 throw new CaseSkippedException("interrupted");
             } else if (cluster.hasCrashedNode()) {
                 throw new CaseFailedException("all nodes to keep running", "a node exited", "", false);
@@ -177,7 +180,9 @@ final class ScenarioContext {
 
     /** Separates the given nodes from all others, and returns them. Messages are delivered within each side. */
     List<String> partition(List<String> side) {
-        logStep("partition %s | %s", String.join(",", side), String.join(",", nodesExcept(side.toArray(String[]::new))));
+        logStep(
+                "partition %s | %s",
+                String.join(",", side), String.join(",", nodesExcept(side.toArray(String[]::new))));
         network.setRule(
                 message -> side.contains(message.from()) == side.contains(message.to()) ? Action.DELIVER : Action.DROP);
         return side;

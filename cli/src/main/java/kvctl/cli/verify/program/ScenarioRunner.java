@@ -79,7 +79,8 @@ public final class ScenarioRunner {
         caseLog.startCase();
         CaseOutcome outcome = runOnNewCluster(scenario);
         for (int attempt = 1; attempt < MAX_ATTEMPTS && shouldRepeat && !stopRequested.getAsBoolean(); attempt++) {
-            caseLog.logStep((outcome.skipReason() == null ? "" : outcome.skipReason() + "; ") + "repeat on a new cluster");
+            caseLog.logStep(
+                    (outcome.skipReason() == null ? "" : outcome.skipReason() + "; ") + "repeat on a new cluster");
             outcome = runOnNewCluster(scenario);
         }
         hasStarted |= outcome.kind() == CaseOutcome.Verdict.PASS;
@@ -99,7 +100,11 @@ public final class ScenarioRunner {
         long firstKey = (long) KEYS_PER_RUN * ThreadLocalRandom.current().nextInt(1, MAX_KEY_RANGES);
         try (EmbeddedProgramCluster cluster = new EmbeddedProgramCluster(program, scenario.nodeCount(), network)) {
             ScenarioContext context = new ScenarioContext(
-                    cluster, network, profile, new ScenarioContext.Settings(seed, firstKey, patience, stopRequested), step -> {
+                    cluster,
+                    network,
+                    profile,
+                    new ScenarioContext.Settings(seed, firstKey, patience, stopRequested),
+                    step -> {
                         caseLog.logStep(MessageFormatter.escape(step));
                         files.addStep(MessageFormatter.escape(step));
                     });

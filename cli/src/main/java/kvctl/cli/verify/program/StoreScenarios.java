@@ -74,7 +74,8 @@ final class StoreScenarios {
                     String.join(", ", classifier.typesOf(Kind.VOTE_REPLY)),
                     String.join(", ", classifier.typesOf(Kind.APPEND)));
             network.setClassifier(classifier);
-            context.setProfile(new ProgramProfile(classifier, Math.max(firstWriteMs, measureElectionTimeoutMs(context))));
+            context.setProfile(
+                    new ProgramProfile(classifier, Math.max(firstWriteMs, measureElectionTimeoutMs(context))));
         }
         context.readAllKeys(context.heal());
     }
@@ -87,7 +88,9 @@ final class StoreScenarios {
                 () -> context.nodes().stream().anyMatch(node -> Elections.countVoteRequests(context, node) > 0),
                 context.progressLimitMs());
         long timeoutMs = hasCandidate ? (System.nanoTime() - startNs) / 1_000_000 : 0;
-        context.logStep("drop all messages: %s", hasCandidate ? "an election starts after " + timeoutMs + " ms" : "no election starts");
+        context.logStep(
+                "drop all messages: %s",
+                hasCandidate ? "an election starts after " + timeoutMs + " ms" : "no election starts");
         return timeoutMs;
     }
 
@@ -95,7 +98,8 @@ final class StoreScenarios {
         List<String> nodes = context.nodes();
         ScenarioClient client = context.client();
         String key = context.newKey();
-        Runnable read = () -> context.logResult(context.retryUntilSuccess("read", nodes, node -> client.read(node, key)));
+        Runnable read =
+                () -> context.logResult(context.retryUntilSuccess("read", nodes, node -> client.read(node, key)));
         context.start(nodes);
         read.run();
         context.logResult(context.retryUntilSuccess("cas", nodes, node -> client.cas(node, key, "0", "1")));
@@ -103,8 +107,8 @@ final class StoreScenarios {
         context.logResult(context.retryUntilSuccess("write", nodes, node -> client.write(node, key, "0")));
         read.run();
         for (List<String> change : List.of(List.of("5", "6"), List.of("0", "7"), List.of("7", "0"))) {
-            context.logResult(
-                    context.retryUntilSuccess("cas", nodes, node -> client.cas(node, key, change.get(0), change.get(1))));
+            context.logResult(context.retryUntilSuccess(
+                    "cas", nodes, node -> client.cas(node, key, change.get(0), change.get(1))));
             read.run();
         }
         for (String reader : nodes) {

@@ -56,8 +56,8 @@ final class ProgramVerification {
                                 scenario, CaseOutcome.Verdict.SKIP, 0, new CaseMetrics(), List.of(), null, skipReason);
                 report.onCaseFinished(outcome);
                 isViolated |= outcome.failure() != null && outcome.failure().isSafetyViolation();
-                isUndecided |= outcome.skipReason() != null
-                        && !outcome.skipReason().equals(ScenarioRunner.NO_DATA_DIRECTORY);
+                isUndecided |=
+                        outcome.skipReason() != null && !outcome.skipReason().equals(ScenarioRunner.NO_DATA_DIRECTORY);
             }
             report.printSummary(seed, runner::formatRerunCommand);
             if (report.countOutcomes(CaseOutcome.Verdict.FAIL) > 0) {
