@@ -62,7 +62,7 @@ final class ProgramVerdictsIT {
         KvctlRunner.CommandResult withoutCas = checkWithFlaw("rejects cas").assertExitCode(12);
         assertThat(withoutCas.out()).contains("no cas succeeded", "not implemented");
         assertThat(withoutCas.err()).contains("Left out: cas");
-        assertThat(checkWithFlaw("hangs", "--timeout=200ms").assertExitCode(12).out())
+        assertThat(checkWithFlaw("hangs", "--timeout=1s").assertExitCode(12).out())
                 .contains("the program is not answering");
     }
 

@@ -95,7 +95,9 @@ final class CounterexampleShrinker {
         // Checking by version order explains a violation more concisely than the linearization search does.
         Verdict byVersions = VersionOrderChecker.check(key, untilViolation);
         if (byVersions != null && byVersions.kind() == Verdict.Kind.VIOLATED) {
-            reason = byVersions.reason().split(": ", 2)[0] + ": " + impossible;
+            reason = byVersions.reason().endsWith(impossible.toString())
+                    ? byVersions.reason()
+                    : byVersions.reason().split(": ", 2)[0] + "; this response is impossible: " + impossible;
         }
         return new Verdict(
                 Verdict.Kind.VIOLATED,

@@ -212,7 +212,8 @@ class LinearizabilityTest {
         assertThat(verdict.key()).isEqualTo("k");
         assertThat(verdict.reason())
                 .isEqualTo(
-                        "the later version was written before the earlier one was requested: p3 get k -> \"a\" v1 [40..50]");
+                        "the later version was written before the earlier one was requested; this response is impossible:"
+                                + " p3 get k -> \"a\" v1 [40..50]");
         assertThat(verdict.window()).containsExactly(b, read);
         assertThat(verdict.anyStart()).isTrue();
         assertThat(verdict.operations()).containsExactly(b, read);

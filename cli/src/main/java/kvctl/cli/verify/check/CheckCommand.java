@@ -182,6 +182,7 @@ public final class CheckCommand implements Callable<Integer> {
                 ? null
                 : nemesis.createSchedule(kinds, cluster, settings.seed(), forMs, /* estimatesLeader= */ true);
         if (schedule != null) {
+            NemesisOptions.requireEffectiveLinks(schedule, cluster);
             shell.printInfo(NemesisOptions.formatSchedule(schedule, settings.seed()));
             schedule = repeatSchedule ? schedule.repeatedEvery(forMs) : schedule;
         }
@@ -470,7 +471,8 @@ public final class CheckCommand implements Callable<Integer> {
                         shell.printInfo(Durations.format(elapsedMs) + "  " + check.formatProgress());
                     }
                 }
-                ConsistencyCheckRun.Recording recording = check.finish(settings.hasProgramFailed());
+                ConsistencyCheckRun.Recording recording =
+                        check.finish(settings.hasProgramFailed() || stop.isStopRequested());
                 int code = checkAndReport(recording, settings);
                 return stop.isStopRequested() && code == 0 ? stop.exitCode() : code;
             }

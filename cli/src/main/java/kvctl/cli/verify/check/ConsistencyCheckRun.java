@@ -126,14 +126,14 @@ final class ConsistencyCheckRun implements AutoCloseable {
      * Removes all faults, waits for an external program to recover, stops the workload and returns the recorded history
      * and timeline.
      *
-     * @param hasProgramFailed whether the external program cannot pass anyway, so that its recovery is not awaited
+     * @param skipsRecovery whether not to wait for the external program, because it has failed or the user is waiting
      */
-    Recording finish(boolean hasProgramFailed) throws InterruptedException {
+    Recording finish(boolean skipsRecovery) throws InterruptedException {
         if (nemesis != null) {
             nemesis.close();
         }
         if (program != null) {
-            if (!hasProgramFailed && !hasFoundViolation) {
+            if (!skipsRecovery && !hasFoundViolation) {
                 program.awaitRecovery(logger);
             }
             program.close();

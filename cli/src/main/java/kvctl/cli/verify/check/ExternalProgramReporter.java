@@ -115,6 +115,9 @@ final class ExternalProgramReporter {
                         (diagnostic.atMs() < startMs ? "Before this check: " : "") + diagnostic.formatWithTime()));
         ClusterTimeline timeline = recording.timeline();
         if (verdict.kind() == Verdict.Kind.OK) {
+            if (recording.lastFailure() != null && recording.lastFailure().contains("'refusal_statuses'")) {
+                shell.printInfo("Some writes have an unknown outcome: " + recording.lastFailure());
+            }
             String elections = timeline.elections().isEmpty()
                     ? ""
                     : " and " + CliText.formatCount(timeline.elections().size(), "new leader");

@@ -37,6 +37,11 @@ record FaultCoverage(
         boolean hadEffect() {
             return type.stopsProcess() || affectedMessages > 0;
         }
+
+        /** A kill tests recovery however soon the node is started again. */
+        boolean wasLongEnough() {
+            return type == FaultType.KILL || leaderChanged || durationMs >= MIN_ELECTION_FAULT_MS;
+        }
     }
 
     /** Returns why the faults did not test the program, and what to do about it, or null if they did. */
@@ -48,18 +53,22 @@ record FaultCoverage(
             return null;
         } else if (injected.isEmpty()) {
             return "faults were requested, but none was injected; run the check longer, such as --for 30s";
-        } else if (injected.stream().noneMatch(InjectedFault::hadEffect)) {
-            return "the faults had no effect, because they affected no message between the nodes; if the nodes do not"
-                    + " communicate with each other, use --nemesis kill,pause";
         }
-        List<InjectedFault> cuts = injected.stream()
-                .filter(fault -> fault.type().splitsCluster() && fault.hadEffect())
+        // Partitions must be effective by themselves, because a kill does not test what a deposed leader does.
+        List<InjectedFault> cuts =
+                injected.stream().filter(fault -> fault.type().splitsCluster()).toList();
+        List<InjectedFault> effective = (cuts.isEmpty() ? injected : cuts)
+                .stream().filter(InjectedFault::hadEffect).toList();
+        if (effective.isEmpty()) {
+            return "the network faults had no effect, because they affected no message between the nodes; if the nodes"
+                    + " do not communicate with each other, use --nemesis kill,pause";
+        }
+        List<InjectedFault> outages = effective.stream()
+                .filter(fault -> fault.type().canCauseElection())
                 .toList();
-        if (!cuts.isEmpty()
-                && cuts.stream()
-                        .noneMatch(fault -> fault.leaderChanged() || fault.durationMs() >= MIN_ELECTION_FAULT_MS)) {
-            return "the faults were too short to cause an election: the longest partition lasted "
-                    + Durations.format(longestDurationMs(cuts)) + "; run the check longer, such as --for 30s";
+        if (!outages.isEmpty() && outages.stream().noneMatch(InjectedFault::wasLongEnough)) {
+            return "the faults were too short to cause an election: the longest lasted "
+                    + Durations.format(longestDurationMs(outages)) + "; run the check longer, such as --for 30s";
         }
         return null;
     }

@@ -54,14 +54,19 @@ final class NemesisOptions {
         }
         List<NemesisSchedule.FaultType> supportedKinds =
                 NemesisSchedule.parseExternalProgramFaultTypes(kinds, cluster.runsExternalTcpProgram());
-        if (!supportedKinds.stream().allMatch(NemesisSchedule.FaultType::stopsProcess)) {
-            cluster.requireLinkTraffic();
-        }
         NemesisSchedule schedule = NemesisSchedule.generate(
                         seed, supportedKinds, layout, durationMs, intervalMs, keepQuorum)
                 .withPartitionFirst();
         schedule = nodes.size() < 3 ? schedule : schedule.withElectionStress(layout, intervalMs, seed);
         return schedule.withLongFaults(durationMs, seed);
+    }
+
+    /** Rejects a schedule with link faults if the external program's traffic does not pass through kvctl. */
+    static void requireEffectiveLinks(NemesisSchedule schedule, SystemUnderTest cluster) {
+        if (cluster.shardMap().isOfPrograms()
+                && !schedule.requestedTypes().stream().allMatch(NemesisSchedule.FaultType::stopsProcess)) {
+            cluster.requireLinkTraffic();
+        }
     }
 
     /** Formats a fault schedule for display to the user before it starts. */

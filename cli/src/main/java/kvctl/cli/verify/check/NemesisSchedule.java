@@ -72,7 +72,7 @@ record NemesisSchedule(List<ScheduledFault> faults, long periodMs, List<FaultTyp
             return this == PARTITION || this == ISOLATE;
         }
 
-        private boolean canCauseElection() {
+        boolean canCauseElection() {
             return stopsProcess() || splitsCluster() || this == ONE_WAY || this == CLOG;
         }
 

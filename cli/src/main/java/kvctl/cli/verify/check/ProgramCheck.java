@@ -76,7 +76,8 @@ final class ProgramCheck implements AutoCloseable {
         if (request != null) {
             livenessProblem = "the program is not answering: at the end of the run, " + request
                     + " did not succeed within " + Durations.format(recoveryTimeoutMs)
-                    + "; see 'kvctl cluster logs', or raise --timeout if the program is only slow."
+                    + "; see 'kvctl status' for faults and stopped nodes and 'kvctl cluster logs' for errors, or raise"
+                    + " --timeout if the program is only slow."
                     + formatLastError(probe.lastError());
         }
     }
@@ -113,12 +114,15 @@ final class ProgramCheck implements AutoCloseable {
 
     private List<String> findOmissions(boolean hasSuccessfulCas, FaultCoverage faults) {
         List<String> omissions = new ArrayList<>();
+        if (!probe.isReadOfMissingKeyAnswered()) {
+            omissions.add("reading a missing key, which failed");
+        }
         if (!supportsCas) {
             omissions.add("cas, which kvctl does not send to HTTP and RESP servers");
         } else if (!hasSuccessfulCas) {
             omissions.add("cas, which never succeeded");
         } else if (!probe.isCasOnMissingKeyAnswered()) {
-            omissions.add("cas on a missing key, which was not answered with error 20");
+            omissions.add("cas on a missing key, which got no definite answer");
         }
         if (!faults.omittedTypes().isEmpty()) {
             omissions.add(String.join(", ", faults.omittedTypes()) + ", which the run did not inject");

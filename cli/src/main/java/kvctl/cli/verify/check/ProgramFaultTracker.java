@@ -33,8 +33,8 @@ final class ProgramFaultTracker implements Nemesis.Listener {
     private final List<EndedFault> endedFaults = new ArrayList<>();
     private @Nullable String refusal;
     private @Nullable String leaderBeforeFault;
-    private int longFaultTurn;
-    private int shortFaultTurn;
+    private int longFaultIndex;
+    private int shortFaultIndex;
 
     ProgramFaultTracker(SystemUnderTest cluster, LeaderEstimator estimator) {
         this.cluster = cluster;
@@ -68,8 +68,8 @@ final class ProgramFaultTracker implements Nemesis.Listener {
     /** Takes the nodes in turn. Long faults have their own rotation, so that each node gets one of them. */
     private String nextNode(ScheduledFault fault) {
         boolean isLong = fault.healAtMs() - fault.atMs() >= NemesisSchedule.MIN_LONG_FAULT_MS;
-        int turn = isLong && fault.kind().splitsCluster() ? longFaultTurn++ : ++shortFaultTurn;
-        return estimator.nodes().get(turn % estimator.nodes().size());
+        int index = isLong && fault.kind().splitsCluster() ? longFaultIndex++ : ++shortFaultIndex;
+        return estimator.nodes().get(index % estimator.nodes().size());
     }
 
     @Override

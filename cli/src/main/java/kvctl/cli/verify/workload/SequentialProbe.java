@@ -25,8 +25,11 @@ import org.jspecify.annotations.Nullable;
 public final class SequentialProbe implements AutoCloseable {
     private static final long RETRY_DELAY_MS = 200;
 
-    /** Reads and writes are retried without limit, but a program may not implement CAS at all. */
-    private static final int MAX_CAS_ATTEMPTS = 5;
+    /**
+     * Limits the attempts of the requests that a program may always answer with an error: a CAS, and a read of a missing
+     * key. Other requests are retried without limit.
+     */
+    private static final int MAX_OPTIONAL_ATTEMPTS = 5;
 
     private final Recorder recorder;
     private final KvClient client;
@@ -40,6 +43,7 @@ public final class SequentialProbe implements AutoCloseable {
     private volatile @Nullable String pendingRequest = "the first read";
     private volatile @Nullable String lastError;
     private volatile @Nullable String lastCasError;
+    private volatile boolean isReadOfMissingKeyAnswered;
     private volatile boolean isCasOnMissingKeyAnswered;
 
     /**
@@ -62,10 +66,10 @@ public final class SequentialProbe implements AutoCloseable {
 
     private void run() {
         try {
-            read("a read of a missing key");
+            readMissingKey();
             // A program that compares the expected value with a zero-initialized map entry accepts this CAS.
             isCasOnMissingKeyAnswered = cas("0", "1");
-            read("a read of a missing key");
+            readMissingKey();
             write("a write", "1");
             write("a write of the value 0", "0");
             read("a read of the value 0");
@@ -83,6 +87,16 @@ public final class SequentialProbe implements AutoCloseable {
         }
     }
 
+    private void readMissingKey() throws InterruptedException {
+        for (int attempt = 0; attempt < MAX_OPTIONAL_ATTEMPTS; attempt++) {
+            if (send(Operation.Kind.GET, () -> recorder.get(client, process, key))) {
+                isReadOfMissingKeyAnswered = true;
+                return;
+            }
+            waitBeforeRetry();
+        }
+    }
+
     private void read(String description) throws InterruptedException {
         sendUntilAnswered(description, Operation.Kind.GET, () -> recorder.get(client, process, key));
     }
@@ -93,7 +107,7 @@ public final class SequentialProbe implements AutoCloseable {
 
     /** Returns true if the program answered the CAS, whether or not it changed the key. */
     private boolean cas(String expected, String value) throws InterruptedException {
-        for (int attempt = 0; sendsCas && attempt < MAX_CAS_ATTEMPTS; attempt++) {
+        for (int attempt = 0; sendsCas && attempt < MAX_OPTIONAL_ATTEMPTS; attempt++) {
             if (send(
                     Operation.Kind.CAS,
                     () -> recorder.casValue(client, process, key, toUtf8(expected), toUtf8(value)))) {
@@ -155,6 +169,10 @@ public final class SequentialProbe implements AutoCloseable {
     /** Returns the error of the last CAS that failed, or null if none has failed. */
     public @Nullable String lastCasError() {
         return lastCasError;
+    }
+
+    public boolean isReadOfMissingKeyAnswered() {
+        return isReadOfMissingKeyAnswered;
     }
 
     public boolean isCasOnMissingKeyAnswered() {

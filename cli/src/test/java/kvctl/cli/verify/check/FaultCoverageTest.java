@@ -43,6 +43,21 @@ final class FaultCoverageTest {
     }
 
     @Test
+    void killDoesNotMakeUpForPartitionWithoutEffect() {
+        InjectedFault kill = new InjectedFault(FaultType.KILL, 1_000, 0, 0, false);
+        assertThat(coverageOf(kill, new InjectedFault(FaultType.ISOLATE, 9_000, 0, 0, false))
+                        .findProblem())
+                .contains("no effect");
+    }
+
+    @Test
+    void shortPauseIsNotEnough() {
+        assertThat(coverageOf(new InjectedFault(FaultType.PAUSE, 3_000, 0, 4, false))
+                        .findProblem())
+                .contains("too short");
+    }
+
+    @Test
     void refusedLinkFaultIsAProblemEvenIfOtherFaultsHadAnEffect() {
         assertThat(new FaultCoverage(REQUESTED, List.of(LONG_ISOLATION), "'isolate n1': no traffic").findProblem())
                 .isEqualTo("the cluster refused the fault 'isolate n1': no traffic");

@@ -132,7 +132,7 @@ public final class ProgramPortAllocator {
 
     private void save() throws IOException {
         try (OutputStream out = Files.newOutputStream(file)) {
-            ports.store(out, "n1: where that program listens; >n1: its peer port; n1>n2: where n1 reaches n2");
+            ports.store(out, "n1: client port; >n1: peer port; n1>n2: proxy port of the link from n1 to n2");
         }
     }
 }
