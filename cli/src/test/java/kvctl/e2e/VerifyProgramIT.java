@@ -2,6 +2,7 @@ package kvctl.e2e;
 
 import static kvctl.cluster.process.ExternalProgramCommand.shellQuote;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -136,7 +137,10 @@ final class VerifyProgramIT {
         running.process().destroy();
 
         assertThat(running.awaitExit().assertExitCode(143).out()).contains("interrupted");
-        assertThat(nodes).isNotEmpty().noneMatch(ProcessHandle::isAlive);
+        // A killed process that has not been reaped yet counts as alive, but has no command.
+        await().untilAsserted(() -> assertThat(nodes)
+                .isNotEmpty()
+                .noneMatch(node -> node.info().command().isPresent()));
     }
 
     @Test
