@@ -55,7 +55,7 @@ final class ProgramVerdictsIT {
         assertThat(checkWithFlaw("none", "--nemesis=isolate", "--every=500ms")
                         .assertExitCode(12)
                         .out())
-                .containsPattern("the faults had no effect|none was injected");
+                .containsPattern("faults had no effect|none was injected");
         assertThat(checkWithFlaw("ignores zero").assertExitCode(11).out()).contains("impossible", "-> \"1\"");
         assertThat(checkWithFlaw("creates keys in cas").assertExitCode(11).out())
                 .containsPattern("impossible: p\\d+ cas \\d+ \"0\" \"1\" -> done");
@@ -77,7 +77,7 @@ final class ProgramVerdictsIT {
     void staleReadIsFoundInProgramWithSlowElectionsAndNoStateReports() throws Exception {
         Path program = Files.writeString(temp.resolve("slow.py"), SLOW_SILENT_RAFT);
         kvctl.startCluster("--program", "python3 '" + program + "' '" + EXAMPLES + "' {data}");
-        assertThat(kvctl.run("check", "run", "--nemesis=isolate", "--every=3s")
+        assertThat(kvctl.run("check", "run", "--nemesis=isolate", "--every=3s", "--timeout=2s")
                         .assertExitCode(11)
                         .err())
                 .contains("isolate: ", "messages affected");

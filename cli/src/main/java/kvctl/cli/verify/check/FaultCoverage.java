@@ -24,23 +24,32 @@ record FaultCoverage(
     /** The time after which a program with election timeouts of up to 4 s has replaced an isolated leader. */
     static final long MIN_ELECTION_FAULT_MS = 6_000;
 
+    /** The longest election timeout of a program that follows Maelstrom's tutorial. */
+    static final long SLOW_ELECTION_MS = 4_000;
+
     /**
      * One injected fault and its effects.
      *
      * @param affectedMessages the number of messages, or chunks of a byte stream, that were blocked, delayed or
      *     duplicated
      * @param failedRequests the number of requests sent during the fault that failed or have an unknown outcome
+     * @param hasLateWrite whether a write was sent when the fault had lasted {@link #SLOW_ELECTION_MS}
      */
     record InjectedFault(
-            FaultType type, long durationMs, long affectedMessages, long failedRequests, boolean leaderChanged) {
+            FaultType type,
+            long durationMs,
+            long affectedMessages,
+            long failedRequests,
+            boolean leaderChanged,
+            boolean hasLateWrite) {
         /** Failed requests are no evidence, because a program can also fail requests without a fault. */
         boolean hadEffect() {
             return type.stopsProcess() || affectedMessages > 0;
         }
 
-        /** A kill tests recovery however soon the node is started again. */
-        boolean wasLongEnough() {
-            return type == FaultType.KILL || leaderChanged || durationMs >= MIN_ELECTION_FAULT_MS;
+        /** Returns whether a new leader had the chance to serve writes. A kill tests recovery however short it is. */
+        boolean testedFailover() {
+            return type == FaultType.KILL || leaderChanged || (durationMs >= MIN_ELECTION_FAULT_MS && hasLateWrite);
         }
     }
 
@@ -66,7 +75,11 @@ record FaultCoverage(
         List<InjectedFault> outages = effective.stream()
                 .filter(fault -> fault.type().canCauseElection())
                 .toList();
-        if (!outages.isEmpty() && outages.stream().noneMatch(InjectedFault::wasLongEnough)) {
+        if (!outages.isEmpty() && outages.stream().noneMatch(InjectedFault::testedFailover)) {
+            if (longestDurationMs(outages) >= MIN_ELECTION_FAULT_MS) {
+                return "no write could reach a new leader, because all writing clients were still waiting for a"
+                        + " response; use a shorter timeout, such as --timeout 2s";
+            }
             return "the faults were too short to cause an election: the longest lasted "
                     + Durations.format(longestDurationMs(outages)) + "; run the check longer, such as --for 30s";
         }

@@ -104,12 +104,17 @@ final class ProgramFaultTracker implements Nemesis.Listener {
                     .count();
             boolean hasElection = elections.stream()
                     .anyMatch(election -> election.atNs() >= fault.fromNs() && election.atNs() <= fault.toNs());
+            long lateNs = fault.fromNs() + FaultCoverage.SLOW_ELECTION_MS * 1_000_000;
+            boolean hasLateWrite = history.operations().stream()
+                    .anyMatch(op ->
+                            op.kind() != Operation.Kind.GET && op.startNs() >= lateNs && op.startNs() <= fault.toNs());
             injected.add(new FaultCoverage.InjectedFault(
                     fault.type(),
                     (fault.toNs() - fault.fromNs()) / 1_000_000,
                     fault.affectedMessages(),
                     failedRequests,
-                    fault.leaderChanged() || hasElection));
+                    fault.leaderChanged() || hasElection,
+                    hasLateWrite));
         }
         return new FaultCoverage(requested, injected, refusal);
     }
