@@ -178,7 +178,7 @@ final class ElectionScenarios {
         if (!context.await(network::hasHeldMessages, context.progressLimitMs())) {
             throw new CaseSkippedException("no node voted");
         }
-        // Each election raises a term by one, so the counts of vote requests show who has the highest term.
+        // Each election raises a term by one, so the counts of vote requests show which node has the highest term.
         IntSupplier termDifference = () -> network.countSent(candidate, voter, Kind.VOTE_REQUEST)
                 - network.countSent(voter, candidate, Kind.VOTE_REQUEST)
                 - network.countSent(roles.leader(), candidate, Kind.VOTE_REQUEST);

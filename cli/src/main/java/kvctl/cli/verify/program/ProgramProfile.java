@@ -3,7 +3,7 @@ package kvctl.cli.verify.program;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the scenario {@code Startup} has learned about a program.
+ * The properties of a program that the scenario {@code Startup} has measured.
  *
  * @param classifier the roles of the program's message types, or null if they were not recognized
  * @param electionMs an estimate of the election timeout

@@ -17,7 +17,7 @@ public final class ProgramScenario implements NamedCase {
     private final Consumer<ScenarioContext> body;
     private final Set<Requirement> requirements;
 
-    /** What a scenario requires of the program. */
+    /** A condition that the program must meet for a scenario to run. */
     enum Requirement {
         /** The program's vote requests and appends were recognized. */
         RAFT_MESSAGES,

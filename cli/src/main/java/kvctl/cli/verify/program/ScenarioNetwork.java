@@ -35,10 +35,10 @@ final class ScenarioNetwork implements Consumer<InterceptedMessage> {
     private Rule rule = CONNECTED;
     private boolean isSampling;
 
-    /** What a rule knows about a message. */
+    /** The route and role of a message, on which rules base their decisions. */
     record Message(String from, String to, Kind kind) {}
 
-    /** What the network does with a message. */
+    /** The ways in which the network can handle a message. */
     enum Action {
         DELIVER,
         /** Keeps the message until the scenario releases it. */
