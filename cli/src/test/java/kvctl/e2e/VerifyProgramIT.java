@@ -82,6 +82,17 @@ final class VerifyProgramIT {
                 .contains("Startup\tprogram\tpass", scenario + "\tprogram\tfail");
     }
 
+    @Tag("long")
+    @Test
+    void violationInStartupDoesNotSkipOtherScenarios() throws Exception {
+        String program = shellQuote(EXAMPLES.resolve("mistakes.py").toString()) + " 1 {data}";
+
+        assertThat(kvctl.run("verify", "--program", program, "Figure8")
+                        .assertExitCode(11)
+                        .out())
+                .contains("Figure8\tprogram\tfail");
+    }
+
     @Test
     void failureIsExplainedAndLeavesItsEvidence() throws Exception {
         KvctlRunner.CommandResult result = kvctl.run(

@@ -83,7 +83,6 @@ public final class ScenarioRunner {
                     (outcome.skipReason() == null ? "" : outcome.skipReason() + "; ") + "repeat on a new cluster");
             outcome = runOnNewCluster(scenario);
         }
-        hasStarted |= outcome.kind() == CaseOutcome.Verdict.PASS;
         return outcome;
     }
 
@@ -112,6 +111,8 @@ public final class ScenarioRunner {
             String skipReason = null;
             try {
                 scenario.run(context);
+                // A program that serves requests can be graded further, even if its results turn out to be wrong.
+                hasStarted = true;
             } catch (CaseFailedException e) {
                 failure = e;
             } catch (CaseSkippedException e) {
