@@ -2,6 +2,7 @@ package kvctl.node.external;
 
 import java.io.IOException;
 import java.util.function.Consumer;
+import java.util.regex.Pattern;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.Response.Code;
@@ -17,6 +18,12 @@ public interface ExternalProgramDriver {
      * out first and reports its own error.
      */
     long REPLY_GRACE_MS = 100;
+
+    /**
+     * Matches the keys and values that are sent as JSON numbers: canonical integers of at most 15 digits, which
+     * JavaScript numbers can represent exactly.
+     */
+    Pattern JSON_INTEGER = Pattern.compile("0|-?[1-9][0-9]{0,14}");
 
     /** Called after a program's process has been started. */
     void onProcessStarted(ExternalProgramNode programNode);

@@ -4,7 +4,6 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.nio.charset.StandardCharsets;
-import java.util.regex.Pattern;
 import kvctl.node.external.ExternalProgramDriver.ProgramResponseFactory;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
@@ -28,9 +27,6 @@ final class LinKvCodec {
     private static final int ABORT = 14;
     private static final int KEY_EXISTS = 21;
     private static final int CONFLICT = 30;
-
-    /** Matches canonical integers of at most 15 digits, which JavaScript numbers can represent exactly. */
-    private static final Pattern INTEGER_PATTERN = Pattern.compile("0|-?[1-9][0-9]{0,14}");
 
     private LinKvCodec() {}
 
@@ -72,7 +68,7 @@ final class LinKvCodec {
             throw new MaelstromMessage.MalformedMessageException(
                     "Keys and values of a program must be UTF-8 text, as JSON is.", null);
         }
-        return INTEGER_PATTERN.matcher(text).matches()
+        return ExternalProgramDriver.JSON_INTEGER.matcher(text).matches()
                 ? JsonNodeFactory.instance.numberNode(Long.parseLong(text))
                 : JsonNodeFactory.instance.textNode(text);
     }

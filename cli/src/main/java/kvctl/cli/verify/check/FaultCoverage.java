@@ -8,8 +8,8 @@ import kvctl.text.Durations;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The faults that a check injected into an external program, and their effects. A run whose faults had no effect says
- * nothing about the program's fault tolerance, so it must not pass.
+ * The faults that a check injected into an external program, and their effects. A run whose faults had no effect has
+ * not tested the program's fault tolerance, so it must not pass.
  *
  * @param requested the fault types that the user asked for
  * @param refusal the first link fault that the cluster refused, with the cluster's reason, or null if there is none

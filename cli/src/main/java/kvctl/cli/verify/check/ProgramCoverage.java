@@ -5,8 +5,8 @@ import kvctl.check.Verdict;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a check exercised in an external program. A linearizable history is not enough to pass, because a program that
- * answers nothing, or that no fault reached, is trivially linearizable.
+ * The operations and faults that a check exercised in an external program. A linearizable history is not enough to
+ * pass, because a program that answers nothing, or that no fault reached, is trivially linearizable.
  *
  * @param summary the lines that describe the operations and faults of the run
  * @param livenessProblem why the program counts as unavailable at the end of the run, or null if it was available

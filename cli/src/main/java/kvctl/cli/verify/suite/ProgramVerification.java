@@ -3,7 +3,6 @@ package kvctl.cli.verify.suite;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
-import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.StopSignalHandler;
@@ -22,12 +21,7 @@ final class ProgramVerification {
     private ProgramVerification() {}
 
     static void printScenarios(Shell shell, List<ProgramScenario> scenarios) {
-        try (RowWriter rows = shell.openRowWriter(
-                "verify-list",
-                Column.ofText("name"),
-                Column.ofText("suite"),
-                Column.ofText("needs"),
-                Column.ofText("what"))) {
+        try (RowWriter rows = VerifyReport.openCaseListWriter(shell)) {
             for (ProgramScenario each : scenarios) {
                 rows.writeRow(each.name(), each.suite().label(), each.formatRequirements(), each.description());
             }

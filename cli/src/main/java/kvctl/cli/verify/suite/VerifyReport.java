@@ -200,12 +200,7 @@ public final class VerifyReport implements CaseRunListener, AutoCloseable {
             formatCaseList(scenarios, shell.console().widthOrDefault()).forEach(shell.console()::println);
             return;
         }
-        try (RowWriter rows = shell.openRowWriter(
-                "verify-list",
-                Column.ofText("name"),
-                Column.ofText("suite"),
-                Column.ofText("needs"),
-                Column.ofText("what"))) {
+        try (RowWriter rows = openCaseListWriter(shell)) {
             for (TestCaseDefinition each : scenarios) {
                 rows.writeRow(
                         each.name(),
@@ -218,6 +213,15 @@ public final class VerifyReport implements CaseRunListener, AutoCloseable {
             shell.printInfo(
                     "'simulated' cases run as tests of kvctl itself: mvn test -Dtest='NAME AFTER THE COLON' -Dsurefire.failIfNoSpecifiedTests=false");
         }
+    }
+
+    static RowWriter openCaseListWriter(Shell shell) {
+        return shell.openRowWriter(
+                "verify-list",
+                Column.ofText("name"),
+                Column.ofText("suite"),
+                Column.ofText("needs"),
+                Column.ofText("what"));
     }
 
     /**

@@ -6,6 +6,7 @@ import com.fasterxml.jackson.core.io.JsonStringEncoder;
 import java.util.HexFormat;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import kvctl.node.external.ExternalProgramDriver;
 import kvctl.node.topology.HttpPaths;
 
 /** Substitutes a key and a value into the templates of an HTTP request, escaped as each kind of template requires. */
@@ -14,8 +15,6 @@ final class HttpRequestEncoder {
 
     /** Matches a placeholder, an escape sequence or a quote in a JSON template. */
     private static final Pattern JSON_TOKEN = Pattern.compile("\\{key}|\\{value}|\\\\.|\"");
-
-    private static final Pattern INTEGER = Pattern.compile("0|-?[1-9][0-9]{0,14}");
 
     private HttpRequestEncoder() {}
 
@@ -51,7 +50,12 @@ final class HttpRequestEncoder {
             boolean isKey = token.group().equals(HttpPaths.KEY);
             if (isKey || token.group().equals(HttpPaths.VALUE)) {
                 String text = new String(isKey ? key : value, UTF_8);
-                String quote = isInString || INTEGER.matcher(text).matches() ? "" : "\"";
+                String quote = isInString
+                                || ExternalProgramDriver.JSON_INTEGER
+                                        .matcher(text)
+                                        .matches()
+                        ? ""
+                        : "\"";
                 JsonStringEncoder.getInstance().quoteAsString(text, json.append(quote));
                 json.append(quote);
             } else {
