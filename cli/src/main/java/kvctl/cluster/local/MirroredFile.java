@@ -46,10 +46,16 @@ final class MirroredFile {
         return Files.isRegularFile(file) || Files.isRegularFile(backupPath(file));
     }
 
-    /** Reads and parses the file. If that fails, parses the backup copy instead and restores the file from it. */
+    /** Reads and parses a properties file. If that fails, parses the backup copy instead and restores the file from it. */
     static <T> T read(Path file, Parser<T> parser) throws IOException {
         try {
-            return parser.parse(Files.readAllBytes(file));
+            byte[] content = Files.readAllBytes(file);
+            // A file that is truncated at a line boundary has no checksum, and would pass as that of an older release.
+            if (!PropertyFiles.hasChecksum(content)
+                    && Arrays.mismatch(content, readOrEmpty(backupPath(file))) == content.length) {
+                throw new IllegalArgumentException("it is truncated");
+            }
+            return parser.parse(content);
         } catch (IOException | RuntimeException e) {
             T backup;
             try {

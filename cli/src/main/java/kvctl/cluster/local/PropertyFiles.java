@@ -49,13 +49,19 @@ final class PropertyFiles {
      */
     static Properties parse(byte[] content) throws IOException {
         String text = new String(content, StandardCharsets.ISO_8859_1);
-        int end = text.lastIndexOf("\n" + CHECKSUM_PREFIX) + 1;
-        if (end == 0 ? !text.endsWith("\n") : !text.substring(end).equals(checksumLine(content, end))) {
+        // The line break before the checksum is not part of the search, because it may be the corrupt byte. A value
+        // cannot contain the prefix, because its equals signs are escaped.
+        int end = text.lastIndexOf(CHECKSUM_PREFIX);
+        if (end < 0 ? !text.endsWith("\n") : !text.substring(end).equals(checksumLine(content, end))) {
             throw new IllegalArgumentException("it is truncated or has a wrong checksum");
         }
         Properties properties = new Properties();
         properties.load(new ByteArrayInputStream(content));
         return properties;
+    }
+
+    static boolean hasChecksum(byte[] content) {
+        return new String(content, StandardCharsets.ISO_8859_1).contains(CHECKSUM_PREFIX);
     }
 
     private static String checksumLine(byte[] content, int end) {

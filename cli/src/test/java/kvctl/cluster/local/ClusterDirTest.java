@@ -85,6 +85,30 @@ class ClusterDirTest {
     }
 
     @Test
+    void truncationOrBitFlipAtAnyOffsetIsRepaired() throws IOException {
+        ClusterDir dir = ClusterDir.of(temp, "demo");
+        Endpoints endpoints = createEndpoints(1, "n1", "n2");
+        NodeRun run = new NodeRun(ProcessRef.self(), NodeRun.State.RUNNING, 5);
+        Launch launch = new Launch(Optional.of(ProcessRef.self()), List.of("-Da=b"), true);
+        dir.write(endpoints);
+        dir.write("n1", run);
+        dir.write(launch);
+        for (Path file : List.of(dir.endpointsFile(), dir.runFile("n1"), dir.launchOptionsFile())) {
+            byte[] intact = Files.readAllBytes(file);
+            for (int offset = 0; offset < intact.length; offset++) {
+                byte[] flipped = intact.clone();
+                flipped[offset] ^= 4;
+                for (byte[] corrupt : List.of(Arrays.copyOf(intact, offset), flipped)) {
+                    Files.write(file, corrupt);
+                    assertThat(List.of(dir.endpoints(), dir.run("n1"), dir.launch()))
+                            .as("%s with %d bytes, corrupt at %d", file, corrupt.length, offset)
+                            .containsExactly(endpoints, Optional.of(run), Optional.of(launch));
+                }
+            }
+        }
+    }
+
+    @Test
     void corruptOrMissingFileIsRestoredFromBackupCopy() throws IOException {
         ClusterDir dir = ClusterDir.of(temp, "demo");
         Endpoints endpoints = createEndpoints(1, "n1", "n2");
