@@ -1,26 +1,18 @@
 package kvctl.node.topology;
 
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Collection;
-import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.function.Function;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
-import java.util.stream.Collectors;
-import java.util.stream.Stream;
-import kvctl.node.topology.Program.Protocol;
 import kvctl.node.topology.Topology.Group;
 import kvctl.node.topology.Topology.Node;
 import kvctl.node.topology.Topology.RedisRoute;
 import kvctl.node.topology.Topology.Service;
 import kvctl.node.topology.Topology.Settings;
 import kvctl.node.topology.Topology.StorageKind;
-import kvctl.node.topology.TopologyException.Problem;
 import kvctl.node.topology.YamlTree.Field;
 import kvctl.node.topology.YamlTree.Mapping;
 import kvctl.node.topology.YamlTree.Position;
@@ -31,7 +23,6 @@ import kvctl.protocol.Ack;
 import kvctl.protocol.Freshness;
 import kvctl.protocol.HashRing;
 import kvctl.protocol.Placement;
-import kvctl.text.Confusables;
 import org.jspecify.annotations.Nullable;
 
 /** Parses and validates one YAML topology. It continues after an error, so that a single run reports all problems. */
@@ -58,44 +49,19 @@ final class TopologyReader {
         "program"
     };
     private static final List<String> FIELDS_ALLOWED_WITH_PROGRAM = List.of("cluster", "base_port", "nodes", "program");
-    private static final List<String> HTTP_FIELDS = List.of(
-            "get",
-            "put",
-            "delete",
-            "put_body",
-            "content_type",
-            "value_path",
-            "trim_newline",
-            "missing_value",
-            "refusal_statuses");
-    private static final String[] PROGRAM_FIELDS = Stream.concat(
-                    Stream.of("run", "folder", "speaks", "start_within"), HTTP_FIELDS.stream())
-            .toArray(String[]::new);
     private static final String[] SETTINGS_FIELDS = {"heap", "snapshot", "heartbeat", "election", "faults"};
     private static final String[] NODE_FIELDS = {
         "host", "port", "heap", "snapshot", "heartbeat", "election", "faults", "added", "removed"
     };
     private static final String CLUSTER_ALIAS = "name";
-    private static final String MINIMAL_EXAMPLE = """
-            A minimal topology:
-              cluster: demo
-              nodes: [n1, n2, n3]
-              groups:
-                g1: [n1, n2, n3]""";
-    private static final String CODE_FENCE = "```";
-    private static final Pattern QUOTED_STRING = Pattern.compile("\"[^\"]*\"|'[^']*'");
-    private static final Pattern LINE_NUMBER_PREFIX = Pattern.compile("^\\s*([0-9]{1,9})([.:|)]|\\s|$)");
     private static final long MIN_HEAP_BYTES = 32L << 20;
     private static final long MAX_HEAP_BYTES = 1L << 40;
 
     private final String fileName;
-    private final String[] lines;
-    private final List<Problem> problems = new ArrayList<>();
+    private final TopologySource source;
 
     /** Whether the cluster name, the groups and their nodes may be omitted; see {@link Topology#readGenerated}. */
     private final boolean isHandwritten;
-
-    private boolean hasStructureProblem;
 
     /** The id of every node that the file declares, by name, including nodes with invalid settings. */
     private final Map<String, Integer> nodeIds = new LinkedHashMap<>();
@@ -109,17 +75,17 @@ final class TopologyReader {
     TopologyReader(String fileName, String yaml, boolean isHandwritten) {
         this.fileName = fileName;
         this.isHandwritten = isHandwritten;
-        this.lines = yaml.split("\r\n|\r|\n", -1);
+        this.source = new TopologySource(fileName, yaml, isHandwritten);
     }
 
     Topology read() {
-        Map<String, Field> top = parseFields(parseYaml(), "a topology", TOP_LEVEL_FIELDS);
+        Map<String, Field> top = parseFields(source.parseYaml(), "a topology", TOP_LEVEL_FIELDS);
         String cluster = parseClusterName(top);
         if (top.containsKey("program")) {
             return parseExternalProgramTopology(cluster, top);
         }
         Placement placement = parsePlacement(top);
-        int shards = parseScalarField(
+        int shards = source.parseScalarField(
                 top,
                 "shards",
                 placement.isRing() ? Topology.DEFAULT_RING_SHARDS : Topology.DEFAULT_SHARDS,
@@ -136,15 +102,13 @@ final class TopologyReader {
                 : Topology.firstNodes(nodes.size());
         List<Group> groups = parseGroups(top, nodes);
         if (groups.size() * placement.vnodes() > HashRing.MAX_VIRTUAL_NODES) {
-            reportProblem(
+            source.reportProblem(
                     top.getOrDefault("vnodes", top.get("placement")).value().position(),
                     "with " + groups.size() + " groups, 'vnodes' can be at most "
                             + HashRing.MAX_VIRTUAL_NODES / groups.size() + ".");
         }
         Service service = parseServiceSettings(top);
-        if (!problems.isEmpty()) {
-            throw buildExceptionFromProblems();
-        }
+        source.throwIfInvalid();
         return new Topology(cluster, shards, nodes, controller, groups, service, placement);
     }
 
@@ -155,38 +119,39 @@ final class TopologyReader {
     }
 
     private Placement parsePlacement(Map<String, Field> top) {
-        int problemsBefore = problems.size();
-        PlacementKind kind = parseScalarField(
+        int problemsBefore = source.problemCount();
+        PlacementKind kind = source.parseScalarField(
                 top,
                 "placement",
                 PlacementKind.BALANCED,
                 text -> TopologyValueCodec.parseEnum(text, PlacementKind.values()));
         if (kind == PlacementKind.RING) {
-            return new Placement(parseScalarField(
+            return new Placement(source.parseScalarField(
                     top,
                     "vnodes",
                     Placement.DEFAULT_VNODES,
                     text -> TopologyValueCodec.parseInt(text, 1, Placement.MAX_VNODES)));
         }
-        if (top.containsKey("vnodes") && problems.size() == problemsBefore) {
-            reportProblem(top.get("vnodes").position(), "'vnodes' needs 'placement: ring'.");
+        if (top.containsKey("vnodes") && source.problemCount() == problemsBefore) {
+            source.reportProblem(top.get("vnodes").position(), "'vnodes' needs 'placement: ring'.");
         }
         return Placement.BALANCED;
     }
 
     private String parseClusterName(Map<String, Field> top) {
         if (top.containsKey("cluster") && top.containsKey(CLUSTER_ALIAS)) {
-            reportProblem(top.get(CLUSTER_ALIAS).position(), "'name' and 'cluster' mean the same; remove one of them.");
+            source.reportProblem(
+                    top.get(CLUSTER_ALIAS).position(), "'name' and 'cluster' mean the same; remove one of them.");
         }
         String key = top.containsKey("cluster") ? "cluster" : CLUSTER_ALIAS;
         if (top.containsKey(key)) {
-            return parseScalarField(top, key, "", TopologyValueCodec::parseName);
+            return source.parseScalarField(top, key, "", TopologyValueCodec::parseName);
         } else if (!isHandwritten) {
             return reportMissingField("cluster", "");
         }
         String name = TopologyShortForms.toClusterName(fileName);
         if (!Topology.isName(name)) {
-            reportProblem(
+            source.reportProblem(
                     new Position(1, 1),
                     "the cluster can't be named after this file; add a line such as 'cluster: demo'.");
         }
@@ -197,132 +162,48 @@ final class TopologyReader {
         for (Field field : top.values()) {
             if (List.of(TOP_LEVEL_FIELDS).contains(field.name())
                     && !FIELDS_ALLOWED_WITH_PROGRAM.contains(field.name())) {
-                reportProblem(
+                source.reportProblem(
                         field.position(),
                         "'" + field.name() + "' is a setting of the built-in store, not of a program.");
             }
         }
         List<Node> nodes = parseNodes(top, Settings.DEFAULT, true, "port");
-        Program program = parseExternalProgram(top);
-        if (!problems.isEmpty()) {
-            throw buildExceptionFromProblems();
-        }
+        Field section = top.get("program");
+        Map<String, Field> entries = section.value() instanceof Scalar
+                ? Map.of("run", section)
+                : parseFields(section.value(), "'program'", ProgramSectionReader.FIELDS);
+        Program program = new ProgramSectionReader(source).read(section, entries);
+        source.throwIfInvalid();
         return new Topology(cluster, 1, nodes, List.of(), List.of(), Service.DEFAULT).running(program);
-    }
-
-    private Program parseExternalProgram(Map<String, Field> top) {
-        Field field = top.get("program");
-        Map<String, Field> entries = field.value() instanceof Scalar
-                ? Map.of("run", field)
-                : parseFields(field.value(), "'program'", PROGRAM_FIELDS);
-        String command = parseScalarField(entries, "run", "", Function.identity());
-        int problemsBefore = problems.size();
-        HttpFormat format = parseHttpFormat(entries);
-        Program program = new Program(
-                command,
-                parseScalarField(entries, "folder", "", Function.identity()),
-                parseScalarField(entries, "speaks", Protocol.MAELSTROM, Protocol::of),
-                parseScalarField(
-                        entries,
-                        "start_within",
-                        Program.START_MS,
-                        text -> TopologyValueCodec.parseDurationMs(text, 100, Program.START_MAX_MS)),
-                parseHttpPaths(entries, format),
-                format);
-        String mismatch = program.misfit("speaks: ");
-        if (command.isBlank()) {
-            reportProblem(field.position(), "'program' needs its command, such as 'run: ./my-raft'.");
-        } else if (problems.size() == problemsBefore && mismatch != null) {
-            reportProblem(entries.get("run").value().position(), mismatch);
-        } else if (problems.size() == problemsBefore && program.speaks() != Protocol.HTTP) {
-            HTTP_FIELDS.stream()
-                    .filter(entries::containsKey)
-                    .forEach(name ->
-                            reportProblem(entries.get(name).position(), "'" + name + "' needs 'speaks: http'."));
-        }
-        return program;
-    }
-
-    private HttpPaths parseHttpPaths(Map<String, Field> fields, HttpFormat format) {
-        String body = format.putBody();
-        // An invalid body has been reported already, so it is assumed to contain the key.
-        boolean isKeyInBody = body == null ? fields.containsKey("put_body") : body.contains(HttpPaths.KEY);
-        HttpPaths paths = new HttpPaths(
-                parseHttpPathTemplate(fields, "get", HttpPaths.DEFAULT.get(), false),
-                parseHttpPathTemplate(fields, "put", HttpPaths.DEFAULT.put(), isKeyInBody),
-                parseHttpPathTemplate(fields, "delete", HttpPaths.DEFAULT.delete(), false));
-        if (body != null && !body.contains(HttpPaths.VALUE) && !paths.put().contains(HttpPaths.VALUE)) {
-            reportProblem(fields.get("put_body").value().position(), "'put_body' must contain {value}.");
-        }
-        return paths;
-    }
-
-    private String parseHttpPathTemplate(Map<String, Field> fields, String name, String fallback, boolean isKeyInBody) {
-        return parseScalarField(fields, name, fallback, text -> HttpPaths.parseTemplate(text, fallback, isKeyInBody));
-    }
-
-    private HttpFormat parseHttpFormat(Map<String, Field> fields) {
-        Field body = fields.get("put_body");
-        String contentType = body != null && !fields.containsKey("content_type")
-                ? HttpFormat.JSON_TYPE
-                : parseScalarField(fields, "content_type", null, t -> HttpFormat.parseContentType(t, body != null));
-        String putBody = null;
-        if (body != null && !(body.value() instanceof Scalar)) {
-            reportProblem(body.value().position(), "'put_body' must be in single quotes.");
-        } else if (contentType != null) {
-            putBody = parseScalarField(fields, "put_body", null, text -> HttpFormat.parsePutBody(text, contentType));
-        }
-        return new HttpFormat(
-                putBody,
-                contentType,
-                parseScalarField(fields, "value_path", null, HttpFormat::parseValuePath),
-                parseScalarField(fields, "trim_newline", false, TopologyValueCodec::parseBoolean),
-                parseScalarField(fields, "missing_value", null, HttpFormat::parseMissingValue),
-                fields.containsKey("refusal_statuses") ? parseHttpStatuses(fields.get("refusal_statuses")) : List.of());
-    }
-
-    private List<Integer> parseHttpStatuses(Field field) {
-        List<Integer> statuses = new ArrayList<>();
-        for (YamlValue item : field.value() instanceof Sequence sequence ? sequence.items() : List.of(field.value())) {
-            if (item instanceof Scalar scalar
-                    && scalar.text() != null
-                    && scalar.text().matches("[345][0-9]{2}")) {
-                statuses.add(Integer.valueOf(scalar.text()));
-            } else {
-                reportProblem(
-                        item.position(),
-                        "'" + field.name() + "' must be a list of HTTP statuses from 300 to 599, such as [503].");
-            }
-        }
-        return statuses;
     }
 
     private Service parseServiceSettings(Map<String, Field> top) {
         Service defaults = Service.DEFAULT;
         return new Service(
-                parseScalarField(
+                source.parseScalarField(
                         top,
                         "read",
                         defaults.read(),
                         text -> TopologyValueCodec.parseEnum(text, Freshness.Level.values())),
-                parseScalarField(top, "ack", defaults.ack(), text -> TopologyValueCodec.parseEnum(text, Ack.values())),
-                parseScalarField(
+                source.parseScalarField(
+                        top, "ack", defaults.ack(), text -> TopologyValueCodec.parseEnum(text, Ack.values())),
+                source.parseScalarField(
                         top,
                         "storage",
                         defaults.storage(),
                         text -> TopologyValueCodec.parseEnum(text, StorageKind.values())),
-                parseScalarField(
+                source.parseScalarField(
                         top,
                         "redis",
                         defaults.redis(),
                         text -> TopologyValueCodec.parseEnum(text, RedisRoute.values())),
-                parseScalarField(
+                source.parseScalarField(
                         top,
                         "answer_within",
                         defaults.answerMs(),
                         t -> TopologyValueCodec.parseDurationMs(t, 100, 600_000)),
-                parseScalarField(top, "tls", defaults.tls(), Function.identity()),
-                parseScalarField(top, "tokens", defaults.tokens(), Function.identity()),
+                source.parseScalarField(top, "tls", defaults.tls(), Function.identity()),
+                source.parseScalarField(top, "tokens", defaults.tokens(), Function.identity()),
                 top.containsKey("names") ? parseHostNames(top.get("names")) : defaults.names(),
                 null);
     }
@@ -335,106 +216,12 @@ final class TopologyReader {
                     && scalar.text().matches("[A-Za-z0-9._-]{1,253}")) {
                 names.add(scalar.text().toLowerCase(Locale.ROOT));
             } else {
-                reportProblem(
+                source.reportProblem(
                         item.position(),
                         "'names' must be a list of host names without ports, such as [kv.example.org].");
             }
         }
         return names;
-    }
-
-    private Mapping parseYaml() {
-        try {
-            YamlValue root = YamlTree.read(
-                    Arrays.stream(lines).map(TopologyReader::normalizeLine).collect(Collectors.joining("\n")));
-            if (root instanceof Mapping mapping) {
-                return mapping;
-            }
-            Position at = root == null ? new Position(1, 1) : root.position();
-            if (!reportLookalikeCharacter(lines.length)) {
-                reportStructureProblem(
-                        at, "a topology begins with fields such as 'cluster: demo', 'nodes:' and 'groups:'.");
-            }
-        } catch (YamlTree.SyntaxException e) {
-            if (!reportLookalikeCharacter(e.position().line())) {
-                reportStructureProblem(e.position(), "this is not valid YAML: " + firstLine(e.getMessage()) + ".");
-            }
-        }
-        throw buildExceptionFromProblems();
-    }
-
-    /**
-     * Builds the exception for the collected problems. If the text was pasted with line numbers or email quote markers,
-     * only that is reported, because it makes every line an error.
-     */
-    private TopologyException buildExceptionFromProblems() {
-        List<Integer> contentLines = new ArrayList<>();
-        for (int i = 0; i < lines.length; i++) {
-            if (!lines[i].isBlank() && !lines[i].startsWith(CODE_FENCE)) {
-                contentLines.add(i);
-            }
-        }
-        int first = contentLines.isEmpty() ? 0 : contentLines.get(0);
-        String pasteError = lines[first].stripLeading().startsWith(">")
-                ? "each line begins with '>', as in a quoted mail: remove the '>'."
-                : hasPastedLineNumbers(contentLines) ? "each line begins with its number: remove the numbers." : null;
-        if (pasteError != null) {
-            int column = lines[first].length() - lines[first].stripLeading().length() + 1;
-            return new TopologyException(List.of(new Problem(fileName, first + 1, column, pasteError, lines[first])));
-        }
-        problems.sort(Comparator.comparingInt(Problem::line).thenComparingInt(Problem::column));
-        // Remove duplicates, because a problem in an anchored YAML value is found at each alias.
-        return new TopologyException(
-                problems.stream().distinct().toList(), isHandwritten && hasStructureProblem ? MINIMAL_EXAMPLE : null);
-    }
-
-    private boolean hasPastedLineNumbers(List<Integer> contentLines) {
-        long previous = -1;
-        for (int i : contentLines) {
-            Matcher number = LINE_NUMBER_PREFIX.matcher(lines[i]);
-            if (!number.find() || previous >= 0 && Long.parseLong(number.group(1)) <= previous) {
-                return false;
-            }
-            previous = Long.parseLong(number.group(1));
-        }
-        return contentLines.size() > 1;
-    }
-
-    /**
-     * Normalizes a line that looks like valid YAML so that SnakeYAML accepts it. Unicode spaces and tabs that are not
-     * indentation become plain spaces, and Markdown code fences are removed.
-     */
-    private static String normalizeLine(String line) {
-        if (line.startsWith(CODE_FENCE)) {
-            return "";
-        }
-        String content = line.stripLeading();
-        int indent = content.isEmpty() || content.startsWith("#") ? 0 : line.length() - content.length();
-        char[] chars = line.toCharArray();
-        for (int i = 0; i < chars.length; i++) {
-            boolean isBlank = chars[i] == '\t' ? i >= indent : Character.isSpaceChar(chars[i]);
-            chars[i] = isBlank ? ' ' : chars[i];
-        }
-        return new String(chars);
-    }
-
-    /**
-     * Reports the first Unicode lookalike of a colon, quote or bracket up to {@code lastLine}, and returns true if
-     * there is one. The YAML parser reads past such a character and reports a misleading error further on.
-     */
-    private boolean reportLookalikeCharacter(int lastLine) {
-        for (int i = 0; i < Math.min(lastLine, lines.length); i++) {
-            String bare = QUOTED_STRING
-                    .matcher(stripComment(normalizeLine(lines[i])))
-                    .replaceAll(text -> "x".repeat(text.group().length()));
-            int confusableIndex = Confusables.indexOfConfusable(bare);
-            if (confusableIndex >= 0) {
-                String advice = Confusables.formatCorrectionHint(bare.charAt(confusableIndex)) + ".";
-                problems.add(new Problem(fileName, i + 1, confusableIndex + 1, advice, lines[i]));
-                return true;
-            }
-        }
-        return false;
     }
 
     /**
@@ -446,7 +233,7 @@ final class TopologyReader {
      */
     private List<Node> parseNodes(
             Map<String, Field> top, Settings settings, boolean faultsOnLoopback, String... allowed) {
-        int basePort = parseScalarField(top, "base_port", Topology.DEFAULT_BASE_PORT, TopologyReader::parsePort);
+        int basePort = source.parseScalarField(top, "base_port", Topology.DEFAULT_BASE_PORT, TopologyReader::parsePort);
         List<Node> nodes = new ArrayList<>();
         Map<String, String> ports = new LinkedHashMap<>();
         Map<String, String> lowerCase = new LinkedHashMap<>();
@@ -456,7 +243,7 @@ final class TopologyReader {
             nodeIds.put(name, id);
             String caseConflict = lowerCase.putIfAbsent(name.toLowerCase(Locale.ROOT), name);
             if (caseConflict != null) {
-                reportProblem(
+                source.reportProblem(
                         field.position(),
                         "the names '" + name + "' and '" + caseConflict
                                 + "' differ only in case; some file systems can't tell their directories" + " apart.");
@@ -464,23 +251,25 @@ final class TopologyReader {
             Map<String, Field> entries = hasNoValue(field)
                     ? Map.of()
                     : parseFields(TopologyShortForms.expandAddress(field.value()), "node '" + name + "'", allowed);
-            String host = parseScalarField(entries, "host", Topology.DEFAULT_HOST, TopologyValueCodec::parseHost);
-            int port = parseScalarField(entries, "port", Math.min(basePort + id - 1, 65535), TopologyReader::parsePort);
+            String host =
+                    source.parseScalarField(entries, "host", Topology.DEFAULT_HOST, TopologyValueCodec::parseHost);
+            int port = source.parseScalarField(
+                    entries, "port", Math.min(basePort + id - 1, 65535), TopologyReader::parsePort);
             String address =
                     (host.equals("localhost") ? Topology.DEFAULT_HOST : host.toLowerCase(Locale.ROOT)) + ":" + port;
-            boolean removed = parseScalarField(entries, "removed", false, TopologyValueCodec::parseBoolean);
+            boolean removed = source.parseScalarField(entries, "removed", false, TopologyValueCodec::parseBoolean);
             String portOwner = removed ? null : ports.putIfAbsent(address, name);
             if (portOwner != null) {
                 Position at = entries.containsKey("port")
                         ? entries.get("port").value().position()
                         : field.position();
-                reportProblem(
+                source.reportProblem(
                         at,
                         "port " + port + " of node '" + name + "' is already used by node '" + portOwner + "' on "
                                 + host + ".");
             }
             Settings fallback = faultsOnLoopback && isLoopback(host) ? settings.withFaultInjection() : settings;
-            boolean added = parseScalarField(entries, "added", false, TopologyValueCodec::parseBoolean);
+            boolean added = source.parseScalarField(entries, "added", false, TopologyValueCodec::parseBoolean);
             nodes.add(new Node(id, name, host, port, parseNodeSettings(entries, fallback), added, removed));
         }
         return nodes;
@@ -517,32 +306,32 @@ final class TopologyReader {
     private Settings parseNodeSettings(Map<String, Field> entries, Settings defaults) {
         Map<String, Field> snapshot = parseOptionalSection(entries, "snapshot", "'snapshot'", "entries", "bytes");
         Settings settings = new Settings(
-                parseScalarField(
+                source.parseScalarField(
                         entries,
                         "heap",
                         defaults.heapBytes(),
                         t -> TopologyValueCodec.parseSize(t, MIN_HEAP_BYTES, MAX_HEAP_BYTES)),
-                parseScalarField(snapshot, "entries", defaults.snapshotEntries(), t ->
+                source.parseScalarField(snapshot, "entries", defaults.snapshotEntries(), t ->
                         (long) TopologyValueCodec.parseInt(t, 1, 1_000_000_000)),
-                parseScalarField(
+                source.parseScalarField(
                         snapshot,
                         "bytes",
                         defaults.snapshotBytes(),
                         t -> TopologyValueCodec.parseSize(t, 1 << 10, 1L << 32)),
-                parseScalarField(
+                source.parseScalarField(
                         entries,
                         "heartbeat",
                         defaults.heartbeatMs(),
                         t -> TopologyValueCodec.parseDurationMs(t, 1, 10_000)),
-                parseScalarField(
+                source.parseScalarField(
                         entries,
                         "election",
                         defaults.electionMs(),
                         t -> TopologyValueCodec.parseDurationMs(t, 10, 60_000)),
-                parseScalarField(entries, "faults", defaults.faults(), TopologyValueCodec::parseBoolean));
+                source.parseScalarField(entries, "faults", defaults.faults(), TopologyValueCodec::parseBoolean));
         Field timing = entries.getOrDefault("election", entries.get("heartbeat"));
         if (timing != null && settings.electionMs() < 2 * settings.heartbeatMs()) {
-            reportProblem(
+            source.reportProblem(
                     timing.value().position(),
                     "'election' (" + settings.electionMs() + "ms) must be at least twice 'heartbeat' ("
                             + settings.heartbeatMs() + "ms), otherwise one late heartbeat replaces the leader.");
@@ -558,10 +347,10 @@ final class TopologyReader {
         // Nodes that were added later get no default replicas, because the initial configuration must never change.
         List<Integer> initialIds =
                 nodes.stream().filter(node -> !node.added()).map(Node::id).toList();
-        int replicaCount = parseScalarField(
+        int replicaCount = source.parseScalarField(
                 top, "replicas", 0, text -> TopologyValueCodec.parseInt(text, 1, Topology.MAX_REPLICAS));
         if (replicaCount > initialIds.size() && !initialIds.isEmpty()) {
-            reportProblem(
+            source.reportProblem(
                     top.get("replicas").value().position(),
                     "'replicas' is " + replicaCount + ", but the cluster starts with only " + initialIds.size()
                             + (initialIds.size() == 1 ? " node." : " nodes."));
@@ -570,13 +359,13 @@ final class TopologyReader {
         for (Field entry : fields) {
             Field field = TopologyShortForms.unwrapReplicaList(entry);
             if (field.name().equals(Topology.CONTROLLER)) {
-                reportProblem(
+                source.reportProblem(
                         field.position(),
                         "'controller' is reserved for the shard controller's group; choose another name.");
             }
             boolean hasDefaultNodes = isHandwritten && hasNoValue(field);
             if (hasDefaultNodes && initialIds.isEmpty() && !nodes.isEmpty()) {
-                reportProblem(
+                source.reportProblem(
                         top.get("nodes").position(),
                         "every node has 'added: true', so the groups have no initial nodes.");
             }
@@ -597,16 +386,16 @@ final class TopologyReader {
     private List<Integer> parseReplicaList(Field field, String context) {
         List<Integer> ids = new ArrayList<>();
         if (!(field.value() instanceof Sequence sequence)) {
-            reportStructureProblem(
+            source.reportStructureProblem(
                     positionOf(field),
                     context + " must be a list of nodes, such as [" + String.join(", ", nodeIds.keySet()) + "].");
             return ids;
         }
         if (sequence.items().isEmpty()) {
-            reportProblem(field.position(), context + " is empty; name at least one node.");
+            source.reportProblem(field.position(), context + " is empty; name at least one node.");
         }
         if (sequence.items().size() > Topology.MAX_REPLICAS) {
-            reportProblem(
+            source.reportProblem(
                     field.position(),
                     context + " has " + sequence.items().size() + " replicas; at most " + Topology.MAX_REPLICAS
                             + " are allowed.");
@@ -615,16 +404,16 @@ final class TopologyReader {
             String name = item instanceof Scalar scalar ? scalar.text() : null;
             Integer id = name == null ? null : nodeIds.get(name);
             if (name == null) {
-                reportProblem(item.position(), context + " must be a list of node names.");
+                source.reportProblem(item.position(), context + " must be a list of node names.");
             } else if (id == null) {
-                reportProblem(
+                source.reportProblem(
                         item.position(),
                         "unknown node '" + name + "' in " + context + "."
                                 + formatSpellingSuggestion(name, nodeIds.keySet()));
             } else if (ids.contains(id)) {
-                reportProblem(item.position(), "node '" + name + "' is listed twice in " + context + ".");
+                source.reportProblem(item.position(), "node '" + name + "' is listed twice in " + context + ".");
             } else if (reusedNames.containsKey(name)) {
-                reportProblem(
+                source.reportProblem(
                         item.position(),
                         "node '" + name + "' was added later, but " + context + " lists the original nodes: write '"
                                 + reusedNames.get(name) + "', the node that had this name then.");
@@ -648,14 +437,14 @@ final class TopologyReader {
             return List.of();
         }
         if (mapping.fields().isEmpty() || mapping.fields().size() > maxEntries) {
-            reportProblem(
+            source.reportProblem(
                     field.position(),
                     "'" + name + "' has " + mapping.fields().size() + " entries; 1 to " + maxEntries + " are allowed.");
         }
         Collection<Field> fields = indexFieldsByName(mapping).values();
         for (Field each : fields) {
             if (!TopologyValueCodec.NAME.matcher(each.name()).matches()) {
-                reportProblem(
+                source.reportProblem(
                         each.position(),
                         "'" + each.name() + "' is not a valid name: " + TopologyValueCodec.NAME_RULE + ".");
             }
@@ -668,14 +457,14 @@ final class TopologyReader {
         if (section.value() instanceof Mapping mapping) {
             return mapping;
         } else if (section.value() instanceof Sequence list) {
-            return TopologyShortForms.expandList(section, list, this::reportStructureProblem);
+            return TopologyShortForms.expandList(section, list, source::reportStructureProblem);
         }
         Scalar count = (Scalar) section.value();
         try {
             return TopologyShortForms.expandCount(section, TopologyValueCodec.parseInt(count.text(), 1, maxEntries));
         } catch (IllegalArgumentException e) {
             String problem = count.text().matches("-?[0-9]+") ? e.getMessage() : "must be a number or a list of names.";
-            reportStructureProblem(count.position(), "'" + section.name() + "' " + problem);
+            source.reportStructureProblem(count.position(), "'" + section.name() + "' " + problem);
             return null;
         }
     }
@@ -692,7 +481,7 @@ final class TopologyReader {
      */
     private Map<String, Field> parseFields(YamlValue item, String context, String... allowed) {
         if (!(item instanceof Mapping mapping)) {
-            reportStructureProblem(
+            source.reportStructureProblem(
                     item.position(),
                     context + " must be a map. Fields allowed here: " + String.join(", ", allowed) + ".");
             return Map.of();
@@ -716,13 +505,13 @@ final class TopologyReader {
                 if (allowed == TOP_LEVEL_FIELDS && field.isAnchored() && hint.isEmpty()) {
                     continue; // The field only defines an anchor for aliases to refer to.
                 }
-                hasStructureProblem |= hint.isEmpty();
-                reportProblem(
-                        field.position(),
-                        "unknown field '" + field.name() + "'."
-                                + (hint.isEmpty()
-                                        ? " Fields allowed here: " + String.join(", ", allowed) + "."
-                                        : hint));
+                String problem = "unknown field '" + field.name() + "'.";
+                if (hint.isEmpty()) {
+                    source.reportStructureProblem(
+                            field.position(), problem + " Fields allowed here: " + String.join(", ", allowed) + ".");
+                } else {
+                    source.reportProblem(field.position(), problem + hint);
+                }
             }
         }
         fields.values().removeIf(TopologyReader::hasNoValue);
@@ -739,7 +528,7 @@ final class TopologyReader {
         for (Field field : mapping.fields()) {
             Field first = fields.putIfAbsent(field.name(), field);
             if (first != null) {
-                reportProblem(
+                source.reportProblem(
                         field.position(),
                         "duplicate field '" + field.name() + "', first in line "
                                 + first.position().line() + ".");
@@ -748,25 +537,8 @@ final class TopologyReader {
         return fields;
     }
 
-    private <T> T parseScalarField(Map<String, Field> fields, String name, T fallback, Function<String, T> parse) {
-        Field field = fields.get(name);
-        if (field == null) {
-            return fallback;
-        }
-        if (!(field.value() instanceof Scalar scalar)) {
-            reportProblem(field.value().position(), "'" + name + "' must be a single value.");
-            return fallback;
-        }
-        try {
-            return parse.apply(scalar.text());
-        } catch (IllegalArgumentException e) {
-            reportProblem(scalar.position(), "'" + name + "' " + e.getMessage());
-            return fallback;
-        }
-    }
-
     private <T> T reportMissingField(String name, T fallback) {
-        reportStructureProblem(new Position(1, 1), "missing field '" + name + "'.");
+        source.reportStructureProblem(new Position(1, 1), "missing field '" + name + "'.");
         return fallback;
     }
 
@@ -777,29 +549,6 @@ final class TopologyReader {
 
     private static boolean hasNoValue(Field field) {
         return field.value() instanceof Scalar scalar && scalar.text() == null;
-    }
-
-    /** Reports a problem with the structure of the file, so that the error message ends with an example. */
-    private void reportStructureProblem(Position at, String message) {
-        hasStructureProblem = true;
-        reportProblem(at, message);
-    }
-
-    private void reportProblem(Position at, String message) {
-        String source = at.line() >= 1 && at.line() <= lines.length ? lines[at.line() - 1] : "";
-        // YAML syntax and valid names are all ASCII, so a non-ASCII character on the line is a likely cause of the
-        // error.
-        String confusable = Confusables.describeFirstNonAscii(stripComment(source));
-        String fullMessage = confusable == null ? message : message + " The line contains " + confusable + ".";
-        problems.add(new Problem(fileName, Math.max(1, at.line()), Math.max(1, at.column()), fullMessage, source));
-    }
-
-    private static String stripComment(String line) {
-        return line.replaceFirst("(^|\\s)#.*", "");
-    }
-
-    private static String firstLine(String text) {
-        return text.lines().findFirst().orElse("unreadable");
     }
 
     /** Returns {@code " Did you mean 'x'?"} for the closest candidate, or an empty string if none is close. */
