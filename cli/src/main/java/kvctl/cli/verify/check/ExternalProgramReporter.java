@@ -22,6 +22,7 @@ import kvctl.cluster.local.StoredTopology;
 import kvctl.cluster.process.ExternalProgramCommand;
 import kvctl.node.external.ExternalProgramDiagnostic;
 import kvctl.node.external.MessageLogEntry;
+import kvctl.node.topology.HttpFormat;
 import kvctl.node.topology.Topology;
 import org.jspecify.annotations.Nullable;
 
@@ -115,7 +116,7 @@ final class ExternalProgramReporter {
                         (diagnostic.atMs() < startMs ? "Before this check: " : "") + diagnostic.formatWithTime()));
         ClusterTimeline timeline = recording.timeline();
         if (verdict.kind() == Verdict.Kind.OK) {
-            if (recording.lastFailure() != null && recording.lastFailure().contains("'refusal_statuses'")) {
+            if (recording.lastFailure() != null && recording.lastFailure().contains(HttpFormat.UNLISTED_STATUS_HINT)) {
                 shell.printInfo("Some writes have an unknown outcome: " + recording.lastFailure());
             }
             String elections = timeline.elections().isEmpty()

@@ -18,6 +18,11 @@ public record CaseOutcome(
         List<String> steps,
         @Nullable CaseFailedException failure,
         @Nullable String skipReason) {
+    /** Returns the outcome of a case that was not started. */
+    public static CaseOutcome skipped(NamedCase scenario, String reason) {
+        return new CaseOutcome(scenario, Verdict.SKIP, 0, new CaseMetrics(), List.of(), null, reason);
+    }
+
     /** The verdict of a test case: passed, failed or skipped. */
     public enum Verdict {
         /** All assertions of the case held. */

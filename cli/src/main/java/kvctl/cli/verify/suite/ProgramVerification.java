@@ -7,7 +7,6 @@ import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.StopSignalHandler;
 import kvctl.cli.verify.harness.CaseLog;
-import kvctl.cli.verify.harness.CaseMetrics;
 import kvctl.cli.verify.harness.CaseOutcome;
 import kvctl.cli.verify.program.ProgramScenario;
 import kvctl.cli.verify.program.ScenarioRunner;
@@ -44,10 +43,8 @@ final class ProgramVerification {
                 if (skipReason == null) {
                     report.onCaseStarted(scenario);
                 }
-                CaseOutcome outcome = skipReason == null
-                        ? runner.run(scenario)
-                        : new CaseOutcome(
-                                scenario, CaseOutcome.Verdict.SKIP, 0, new CaseMetrics(), List.of(), null, skipReason);
+                CaseOutcome outcome =
+                        skipReason == null ? runner.run(scenario) : CaseOutcome.skipped(scenario, skipReason);
                 report.onCaseFinished(outcome);
                 isViolated |= outcome.failure() != null && outcome.failure().isSafetyViolation();
                 isUndecided |=

@@ -5,7 +5,6 @@ import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.StopSignalHandler;
 import kvctl.cli.verify.harness.CaseFailedException;
 import kvctl.cli.verify.harness.CaseLog;
-import kvctl.cli.verify.harness.CaseMetrics;
 import kvctl.cli.verify.harness.CaseOutcome;
 import kvctl.cli.verify.harness.CaseSkippedException;
 import kvctl.cli.verify.harness.ClusterRequirements;
@@ -63,8 +62,7 @@ final class TestCaseRunner {
                 if (skipReason == null) {
                     runCase(scenario);
                 } else {
-                    listener.onCaseFinished(new CaseOutcome(
-                            scenario, CaseOutcome.Verdict.SKIP, 0, new CaseMetrics(), List.of(), null, skipReason));
+                    listener.onCaseFinished(CaseOutcome.skipped(scenario, skipReason));
                 }
             }
         } finally {

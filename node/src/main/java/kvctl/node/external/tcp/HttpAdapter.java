@@ -136,6 +136,6 @@ record HttpAdapter(HttpPaths paths, HttpFormat format) implements ProtocolAdapte
             return ProgramResponseFactory.errorResponse(Code.BAD_REQUEST, text);
         }
         return ProgramResponseFactory.errorResponse(
-                Code.LOST_LEADERSHIP, text + (mayBeRefusal ? " (not in the topology's 'refusal_statuses')" : ""));
+                Code.LOST_LEADERSHIP, text + (mayBeRefusal ? HttpFormat.UNLISTED_STATUS_HINT : ""));
     }
 }
