@@ -48,6 +48,12 @@
       <scope>provided</scope>
     </dependency>
     <dependency>
+      <!-- The JUnit extension for test clusters uses the JUnit version of the application. -->
+      <groupId>org.junit.jupiter</groupId>
+      <artifactId>junit-jupiter-api</artifactId>
+      <scope>provided</scope>
+    </dependency>
+    <dependency>
       <groupId>kvctl</groupId>
       <artifactId>node</artifactId>
       <version>${project.version}</version>

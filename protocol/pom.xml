@@ -12,15 +12,4 @@
   <artifactId>protocol</artifactId>
   <name>kvctl protocol</name>
   <description>The wire protocol for clients and nodes, the Java client, and the linearizability checker.</description>
-
-  <dependencies>
-    <dependency>
-      <groupId>io.netty</groupId>
-      <artifactId>netty-handler</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>io.netty</groupId>
-      <artifactId>netty-codec-base</artifactId>
-    </dependency>
-  </dependencies>
 </project>

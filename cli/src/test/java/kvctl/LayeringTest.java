@@ -167,13 +167,13 @@ final class LayeringTest {
             .allowEmptyShould(true);
 
     @ArchTest
-    static final ArchRule onlyProtocolAndNodeUseNetty = noClasses()
+    static final ArchRule onlyNodeUsesNetty = noClasses()
             .that()
-            .resideOutsideOfPackages("kvctl.protocol..", "kvctl.node..")
+            .resideOutsideOfPackage("kvctl.node..")
             .should()
             .dependOnClassesThat()
             .resideInAPackage(NETTY)
-            .because("byte buffers and sockets are confined to the protocol codec and the node's network handlers")
+            .because("the client library has no dependencies, and the CLI must start quickly")
             .allowEmptyShould(true);
 
     @ArchTest

@@ -4,12 +4,12 @@ import io.netty.buffer.Unpooled;
 import io.netty.channel.embedded.EmbeddedChannel;
 import java.util.Arrays;
 import kvctl.node.loop.InboundMessage;
+import kvctl.node.net.FrameDecoder;
+import kvctl.node.net.FrameEncoder;
 import kvctl.node.net.PeerCodec;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Frame;
 import kvctl.protocol.FrameCodec;
-import kvctl.protocol.FrameDecoder;
-import kvctl.protocol.FrameEncoder;
 import kvctl.protocol.Hello;
 import kvctl.protocol.ProtocolException;
 

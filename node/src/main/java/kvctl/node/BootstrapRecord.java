@@ -15,7 +15,7 @@ import kvctl.text.AtomicFile;
  * brain or make keys unreachable (HAZARDS M11), and a node with an emptied data directory would rejoin without its
  * votes (D11). A second copy is stored so that a corrupt record is not mistaken for the record of another cluster.
  */
-final class BootstrapRecord {
+public final class BootstrapRecord {
     private static final String HARD_STATE_FILE = "promises";
 
     /** Begins the line for a ring. The balanced placement has no line, as in the records of older releases. */
@@ -120,6 +120,11 @@ final class BootstrapRecord {
      */
     static boolean isDataMissing(Path dataDirectory) {
         return Files.notExists(dataDirectory.resolve(HARD_STATE_FILE));
+    }
+
+    /** Returns true if a node has run with this data directory before, but its data is now missing. */
+    public static boolean hasLostData(Path dataDirectory) {
+        return Files.exists(resolveMetadataFile(dataDirectory, "origin")) && isDataMissing(dataDirectory);
     }
 
     private String findFirstDifference(String storedText) {

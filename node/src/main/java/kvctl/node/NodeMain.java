@@ -147,12 +147,6 @@ public final class NodeMain {
         }
     }
 
-    /** Returns true if a node has run with this data directory before, but its data is now missing. */
-    public static boolean hasLostData(Path dataDirectory) {
-        return Files.exists(BootstrapRecord.resolveMetadataFile(dataDirectory, "origin"))
-                && BootstrapRecord.isDataMissing(dataDirectory);
-    }
-
     /**
      * Returns the live process identified by {@code PID:STARTMS}, or an empty result if there is none. A start time of
      * 0 matches any start time.

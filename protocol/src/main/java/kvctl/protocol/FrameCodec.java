@@ -132,7 +132,7 @@ public final class FrameCodec {
      * @param lengthField the raw field, with or without a check value; older nodes, clients and hello frames omit the
      *     check
      */
-    static int decodeLengthField(int lengthField, int maxBytes) throws ProtocolException {
+    public static int decodeLengthField(int lengthField, int maxBytes) throws ProtocolException {
         int length = lengthField < 0 ? lengthField & (1 << LENGTH_CHECK_SHIFT) - 1 : lengthField;
         if (lengthField < 0 && lengthField != lengthFieldWithChecksum(length)) {
             throw new ProtocolException("the length of a frame is corrupt");

@@ -2,7 +2,7 @@ package kvctl.cluster.view;
 
 import java.util.List;
 import kvctl.cluster.local.ClusterDir;
-import kvctl.node.NodeMain;
+import kvctl.node.BootstrapRecord;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Role;
 import kvctl.text.ExitCode;
@@ -35,7 +35,7 @@ public final class WipedNodeDetector {
         return view.nodes().stream()
                 .filter(node -> !node.isUp()
                         && dir != null
-                        && NodeMain.hasLostData(dir.dataDir(node.info().name())))
+                        && BootstrapRecord.hasLostData(dir.dataDir(node.info().name())))
                 .map(node -> node.info().name())
                 .toList();
     }

@@ -13,7 +13,6 @@ import kvctl.node.loop.MonotonicClock;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Frame;
 import kvctl.protocol.FrameCodec;
-import kvctl.protocol.FrameDecoder;
 import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
 import kvctl.protocol.ProtocolException;

@@ -35,8 +35,6 @@ import kvctl.node.topology.Topology;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Frame;
 import kvctl.protocol.FrameCodec;
-import kvctl.protocol.FrameDecoder;
-import kvctl.protocol.FrameEncoder;
 import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
 import kvctl.protocol.Limits;

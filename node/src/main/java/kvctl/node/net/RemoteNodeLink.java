@@ -19,8 +19,6 @@ import kvctl.node.core.PendingRequest;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Frame;
 import kvctl.protocol.FrameCodec;
-import kvctl.protocol.FrameDecoder;
-import kvctl.protocol.FrameEncoder;
 import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
 import kvctl.protocol.Response;

@@ -40,8 +40,6 @@ import kvctl.node.loop.Inbox;
 import kvctl.node.loop.MonotonicClock;
 import kvctl.node.loop.NodeMetrics;
 import kvctl.node.topology.Topology;
-import kvctl.protocol.FrameDecoder;
-import kvctl.protocol.FrameEncoder;
 import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
 import kvctl.protocol.ShardMap;

@@ -33,8 +33,6 @@ import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Fault;
 import kvctl.protocol.Frame;
 import kvctl.protocol.FrameCodec;
-import kvctl.protocol.FrameDecoder;
-import kvctl.protocol.FrameEncoder;
 import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
 import kvctl.protocol.Limits;

@@ -1,4 +1,4 @@
-package kvctl.protocol;
+package kvctl.node.net;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -7,8 +7,18 @@ import io.netty.buffer.Unpooled;
 import io.netty.channel.embedded.EmbeddedChannel;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
+import java.util.List;
 import java.util.SplittableRandom;
 import java.util.concurrent.TimeUnit;
+import kvctl.protocol.BytesReader;
+import kvctl.protocol.BytesWriter;
+import kvctl.protocol.Frame;
+import kvctl.protocol.FrameCodec;
+import kvctl.protocol.Hello;
+import kvctl.protocol.Limits;
+import kvctl.protocol.ProtocolException;
+import kvctl.protocol.Request;
+import kvctl.protocol.Response;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -37,8 +47,12 @@ class FrameDecoderTest {
     void decodesFramesRegardlessOfFragmentation() {
         decoder.completeHandshake();
         BytesWriter out = new BytesWriter();
-        int count = new SampleFrames(1).allFrames().size();
-        new SampleFrames(1).allFrames().forEach(frame -> FrameCodec.write(out, frame));
+        List<Frame> frames = List.of(
+                new Frame.Ask(1, 0, new Request.GetMap()),
+                new Frame.Ask(2, 0, new Request.Get(new byte[300])),
+                new Frame.Failure("reason"));
+        int count = frames.size();
+        frames.forEach(frame -> FrameCodec.write(out, frame));
         for (int i = 0; i < out.size(); i++) {
             channel.writeInbound(Unpooled.wrappedBuffer(out.array(), i, 1).retainedDuplicate());
         }
@@ -67,7 +81,7 @@ class FrameDecoderTest {
 
     @Test
     void A6_checksumMismatchClosesConnection() throws Exception {
-        byte[] bytes = FrameCodecTest.encodeFrame(Hello.ofClient("", "test"));
+        byte[] bytes = encodeFrame(Hello.ofClient("", "test"));
         bytes[bytes.length - 1]++;
         channel.writeInbound(Unpooled.wrappedBuffer(bytes));
         assertThat(((Frame.Failure) readOutboundFrame()).message()).contains("wrong checksum");
@@ -76,7 +90,7 @@ class FrameDecoderTest {
 
     @Test
     void A6_incompleteHelloClosesConnectionAfterTimeout() throws Exception {
-        byte[] bytes = FrameCodecTest.encodeFrame(Hello.ofClient("", "test"));
+        byte[] bytes = encodeFrame(Hello.ofClient("", "test"));
         channel.writeInbound(Unpooled.wrappedBuffer(Arrays.copyOf(bytes, 9)));
         channel.advanceTimeBy(999, TimeUnit.MILLISECONDS);
         channel.runScheduledPendingTasks();
@@ -97,7 +111,7 @@ class FrameDecoderTest {
 
     @Test
     void largeFramesAreAllowedOnlyAfterHandshake() throws Exception {
-        byte[] big = FrameCodecTest.encodeFrame(new Frame.Peer(new BytesReader(new byte[100_000])));
+        byte[] big = encodeFrame(new Frame.Peer(new BytesReader(new byte[100_000])));
         EmbeddedChannel other = new EmbeddedChannel(new FrameEncoder(), new FrameDecoder(1000));
         other.writeInbound(Unpooled.wrappedBuffer(big));
         assertThat(other.isOpen()).isFalse();
@@ -145,5 +159,11 @@ class FrameDecoderTest {
         bytes.readBytes(array);
         bytes.release();
         return FrameCodec.read(array, 8, FrameCodec.readBodyLength(array, 0, Limits.MAX_FRAME_BYTES));
+    }
+
+    private static byte[] encodeFrame(Frame frame) {
+        BytesWriter out = new BytesWriter();
+        FrameCodec.write(out, frame);
+        return Arrays.copyOf(out.array(), out.size());
     }
 }

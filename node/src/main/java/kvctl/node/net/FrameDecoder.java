@@ -1,4 +1,4 @@
-package kvctl.protocol;
+package kvctl.node.net;
 
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
@@ -10,6 +10,10 @@ import io.netty.util.concurrent.ScheduledFuture;
 import java.nio.ByteOrder;
 import java.util.concurrent.TimeUnit;
 import javax.net.ssl.SSLException;
+import kvctl.protocol.Frame;
+import kvctl.protocol.FrameCodec;
+import kvctl.protocol.Limits;
+import kvctl.protocol.ProtocolException;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -1,4 +1,4 @@
-package kvctl.protocol;
+package kvctl.node.net;
 
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
@@ -6,6 +6,9 @@ import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelOutboundHandlerAdapter;
 import io.netty.channel.ChannelPromise;
 import io.netty.handler.codec.EncoderException;
+import kvctl.protocol.BytesWriter;
+import kvctl.protocol.Frame;
+import kvctl.protocol.FrameCodec;
 
 /**
  * Encodes outbound {@link Frame}s into bytes. A {@link BytesWriter} message is treated as a batch of already encoded
