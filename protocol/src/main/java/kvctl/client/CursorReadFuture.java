@@ -47,6 +47,28 @@ final class CursorReadFuture<T> extends CompletableFuture<T> {
     }
 
     /**
+     * Checks the preconditions of a blocking read. They apply even if a result is buffered: otherwise a loop on the I/O
+     * thread would fail only sometimes, and a slow reader, which never waits, would never notice an interrupt.
+     */
+    static void checkMayBlock(KvClient client) {
+        // This throws on the I/O thread, and otherwise returns immediately.
+        client.await(completedFuture(null));
+        if (Thread.currentThread().isInterrupted()) {
+            throw ClientErrors.interruptedError();
+        }
+    }
+
+    /** Blocks until this read completes. If the wait fails, cancels the read so that the next one can start. */
+    T awaitOrCancel(KvClient client) {
+        try {
+            return client.await(this);
+        } catch (RuntimeException e) {
+            cancel(false);
+            throw e;
+        }
+    }
+
+    /**
      * Completes this future with the result that the watch or scan produced, unless the caller has already completed or
      * cancelled it.
      */

@@ -3,7 +3,9 @@ package kvctl.client;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Iterator;
 import java.util.List;
+import java.util.NoSuchElementException;
 import java.util.PriorityQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
@@ -14,14 +16,26 @@ import kvctl.protocol.Shards;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A cursor over the rows of all shards, merged in unsigned key order and fetched on demand. At most one page per shard
- * is held in memory. Instances are created by {@link KvClient#scan}. Only one call to {@link #next} may be pending at a
- * time, and only one thread may use the scan at a time.
+ * A cursor over a range of keys and their values, merged from all shards in unsigned byte order of the keys. Rows are
+ * fetched on demand, and at most one page per shard is held in memory. A scan is not a snapshot, so it may or may not
+ * include concurrent writes. It holds no resources on the nodes and need not be closed.
  *
- * <p>The scan advances only when the caller receives a result. No row is lost if a read fails, or if a wait on its
- * future times out, is cancelled or is interrupted: the next read continues at the same position.
+ * <pre>{@code
+ * for (Response.Row row : client.scan(prefix, from, limit)) {
+ *     System.out.println(row.keyAsString() + " = " + row.valueAsString());
+ * }
+ * }</pre>
+ *
+ * <p>A scan has one position, which its iterators, {@link #next}, {@link #rest} and {@link #count} share. It advances
+ * only when the caller receives a result. No row is lost or repeated if a loop ends early, if a read fails, or if a
+ * wait on a read's future times out, is cancelled or is interrupted: the next read continues at the same position. A
+ * result that was passed to a callback counts as received, so set a timeout on the returned future and not on one
+ * derived from it.
+ *
+ * <p>This class is not thread-safe: only one thread may use a scan at a time, and only one read may be pending. Futures
+ * complete on the client's I/O thread, so their callbacks must not block.
  */
-public final class Scan {
+public final class Scan implements Iterable<Response.Row> {
     /** The approximate total number of rows to prefetch across all shards. */
     private static final int PREFETCH_ROWS = 2048;
 
@@ -49,6 +63,9 @@ public final class Scan {
 
     /** Merged rows that the caller has not received yet. */
     private List<Response.Row> merged = new ArrayList<>();
+
+    /** The rest of the batch that an iterator has received. Any other read moves these rows back to {@link #merged}. */
+    private final ArrayDeque<Response.Row> iteratorRows = new ArrayDeque<>();
 
     /** The result of a {@link #count} that the caller has not received yet; null if there is none. */
     private @Nullable Long total;
@@ -106,19 +123,62 @@ public final class Scan {
         }
     }
 
-    /** Returns the next batch of rows. The batch is empty only if the scan is exhausted or has reached its limit. */
+    /**
+     * Fetches the next batch of rows. The batch is empty only if the scan is exhausted or has reached its limit.
+     *
+     * @return a future that fails with a {@link KvException} if a page cannot be fetched; the read can then be repeated
+     * @throws IllegalStateException if the previous read is still pending
+     */
     public CompletableFuture<List<Response.Row>> next() {
+        return readBatch();
+    }
+
+    private CursorReadFuture<List<Response.Row>> readBatch() {
         return startRead(
                 false, () -> (merged.isEmpty() ? mergeNextRows() : completedVoidFuture()).thenApply(ignored -> merged));
+    }
+
+    /**
+     * Returns a blocking iterator over the remaining rows. It does not restart the scan: a second loop continues after
+     * the last row that the first one returned.
+     *
+     * <p>The iterator's methods throw a {@link KvException} if a page cannot be fetched or the thread is interrupted.
+     * The thread's interrupt status stays set, and iteration can be resumed without losing a row. They throw an {@link
+     * IllegalStateException} on the client's I/O thread, or if another read is pending.
+     */
+    @Override
+    public Iterator<Response.Row> iterator() {
+        return new RowIterator();
+    }
+
+    /** Has no state of its own, so that all iterators and the other reads share one position. */
+    private final class RowIterator implements Iterator<Response.Row> {
+        @Override
+        public boolean hasNext() {
+            CursorReadFuture.checkMayBlock(client);
+            if (iteratorRows.isEmpty()) {
+                iteratorRows.addAll(readBatch().awaitOrCancel(client));
+            }
+            return !iteratorRows.isEmpty();
+        }
+
+        @Override
+        public Response.Row next() {
+            if (!hasNext()) {
+                throw new NoSuchElementException("The scan has no more rows.");
+            }
+            return iteratorRows.remove();
+        }
     }
 
     /**
      * Starts fetching the scan's next result. The scan first advances past the previous result if the caller received
      * it.
      */
-    private <T> CompletableFuture<T> startRead(boolean counts, Supplier<CompletableFuture<T>> fetch) {
+    private <T> CursorReadFuture<T> startRead(boolean counts, Supplier<CompletableFuture<T>> fetch) {
         if (reader != null && reader.finishAndCheckReceived()) {
-            merged = new ArrayList<>();
+            merged = new ArrayList<>(iteratorRows);
+            iteratorRows.clear();
             total = null;
             remainingLimit = readerCounts ? 0 : remainingLimit;
         }
@@ -151,8 +211,12 @@ public final class Scan {
     }
 
     /**
-     * Counts the remaining rows on the nodes, and leaves the scan exhausted. Like the scan itself, the count is not a
-     * snapshot: each node counts in chunks, which have the same consistency as pages.
+     * Counts the remaining rows, up to the scan's limit, on the nodes, and leaves the scan exhausted. Like the scan
+     * itself, the count is not a snapshot: each node counts in chunks, which have the same consistency as pages.
+     *
+     * @return a future that fails with a {@link KvException} if a shard cannot be counted; the scan then keeps its
+     *     position
+     * @throws IllegalStateException if the previous read is still pending
      */
     public CompletableFuture<Long> count() {
         return startRead(true, () -> total == null ? countRemainingRows() : CompletableFuture.completedFuture(total));
@@ -215,7 +279,13 @@ public final class Scan {
         });
     }
 
-    /** Fetches all remaining rows into memory and returns them as one list. */
+    /**
+     * Fetches all remaining rows, up to the scan's limit, into memory and returns them as one list.
+     *
+     * @return a future that fails with a {@link KvException} if a page cannot be fetched; the next read then also
+     *     returns the rows that were fetched before the failure
+     * @throws IllegalStateException if the previous read is still pending
+     */
     public CompletableFuture<List<Response.Row>> rest() {
         return startRead(false, this::mergeRemainingRows);
     }

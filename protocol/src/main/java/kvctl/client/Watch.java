@@ -1,12 +1,18 @@
 package kvctl.client;
 
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
+import java.util.Iterator;
 import java.util.List;
+import java.util.NoSuchElementException;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.function.LongSupplier;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
@@ -20,12 +26,24 @@ import org.jspecify.annotations.Nullable;
 /**
  * A subscription to the events of a key, a prefix or pub/sub channels. Each event is delivered exactly once, in order
  * within its shard. A watch survives leader changes, shard migrations and outages. Nodes retain only their latest
- * events, so a watch that falls too far behind fails with CONFLICT instead of skipping events.
+ * events, so a watch that falls too far behind fails with {@link KvException.Code#CONFLICT} instead of skipping events.
  *
- * <p>A shard is polled again only after its previous events have been consumed, so a slow reader uses a bounded amount
- * of memory. This class is thread-safe.
+ * <pre>{@code
+ * try (Watch watch = client.watch(KeyEvent.Scope.PREFIX, prefix, null)) {
+ *     for (KeyEvent event : watch) {
+ *         System.out.println(event.kind() + " " + event.keyAsString());
+ *     }
+ * }
+ * }</pre>
+ *
+ * <p>A watch starts asynchronously; wait for {@link #begun} before making a write that it must report. A shard is
+ * polled again only after its previous events have been consumed, so a slow reader uses a bounded amount of memory.
+ *
+ * <p>This class is thread-safe, but only one read may be pending at a time. Iterators, {@link #next}, {@link #poll} and
+ * {@link #nextAsync} share one position, so they can be mixed without losing or repeating an event. Futures complete on
+ * the client's I/O thread, so their callbacks must not block.
  */
-public final class Watch implements AutoCloseable {
+public final class Watch implements Iterable<KeyEvent>, AutoCloseable {
     /**
      * The limit on buffered events. A response that would take a non-empty buffer over this size is dropped and
      * requested again later.
@@ -66,12 +84,18 @@ public final class Watch implements AutoCloseable {
     private long bufferedBytes;
     private @Nullable KvException terminalError;
 
-    /** The future of the latest {@link #nextAsync}. */
+    /** Whether the watch ended because {@link #close} was called, and not because of an earlier failure. */
+    private volatile boolean closedNormally;
+
+    /** The future of the latest read. */
     private @Nullable CursorReadFuture<List<KeyEvent>> reader;
+
+    /** Whether {@link #reader} only waits for a batch and does not consume it, as an iterator's {@code hasNext} does. */
+    private boolean readerPeeks;
 
     /**
      * The events with which the pending read ({@link #reader}) was completed. They are kept until the caller is known
-     * to have received them.
+     * to have received them. An iterator removes them one at a time.
      */
     private @Nullable EventBatch batch;
 
@@ -144,7 +168,7 @@ public final class Watch implements AutoCloseable {
     /**
      * Sets a function that interns events. The watch passes each event to it when buffering the event, in delivery
      * order, and keeps the equal event that it returns. An application with many watches can use this to share event
-     * objects and to account for their memory.
+     * objects and to account for their memory. The function runs on the client's I/O thread and must not block.
      */
     public synchronized void setEventInterner(UnaryOperator<KeyEvent> function) {
         interner = function;
@@ -152,7 +176,8 @@ public final class Watch implements AutoCloseable {
 
     /**
      * Returns a future that completes once the watch is established on all of its shards. Every write made after that
-     * is reported.
+     * is reported. The future fails with a {@link KvException} if the watch fails or is closed first. Cancelling the
+     * future does not affect the watch.
      */
     public CompletableFuture<Void> begun() {
         // Each caller gets its own future, so that a timeout or cancellation does not affect the watch.
@@ -168,47 +193,147 @@ public final class Watch implements AutoCloseable {
     }
 
     /**
-     * Returns the next batch of events. All events in a batch have the same version, and there are several if one
-     * transaction produced them. Only one call may be pending at a time.
+     * Returns a future of the next batch of events, which is never empty. All events in a batch have the same version,
+     * and there are several if one transaction produced them.
      *
      * <p>No event is lost if a wait on the returned future times out, is cancelled or is interrupted: the next call
      * returns those events. Events that were passed to a callback count as received, so set a timeout on this future
      * and not on one derived from it.
      *
      * @return a future that fails with a {@link KvException} once the watch has failed or been closed
+     * @throws IllegalStateException if another read is pending
      */
-    public synchronized CompletableFuture<List<KeyEvent>> nextAsync() {
-        if (reader != null && reader.finishAndCheckReceived()) {
-            batch = null;
-        }
+    public CompletableFuture<List<KeyEvent>> nextAsync() {
+        return startRead(false);
+    }
+
+    private synchronized CursorReadFuture<List<KeyEvent>> startRead(boolean peeks) {
+        finishRead();
         CursorReadFuture<List<KeyEvent>> next = new CursorReadFuture<>(this::releaseConsumedBatch);
         reader = next;
+        readerPeeks = peeks;
         deliverToPendingRead();
         return next;
     }
 
-    /** Blocks until the next batch of events is available, and returns it; see {@link #nextAsync}. */
+    /** Ends the latest read, and advances past its batch if the caller received it. */
+    private void finishRead() {
+        if (reader != null && reader.finishAndCheckReceived() && !readerPeeks) {
+            batch = null;
+        }
+        reader = null;
+    }
+
+    /**
+     * Blocks until the next batch of events is available, and returns it. The batch is never empty. All of its events
+     * have the same version, and there are several if one transaction produced them.
+     *
+     * @throws KvException if the watch has failed, if the watch or its client has been closed (code {@code CLOSED}), or
+     *     if the thread is interrupted; an interrupt loses no event and leaves the interrupt status set
+     * @throws IllegalStateException if called on the client's I/O thread, or if another read is pending
+     */
     public List<KeyEvent> next() {
-        CompletableFuture<List<KeyEvent>> next = nextAsync();
+        return startRead(false).awaitOrCancel(client);
+    }
+
+    /**
+     * Returns the next batch of events, or an empty list if none arrives within the timeout. A timeout loses no event.
+     * All events in a batch have the same version, and there are several if one transaction produced them.
+     *
+     * @param timeout the longest time to wait; if it is zero or negative, only events that have already arrived are
+     *     returned
+     * @throws KvException if the watch has failed, if the watch or its client has been closed (code {@code CLOSED}), or
+     *     if the thread is interrupted; an interrupt loses no event and leaves the interrupt status set
+     * @throws IllegalStateException if called on the client's I/O thread, or if another read is pending
+     */
+    public List<KeyEvent> poll(Duration timeout) {
+        long timeoutNs = TimeUnit.NANOSECONDS.convert(timeout);
+        CursorReadFuture.checkMayBlock(client);
+        CursorReadFuture<List<KeyEvent>> read = startRead(false);
         try {
-            return client.await(next);
-        } catch (RuntimeException e) {
-            next.cancel(false);
-            throw e;
+            return read.get(timeoutNs, TimeUnit.NANOSECONDS);
+        } catch (TimeoutException e) {
+            return List.of();
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw ClientErrors.interruptedError();
+        } catch (ExecutionException e) {
+            // The read has failed, so this throws the same exception as any other blocking call.
+            return client.await(read);
         }
     }
 
     /**
+     * Returns an iterator that blocks until the next event is available. It does not restart the watch: a second loop
+     * continues after the last event that the first one returned.
+     *
+     * <p>Iteration ends normally when any thread calls {@link #close}, after the remaining events of the current
+     * transaction. The iterator's methods throw a {@link KvException} if the watch has failed, if its client has been
+     * closed, or if the thread is interrupted. An interrupt loses no event and leaves the interrupt status set. They
+     * throw an {@link IllegalStateException} on the client's I/O thread, or if another read is pending.
+     */
+    @Override
+    public Iterator<KeyEvent> iterator() {
+        return new EventIterator();
+    }
+
+    /** Has no state of its own, so that all iterators and the other reads share one position. */
+    private final class EventIterator implements Iterator<KeyEvent> {
+        @Override
+        public boolean hasNext() {
+            CursorReadFuture.checkMayBlock(client);
+            try {
+                startRead(true).awaitOrCancel(client);
+                return true;
+            } catch (KvException e) {
+                if (closedNormally && e.code() == KvException.Code.CLOSED) {
+                    return false;
+                }
+                throw e;
+            }
+        }
+
+        @Override
+        public KeyEvent next() {
+            while (hasNext()) {
+                KeyEvent event = takeEvent();
+                if (event != null) {
+                    return event;
+                }
+            }
+            throw new NoSuchElementException("The watch was closed.");
+        }
+    }
+
+    /** Removes and returns the first event of the current batch, or returns null if another thread has consumed it. */
+    private synchronized @Nullable KeyEvent takeEvent() {
+        finishRead();
+        if (batch == null) {
+            return null;
+        }
+        List<KeyEvent> events = batch.events();
+        batch = events.size() == 1
+                ? null
+                : new EventBatch(batch.shardIndex(), events.subList(1, events.size()), batch.previousVersion());
+        return events.get(0);
+    }
+
+    /**
      * Returns the resume position after the events received so far, from which a new watch on the same keys can
-     * continue. It consists of one version per watched shard, joined by dots. Returns null until the watch is
-     * {@linkplain #established established}.
+     * continue. It consists of one version per watched shard, joined by dots. It remains available after the watch has
+     * failed or been closed.
+     *
+     * <p>The events of one transaction share a version. While an iterator has returned only some of them, the position
+     * is before the transaction, so a resumed watch delivers the whole transaction again and skips nothing.
+     *
+     * @return the position, or null if the watch has not been {@linkplain #begun established}
      */
     public synchronized @Nullable String position() {
         if (!established.isDone() || established.isCompletedExceptionally()) {
             return null;
         }
         long[] received = versions.clone();
-        if (batch != null && !reader.isResultReceived()) {
+        if (batch != null && (reader == null || readerPeeks || !reader.isResultReceived())) {
             received[batch.shardIndex()] = batch.previousVersion();
         }
         return Arrays.stream(received).mapToObj(Long::toString).collect(Collectors.joining("."));
@@ -321,8 +446,8 @@ public final class Watch implements AutoCloseable {
             dequeueEventBatch(responses.peek());
         }
         if (reader == null || reader.isDone()) {
-            // Check the pending read again, because it may have completed meanwhile: takeBatch() sends a poll, and if
-            // that fails immediately, this method is re-entered.
+            // Check the pending read again, because it may have completed meanwhile: dequeueEventBatch() sends a poll,
+            // and if that fails immediately, this method is re-entered.
             return;
         }
         if (batch != null) {
@@ -338,7 +463,7 @@ public final class Watch implements AutoCloseable {
      * in memory while a slow caller processes them.
      */
     private synchronized void releaseConsumedBatch() {
-        if (reader != null && reader.isResultIrrevocablyReceived()) {
+        if (reader != null && !readerPeeks && reader.isResultIrrevocablyReceived()) {
             reader = null;
             batch = null;
         }
@@ -365,9 +490,14 @@ public final class Watch implements AutoCloseable {
         deliverToPendingRead();
     }
 
-    /** Closes the watch. A pending read fails with CLOSED. */
+    /**
+     * Closes the watch and discards its buffered events, without blocking or closing the client. A loop over the watch
+     * ends normally, and any other pending read fails with {@link KvException.Code#CLOSED}. This method may be called
+     * from any thread, and more than once.
+     */
     @Override
     public synchronized void close() {
+        closedNormally |= terminalError == null;
         responses.clear();
         terminateWithError(KvException.notAppliedError(KvException.Code.CLOSED, "The watch was closed."));
     }

@@ -1,5 +1,6 @@
 package kvctl.protocol;
 
+import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.Locale;
 
@@ -53,6 +54,19 @@ public record KeyEvent(Kind kind, byte[] key, byte[] value, long version) {
                     && (this == KEY ? length == watched.length : length >= watched.length)
                     && Arrays.equals(key, keyFrom, keyFrom + watched.length, watched, 0, watched.length);
         }
+    }
+
+    /** Returns the key or channel decoded as UTF-8. Malformed bytes are replaced with U+FFFD. */
+    public String keyAsString() {
+        return new String(key, StandardCharsets.UTF_8);
+    }
+
+    /**
+     * Returns the value or message body decoded as UTF-8, which is empty for a deletion or an expiry. Malformed bytes
+     * are replaced with U+FFFD.
+     */
+    public String valueAsString() {
+        return new String(value, StandardCharsets.UTF_8);
     }
 
     /** Encodes this event by writing its components in declaration order. */

@@ -1,5 +1,6 @@
 package kvctl.protocol;
 
+import java.nio.charset.StandardCharsets;
 import java.util.List;
 
 /**
@@ -146,6 +147,16 @@ public sealed interface Response {
         /** Creates the row of a key that has no TTL. */
         public Row(byte[] key, byte[] value, long version) {
             this(key, value, version, 0);
+        }
+
+        /** Returns the key decoded as UTF-8. Malformed bytes are replaced with U+FFFD. */
+        public String keyAsString() {
+            return new String(key, StandardCharsets.UTF_8);
+        }
+
+        /** Returns the value decoded as UTF-8. Malformed bytes are replaced with U+FFFD. */
+        public String valueAsString() {
+            return new String(value, StandardCharsets.UTF_8);
         }
 
         /**
