@@ -20,8 +20,8 @@ jobs:
       - uses: actions/checkout@v6
       - run: ./install.sh
       - run: install -D cli/target/raft.html site/index.html
-      - uses: actions/upload-pages-artifact@v4
+      - uses: actions/upload-pages-artifact@v5
         with:
           path: site
       - id: deployed
-        uses: actions/deploy-pages@v4
+        uses: actions/deploy-pages@v5

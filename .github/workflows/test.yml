@@ -16,11 +16,28 @@ jobs:
     steps:
       - uses: actions/checkout@v6
       - run: ./install.sh --test --long
-      - uses: actions/upload-artifact@v5
+      - uses: actions/upload-artifact@v7
         if: failure()
         with:
           name: reports
-          path: '*/target/*-reports/*.txt'
+          path: '**/target/*-reports/*.txt'
+
+  newer-jdks:
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        java: [21, 25]
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: ${{ matrix.java }}
+          cache: maven
+      - name: Run the tests that need no multi-process cluster
+        run: mvn -B -Dquick test
 
   macos:
     runs-on: macos-latest
