@@ -108,6 +108,7 @@
                 <root>node/src/test/java</root>
                 <root>cli/src/main/java</root>
                 <root>cli/src/test/java</root>
+                <root>cli/testkit/src/test/java</root>
               </compileSourceRoots>
               <showWarnings>true</showWarnings>
               <compilerArgs>

@@ -9,16 +9,19 @@ rounds=
 
 usage() {
   cat <<'END'
-usage: ./install.sh [--prefix DIR] [--test [--long]] [--help]
+usage: ./install.sh [--prefix DIR] [--library] [--test [--long]] [--help]
 
   Installs a JDK (17 or newer) and Maven if they are missing, builds kvctl if the
   sources are newer than the last build, and installs it as the single file
   DIR/bin/kvctl (DIR defaults to ~/.local).
 
-  --test  installs missing tools (also tmux, zsh, Chromium, Python and Redis, for
-          the tests that drive a terminal, another shell, a browser and the example
-          programs) and runs the checks and tests; does not install kvctl.
-  --long  with --test: also runs the long tests, as CI and release builds do.
+  --library  installs the Java client (kvctl:protocol) and the test kit
+             (kvctl:testkit) into the local Maven repository, with sources and
+             Javadoc; does not install the command.
+  --test     installs missing tools (also tmux, zsh, Chromium, Python and Redis,
+             for the tests that drive a terminal, another shell, a browser and the
+             example programs) and runs the checks and tests; does not install kvctl.
+  --long     with --test: also runs the long tests, as CI and release builds do.
 END
 }
 
@@ -31,7 +34,10 @@ have() { command -v "$1" >/dev/null 2>&1; }
 
 while [ $# -gt 0 ]; do
   case $1 in
-    --test) mode='test' ;;
+    --test | --library)
+      [ "$mode" = install ] || [ "$mode" = "${1#--}" ] || fail "--test and --library cannot be combined"
+      mode=${1#--}
+      ;;
     --long) rounds=-Dkvctl.rounds=long ;;
     --prefix)
       [ $# -gt 1 ] || fail "--prefix needs a directory"
@@ -48,7 +54,7 @@ while [ $# -gt 0 ]; do
   shift
 done
 [ -n "$prefix" ] || fail "--prefix needs a directory"
-[ -z "$rounds" ] || [ $mode = test ] || fail "--long requires --test"
+[ -z "$rounds" ] || [ "$mode" = test ] || fail "--long requires --test"
 case $prefix in
   /*) ;;
   *) prefix=$PWD/$prefix ;; # Resolve against the caller's directory before the cd below.
@@ -139,11 +145,11 @@ install_packages() { # JDK_PACKAGE COMMAND...
 missing=
 find_jdk || missing="$missing jdk"
 have mvn || missing="$missing maven"
-if [ $mode = test ] && ! have tmux; then missing="$missing tmux"; fi
-if [ $mode = test ] && ! have zsh; then missing="$missing zsh"; fi
-if [ $mode = test ] && ! have python3; then missing="$missing python3"; fi
-if [ $mode = test ] && ! have redis-server; then missing="$missing redis"; fi
-if [ $mode = test ] && ! have chromium && ! have chromium-browser && ! have google-chrome; then
+if [ "$mode" = test ] && ! have tmux; then missing="$missing tmux"; fi
+if [ "$mode" = test ] && ! have zsh; then missing="$missing zsh"; fi
+if [ "$mode" = test ] && ! have python3; then missing="$missing python3"; fi
+if [ "$mode" = test ] && ! have redis-server; then missing="$missing redis"; fi
+if [ "$mode" = test ] && ! have chromium && ! have chromium-browser && ! have google-chrome; then
   missing="$missing chromium"
 fi
 missing=${missing# }
@@ -175,15 +181,22 @@ if [ -n "$missing" ]; then
   have mvn || fail "no mvn on PATH, even after installing maven"
 fi
 
-if [ $mode = test ]; then
+if [ "$mode" = test ]; then
   exec mvn -B verify -Dwhole $rounds
+fi
+
+if [ "$mode" = library ]; then
+  info "building (the first build downloads dependencies and may take a few minutes)"
+  mvn -B -q -DskipTests install -pl cli/testkit -am || fail "the build failed, see above"
+  info "installed kvctl:protocol and kvctl:testkit into the local Maven repository"
+  exit 0
 fi
 
 built=cli/target/kvctl
 # Directories are compared too, because deleting a file updates its directory's modification time.
 if [ ! -x $built ] || [ -n "$(find pom.xml .mvn ./*/pom.xml ./*/src -newer $built | head -n 1)" ]; then
   info "building (the first build downloads dependencies and may take a few minutes)"
-  mvn -B -q -DskipTests package || fail "the build failed, see above"
+  mvn -B -q -DskipTests -Dmaven.javadoc.skip package -pl '!cli/testkit' || fail "the build failed, see above"
 fi
 
 bin=$prefix/bin

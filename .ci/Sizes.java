@@ -66,7 +66,7 @@ final class Sizes extends TreeScanner<Void, Void> {
     /** Returns the main and test source files of all modules. */
     private static List<Path> findSources() throws IOException {
         try (Stream<Path> all = Files.find(
-                Path.of("."), Integer.MAX_VALUE, (path, attributes) -> path.toString().matches("\\./\\w+/src/\\w+/java/.*\\.java"))) {
+                Path.of("."), Integer.MAX_VALUE, (path, attributes) -> path.toString().matches("\\./(\\w+/)+src/\\w+/java/.*\\.java"))) {
             return all.sorted().toList();
         }
     }

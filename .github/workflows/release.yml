@@ -12,11 +12,17 @@ jobs:
     steps:
       - uses: actions/checkout@v6
       - run: ./install.sh --test --long
-      - run: sha256sum kvctl > kvctl.sha256
-        working-directory: cli/target
-      - name: Publish the executable, its checksum and the in-browser simulator
-        run: gh release create "$GITHUB_REF_NAME" --verify-tag --generate-notes kvctl kvctl.sha256 raft.html
-        working-directory: cli/target
+      - name: Collect the executable, the in-browser simulator and the Java libraries
+        run: |
+          mkdir -p target/release
+          cp cli/target/kvctl cli/target/raft.html protocol/target/protocol-*.jar cli/testkit/target/testkit-*.jar target/release
+          cp pom.xml target/release/kvctl-parent.pom
+          cp protocol/pom.xml target/release/protocol.pom
+          cp cli/testkit/pom.xml target/release/testkit.pom
+          cd target/release
+          sha256sum kvctl > kvctl.sha256
+      - run: gh release create "$GITHUB_REF_NAME" --verify-tag --generate-notes ./*
+        working-directory: target/release
         env:
           GH_TOKEN: ${{ github.token }}
           GH_REPO: ${{ github.repository }}

@@ -13,8 +13,6 @@ import kvctl.cluster.local.Launch;
 import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.local.ProcessRef;
 import kvctl.node.topology.Topology;
-import kvctl.text.ExitCode;
-import kvctl.text.UserException;
 
 /**
  * Launches the node processes of one cluster. It builds their command lines, shields them from terminal signals and
@@ -99,7 +97,7 @@ public final class NodeLauncher {
                             .line());
         }
         List<String> args = jvmCommand(topology, node);
-        args.addAll(List.of("-jar", jarPath().toString(), "node", "run"));
+        args.addAll(List.of("-jar", NodeJar.forCluster(dir).toString(), "node", "run"));
         args.addAll(List.of("--topology", dir.topologyFile().toString()));
         args.addAll(List.of("--node", node.name()));
         args.addAll(List.of("--data", dir.dataDir(node.name()).toString()));
@@ -130,7 +128,7 @@ public final class NodeLauncher {
             // Drop the default initial heap size (-Xms), because it may exceed the maximum heap size that the user set.
             args.removeIf(flag -> flag.startsWith("-Xms"));
         }
-        new CdsArchive(env, jarPath()).jvmFlagForNodeArchive().ifPresent(args::add);
+        new CdsArchive(env, NodeJar.forCluster(dir)).jvmFlagForNodeArchive().ifPresent(args::add);
         if (launch.jvmArgs().stream().anyMatch(arg -> arg.matches(GC_OPTION_PATTERN))) {
             // The JVM refuses to start if two garbage collectors are selected.
             args.removeIf(flag -> flag.matches(GC_OPTION_PATTERN));
@@ -210,26 +208,5 @@ public final class NodeLauncher {
 
     public static Path logFile(ClusterDir dir, String node) {
         return dir.logDir(node).resolve("node.log");
-    }
-
-    /**
-     * Returns the jar that kvctl is running from. Nodes must run from the jar, because they need access rights that
-     * only its manifest grants.
-     */
-    public static Path jarPath() {
-        try {
-            Path path = Path.of(NodeLauncher.class
-                    .getProtectionDomain()
-                    .getCodeSource()
-                    .getLocation()
-                    .toURI());
-            if (Files.isRegularFile(path)) {
-                return path;
-            }
-            throw new UserException(
-                    ExitCode.CONFIG, "Nodes can be started only by the packaged kvctl, not from " + path + ".", null);
-        } catch (java.net.URISyntaxException e) {
-            throw new IllegalStateException(e);
-        }
     }
 }

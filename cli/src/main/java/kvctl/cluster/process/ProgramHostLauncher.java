@@ -62,7 +62,7 @@ final class ProgramHostLauncher {
             // Delete start requests left by an interrupted command.
             Files.deleteIfExists(hostDir.startRequestFile(node.name()));
         }
-        List<String> main = List.of("-cp", NodeLauncher.jarPath().toString(), ProgramHostMain.class.getName());
+        List<String> main = List.of("-cp", NodeJar.current().toString(), ProgramHostMain.class.getName());
         ProcessBuilder builder = new ProcessBuilder("/bin/sh", "-c", NodeLauncher.NEW_SESSION_SCRIPT, "sh");
         builder.command().addAll(jvmCommand);
         builder.command().addAll(main);

@@ -9,7 +9,7 @@ import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.process.CdsArchive;
-import kvctl.cluster.process.NodeLauncher;
+import kvctl.cluster.process.NodeJar;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import picocli.CommandLine.Command;
@@ -35,7 +35,7 @@ final class CdsArchiveSetupCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        CdsArchive archive = new CdsArchive(shell.console().env(), NodeLauncher.jarPath());
+        CdsArchive archive = new CdsArchive(shell.console().env(), NodeJar.current());
         try {
             archive.build();
         } catch (IOException e) {

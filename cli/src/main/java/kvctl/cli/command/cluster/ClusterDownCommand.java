@@ -14,7 +14,7 @@ import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
 import kvctl.cluster.local.KvctlHome;
 import kvctl.cluster.process.CdsArchive;
-import kvctl.cluster.process.NodeLauncher;
+import kvctl.cluster.process.NodeJar;
 import kvctl.cluster.process.NodeProcessManager;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
@@ -109,7 +109,7 @@ public final class ClusterDownCommand implements Callable<Integer> {
      * because on a small machine the build would take half of the resources away from them.
      */
     static void buildCdsArchives(Shell shell) {
-        new CdsArchive(shell.console().env(), NodeLauncher.jarPath()).buildInBackground();
+        new CdsArchive(shell.console().env(), NodeJar.current()).buildInBackground();
     }
 
     private static void requireOnlyOneClusterExists(Path home) {
