@@ -1,5 +1,6 @@
 package kvctl.cluster;
 
+import java.time.Duration;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -17,7 +18,7 @@ import kvctl.text.UserException;
  * individually, and the links that it cuts are verified with probe messages.
  */
 final class ClusterFaultManager {
-    private static final long REQUEST_TIMEOUT_MS = 10_000;
+    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(10);
 
     /**
      * The time after which a fault expires, so that it does not stay active if this process is killed before healing
@@ -61,7 +62,7 @@ final class ClusterFaultManager {
 
     private List<Answer> sendRequests(List<Question> requests) {
         CompletableFuture<List<Answer>> responses = RunningFaults.answers(
-                requests, each -> client.faultsAsync(map.nodeId(each.node()), each.request(), REQUEST_TIMEOUT_MS));
+                requests, each -> client.admin().faultsAsync(map.nodeId(each.node()), each.request(), REQUEST_TIMEOUT));
         time.join(responses);
         return responses.join();
     }

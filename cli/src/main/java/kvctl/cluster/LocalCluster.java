@@ -7,6 +7,7 @@ import java.net.ServerSocket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
@@ -220,7 +221,7 @@ public final class LocalCluster implements AutoCloseable {
                 .credentials(credentials())
                 .endpoints(addresses())
                 .clusterId(CLUSTER_NAME)
-                .requestTimeoutMs(timeoutMs)
+                .requestTimeout(Duration.ofMillis(timeoutMs))
                 .build();
     }
 

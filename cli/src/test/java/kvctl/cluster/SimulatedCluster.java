@@ -1,5 +1,6 @@
 package kvctl.cluster;
 
+import java.time.Duration;
 import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -79,7 +80,8 @@ public final class SimulatedCluster implements Cluster {
         Map<String, CompletableFuture<NodeStatus>> futures = new LinkedHashMap<>();
         map.nodes().stream()
                 .filter(node -> nodes.contains(node.name()))
-                .forEach(node -> futures.put(node.name(), adminClient.kv().statusAsync(node.nodeId(), ms)));
+                .forEach(node -> futures.put(
+                        node.name(), adminClient.kv().admin().statusAsync(node.nodeId(), Duration.ofMillis(ms))));
         futures.values().forEach(future -> await(future, 2 * ms));
         Map<String, NodeStatus> answers = new LinkedHashMap<>();
         futures.forEach((node, future) -> {

@@ -97,7 +97,7 @@ final class CheckpointIT {
                 .endpoints(dir.endpoints().nodes().stream()
                         .map(node -> node.address())
                         .toList())
-                .requestTimeoutMs(120_000)
+                .requestTimeout(Duration.ofSeconds(120))
                 .build()) {
             SequenceAppender appender = SequenceAppender.start(client, "log", 5);
             await().atMost(Duration.ofMinutes(1)).until(() -> appender.acknowledgedCount() > 50);
@@ -219,7 +219,8 @@ final class CheckpointIT {
      */
     private static void awaitNodeCount(KvClient client, int count) {
         await().atMost(Duration.ofMinutes(1))
-                .until(() -> client.await(client.mapAsync()).nodes().size() == count);
+                .until(() ->
+                        client.await(client.admin().shardMapAsync()).nodes().size() == count);
     }
 
     @Test

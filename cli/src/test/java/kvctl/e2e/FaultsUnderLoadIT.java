@@ -63,7 +63,7 @@ final class FaultsUnderLoadIT {
         int port = kvctl.basePort();
         client = KvClient.builder()
                 .endpoints(List.of("127.0.0.1:" + port, "127.0.0.1:" + (port + 1), "127.0.0.1:" + (port + 2)))
-                .requestTimeoutMs(30_000)
+                .requestTimeout(Duration.ofSeconds(30))
                 .build();
         for (int i = 0; i < WRITER_COUNT; i++) {
             writers.add(new Writer(test.getDisplayName() + i));
@@ -135,7 +135,7 @@ final class FaultsUnderLoadIT {
         String[] found = {""};
         Awaitility.await().atMost(TIMEOUT).until(() -> {
             for (int id = 1; id <= 3; id++) {
-                var status = client.await(client.statusAsync(id));
+                var status = client.await(client.admin().statusAsync(id));
                 for (var replica : status.replicas()) {
                     if (replica.group().equals(group) && replica.role().equals("leader")) {
                         found[0] = status.name();

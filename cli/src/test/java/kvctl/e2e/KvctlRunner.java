@@ -10,6 +10,7 @@ import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -153,7 +154,7 @@ final class KvctlRunner {
                 .endpoints(IntStream.of(ports)
                         .mapToObj(port -> "127.0.0.1:" + port)
                         .toList())
-                .requestTimeoutMs(REQUEST_TIMEOUT_S * 1000)
+                .requestTimeout(Duration.ofSeconds(REQUEST_TIMEOUT_S))
                 .build();
     }
 

@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -70,8 +71,10 @@ final class NodeRunIT {
         List<String> addresses = Stream.of(0, 1, 2)
                 .map(i -> "127.0.0.1:" + (kvctl.basePort() + i))
                 .toList();
-        try (KvClient client =
-                KvClient.builder().endpoints(addresses).requestTimeoutMs(60_000).build()) {
+        try (KvClient client = KvClient.builder()
+                .endpoints(addresses)
+                .requestTimeout(Duration.ofSeconds(60))
+                .build()) {
             client.put("k", "1");
             NodeSight.Replica agreed = awaitAgreedLeader(client);
             int leader = agreed.leaderId();
@@ -85,7 +88,8 @@ final class NodeRunIT {
             client.put("k", "2");
             for (int node = 1; node <= 3; node++) {
                 if (node != leader) {
-                    assertThat(client.await(client.sightAsync(node, 0, 60_000)).events())
+                    assertThat(client.await(client.admin().diagnosticsAsync(node, 0, Duration.ofSeconds(60)))
+                                    .events())
                             .as("no follower waits for the election timeout of " + ELECTION_TIMEOUT_MS + " ms")
                             .noneMatch(event -> event.kind().equals("silence") && event.term() == agreed.term());
                 }
@@ -110,7 +114,11 @@ final class NodeRunIT {
         try (KvClient client = KvctlRunner.newClient(kvctl.basePort() + 1)) {
             client.put("k", "1");
 
-            assertThat(client.await(client.mapAsync()).nodes().get(0).port()).isEqualTo(kvctl.basePort() + 1);
+            assertThat(client.await(client.admin().shardMapAsync())
+                            .nodes()
+                            .get(0)
+                            .port())
+                    .isEqualTo(kvctl.basePort() + 1);
         }
     }
 
@@ -122,7 +130,8 @@ final class NodeRunIT {
                         () -> {
                             Map<String, NodeSight.Replica> views = new HashMap<>();
                             for (int node = 1; node <= 3; node++) {
-                                NodeSight diagnostics = client.await(client.sightAsync(node, 0, 10_000));
+                                NodeSight diagnostics =
+                                        client.await(client.admin().diagnosticsAsync(node, 0, Duration.ofSeconds(10)));
                                 NodeSight.Replica replica = diagnostics.replica(1);
                                 views.put(replica.leaderId() + " in term " + replica.term(), replica);
                             }

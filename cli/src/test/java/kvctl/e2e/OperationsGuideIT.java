@@ -169,7 +169,7 @@ final class OperationsGuideIT {
     private List<String> nodeBuildVersions() throws IOException {
         try (KvClient client = newClient(copyClientCredentials())) {
             return IntStream.rangeClosed(1, NODES.size())
-                    .mapToObj(id -> client.await(client.versionAsync(id, 60_000)))
+                    .mapToObj(id -> client.await(client.admin().versionAsync(id, Duration.ofSeconds(60))))
                     .toList();
         }
     }
@@ -328,7 +328,7 @@ final class OperationsGuideIT {
                         .mapToObj(i -> "127.0.0.1:" + (kvctl.basePort() + i))
                         .toList())
                 .credentials(credentials)
-                .requestTimeoutMs(60_000)
+                .requestTimeout(Duration.ofSeconds(60))
                 .build();
     }
 }

@@ -41,7 +41,7 @@ final class PowerCutIT {
     private static final int KEYS_PER_WRITER = 300;
 
     /** The timeout is long because a write may wait behind many others and for a leader election. */
-    private static final int REQUEST_TIMEOUT_MS = 60_000;
+    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(60);
 
     /** A Perl script that issues {@code EXT4_IOC_SHUTDOWN} without flushing anything, not even the ext4 journal. */
     private static final String SHUTDOWN_FS_SCRIPT = "open(my $dir, '<', $ARGV[0]) or die $!; my $flags = pack('I', 2);"
@@ -129,7 +129,7 @@ final class PowerCutIT {
     private KvClient newClient() {
         return KvClient.builder()
                 .endpoints(List.of("127.0.0.1:" + kvctl.basePort()))
-                .requestTimeoutMs(REQUEST_TIMEOUT_MS)
+                .requestTimeout(REQUEST_TIMEOUT)
                 .build();
     }
 

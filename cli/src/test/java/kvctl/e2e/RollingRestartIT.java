@@ -26,7 +26,7 @@ final class RollingRestartIT {
      * The client timeout is far longer than a leadership transfer takes on a busy machine, but shorter than the
      * election timeout.
      */
-    private static final int REQUEST_TIMEOUT_MS = 15_000;
+    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(15);
 
     @TempDir
     Path temp;
@@ -60,7 +60,7 @@ final class RollingRestartIT {
         List<String> before = nodePids();
         try (KvClient client = KvClient.builder()
                 .endpoints(List.of("127.0.0.1:" + kvctl.basePort()))
-                .requestTimeoutMs(REQUEST_TIMEOUT_MS)
+                .requestTimeout(REQUEST_TIMEOUT)
                 .build()) {
             List<SequenceAppender> writers = IntStream.range(0, WRITER_COUNT)
                     .mapToObj(i -> SequenceAppender.start(client, "log" + i, PAUSE_MS))

@@ -40,7 +40,7 @@ final class ShardedTestCluster {
     /** Client request timeout, long enough that no request fails while nodes are killed and restarted. */
     static final long REQUEST_TIMEOUT_MS = 90_000;
 
-    private static final int STATUS_TIMEOUT_MS = 1000;
+    private static final Duration STATUS_TIMEOUT = Duration.ofSeconds(1);
     private static final String CLUSTER_NAME = "demo";
 
     private final int nodeCount;
@@ -93,7 +93,7 @@ final class ShardedTestCluster {
         return KvClient.builder()
                 .endpoints(endpoints)
                 .credentials(dir.credentials(dir.endpoints()))
-                .requestTimeoutMs(REQUEST_TIMEOUT_MS)
+                .requestTimeout(Duration.ofMillis(REQUEST_TIMEOUT_MS))
                 .build();
     }
 
@@ -149,13 +149,13 @@ final class ShardedTestCluster {
 
     /** Returns the node's status, or null if the node does not respond in time. */
     NodeStatus queryStatus(int nodeId) {
-        return awaitResultOrNullOnError(client.statusAsync(nodeId, STATUS_TIMEOUT_MS));
+        return awaitResultOrNullOnError(client.admin().statusAsync(nodeId, STATUS_TIMEOUT));
     }
 
     /** Returns the status of every node that responds in time. */
     List<NodeStatus> queryAllStatuses() {
         List<CompletableFuture<NodeStatus>> requests = IntStream.rangeClosed(1, nodeCount)
-                .mapToObj(id -> client.statusAsync(id, STATUS_TIMEOUT_MS))
+                .mapToObj(id -> client.admin().statusAsync(id, STATUS_TIMEOUT))
                 .toList();
         return requests.stream()
                 .map(this::awaitResultOrNullOnError)
@@ -192,7 +192,7 @@ final class ShardedTestCluster {
      * the shard.
      */
     ShardStatus queryShardStatus(int nodeId, int shardId, int groupId) {
-        List<ShardStatus> shards = awaitResultOrNullOnError(client.shardsAsync(nodeId, STATUS_TIMEOUT_MS));
+        List<ShardStatus> shards = awaitResultOrNullOnError(client.admin().shardsAsync(nodeId, STATUS_TIMEOUT));
         return shards == null
                 ? null
                 : shards.stream()
@@ -203,7 +203,7 @@ final class ShardedTestCluster {
 
     /** Returns the status of all shards on the node, or null if the node does not respond. */
     List<ShardStatus> queryShardStatuses(int nodeId) {
-        return awaitResultOrNullOnError(client.shardsAsync(nodeId, STATUS_TIMEOUT_MS));
+        return awaitResultOrNullOnError(client.admin().shardsAsync(nodeId, STATUS_TIMEOUT));
     }
 
     private <T> T awaitResultOrNullOnError(CompletableFuture<T> future) {
@@ -215,13 +215,13 @@ final class ShardedTestCluster {
     }
 
     ShardMap fetchShardMap() {
-        return client.await(client.mapAsync());
+        return client.await(client.admin().shardMapAsync());
     }
 
     // --- Administration ---
 
     Configuration latestConfiguration() {
-        return client.await(client.configurationAsync(0)).configuration();
+        return client.await(client.admin().configurationAsync(0)).configuration();
     }
 
     /**
@@ -234,7 +234,7 @@ final class ShardedTestCluster {
         boolean[] unknown = {false};
         awaitCondition(() -> {
             try {
-                Response.Reconfigured response = client.await(client.reconfigureAsync(change, 0, false));
+                Response.Reconfigured response = client.await(client.admin().reconfigureAsync(change, 0, false));
                 result[0] = response.after();
             } catch (KvException e) {
                 // An earlier attempt with an unknown outcome may have moved the shard, even if another node rejects the
@@ -257,7 +257,7 @@ final class ShardedTestCluster {
      * Returns the number of shards that have not yet reached the group that the latest configuration assigns them to.
      */
     int countPendingMigrations() {
-        return client.await(client.configurationAsync(0)).movesLeft();
+        return client.await(client.admin().configurationAsync(0)).movesLeft();
     }
 
     /** Waits until all migrations of the latest configuration have completed. */
@@ -266,7 +266,7 @@ final class ShardedTestCluster {
     }
 
     void setMigrationPauseAndRate(Boolean paused, long bytesPerS) {
-        client.await(client.steerMovesAsync(paused, bytesPerS));
+        client.await(client.admin().updateMigrationSettingsAsync(paused, bytesPerS));
     }
 
     /** Returns a key that starts with {@code name} and hashes to the given shard. */

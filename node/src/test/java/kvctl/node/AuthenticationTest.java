@@ -99,7 +99,7 @@ class AuthenticationTest {
         KvClient.Builder builder = KvClient.builder()
                 .endpoints(List.of(node.address()))
                 .credentials(credentials)
-                .requestTimeoutMs(20_000);
+                .requestTimeout(Duration.ofSeconds(20));
         KvException error = catchThrowableOfType(KvException.class, () -> {
             try (KvClient client = builder.build()) {
                 client.get("k");
@@ -130,7 +130,7 @@ class AuthenticationTest {
         try (KvClient client = KvClient.builder()
                 .endpoints(List.of(cluster.node(1).address()))
                 .credentials(data)
-                .requestTimeoutMs(60_000)
+                .requestTimeout(Duration.ofSeconds(60))
                 .build()) {
             client.put(utf8Bytes("large"), large);
             assertThat(client.get(utf8Bytes("large")).value()).isEqualTo(large);
@@ -350,9 +350,10 @@ class AuthenticationTest {
         try (KvClient client = KvClient.builder()
                 .endpoints(List.of(cluster.node(1).address()))
                 .credentials(new Credentials("for data", certs))
-                .requestTimeoutMs(20_000)
+                .requestTimeout(Duration.ofSeconds(20))
                 .build()) {
-            KvException error = catchThrowableOfType(KvException.class, () -> client.await(client.transferAsync(1, 2)));
+            KvException error = catchThrowableOfType(
+                    KvException.class, () -> client.await(client.admin().transferLeadershipAsync(1, 2)));
             assertThat(error.code()).isEqualTo(KvException.Code.FORBIDDEN);
             assertThat(error.getMessage()).startsWith("Only the administrator's token allows this on n");
             assertThat(error.hint().orElseThrow()).contains("--token-file");

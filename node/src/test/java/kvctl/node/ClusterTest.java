@@ -213,7 +213,7 @@ class ClusterTest {
         client.put("a", "1");
         int target = cluster.awaitLeader(1) % 3 + 1;
         await().atMost(Duration.ofSeconds(30)).until(() -> {
-            client.await(client.transferAsync(1, target));
+            client.await(client.admin().transferLeadershipAsync(1, target));
             return cluster.awaitLeader(1) == target;
         });
     }
@@ -370,9 +370,9 @@ class ClusterTest {
                 KvClient ownClient = before.createClient(REQUEST_TIMEOUT_MS)) {
             ownClient.put("a", "1");
             // This configuration change makes each node store its own copy of the shard map.
-            ownClient.await(ownClient.steerMovesAsync(null, 1 << 20));
+            ownClient.await(ownClient.admin().updateMigrationSettingsAsync(null, 1 << 20));
             configuration = ownClient
-                    .await(ownClient.configurationAsync(0))
+                    .await(ownClient.admin().configurationAsync(0))
                     .configuration()
                     .number();
             // Create the second cluster while the old ports are still in use, so that it gets different ports.
@@ -384,10 +384,12 @@ class ClusterTest {
             assertThat(ownClient.get("a")).isEqualTo("1");
             await().atMost(Duration.ofSeconds(30))
                     .until(
-                            () -> ownClient.await(ownClient.mapAsync()).nodes(),
+                            () -> ownClient
+                                    .await(ownClient.admin().shardMapAsync())
+                                    .nodes(),
                             moved.topology.shardMap().nodes()::equals);
             assertThat(ownClient
-                            .await(ownClient.configurationAsync(0))
+                            .await(ownClient.admin().configurationAsync(0))
                             .configuration()
                             .number())
                     .isEqualTo(configuration);

@@ -138,7 +138,7 @@ class ConnectionFloodTest {
             try (KvClient client = KvClient.builder()
                     .endpoints(List.of("127.0.0.1:" + proxy.getLocalPort()))
                     .credentials(new Credentials("", certs))
-                    .requestTimeoutMs(20_000)
+                    .requestTimeout(Duration.ofSeconds(20))
                     .build()) {
                 client.put("damaged", "no");
             }

@@ -65,7 +65,7 @@ class LargeValuesTest {
         node = NodeProcess.start(topology, "n1", directory.resolve("data"));
         client = KvClient.builder()
                 .endpoints(List.of("127.0.0.1:" + port))
-                .requestTimeoutMs(TIMEOUT_MS)
+                .requestTimeout(Duration.ofMillis(TIMEOUT_MS))
                 .build();
         client.put("small", "1");
     }
@@ -230,7 +230,7 @@ class LargeValuesTest {
 
     @Test
     void scanUsesBoundedMemoryAndReturnsEveryKeyInOrder() {
-        int shards = client.mapAsync().join().shardGroups().length;
+        int shards = client.admin().shardMapAsync().join().shardGroups().length;
         Set<Integer> usedShards = new HashSet<>();
         List<String> keys = new ArrayList<>();
         for (int i = 100; usedShards.size() < 7; i++) {

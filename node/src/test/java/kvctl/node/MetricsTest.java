@@ -9,7 +9,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import kvctl.client.KvClient;
-import kvctl.client.Machines;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Vitals;
 import org.junit.jupiter.api.Test;
@@ -42,7 +41,11 @@ final class MetricsTest {
         try (KvClient client = cluster.createClient(TIMEOUT_MS)) {
             return await().atMost(Duration.ofMillis(TIMEOUT_MS))
                     .ignoreExceptions()
-                    .until(() -> Machines.vitals(client, 1, TIMEOUT_MS).join(), vitals -> vitals.mostFiles() > 0);
+                    .until(
+                            () -> client.admin()
+                                    .hostMetricsAsync(1, Duration.ofMillis(TIMEOUT_MS))
+                                    .join(),
+                            vitals -> vitals.mostFiles() > 0);
         }
     }
 
@@ -92,7 +95,9 @@ final class MetricsTest {
             awaitMetrics(cluster, "kvctl_last_backup_timestamp_seconds 0");
             long beforeMs = System.currentTimeMillis();
             try (KvClient client = cluster.createClient(TIMEOUT_MS)) {
-                Machines.noteBackup(client, 1, TIMEOUT_MS).join();
+                client.admin()
+                        .recordBackupAsync(1, Duration.ofMillis(TIMEOUT_MS))
+                        .join();
             }
             Vitals vitals = fetchHostHealth(cluster);
             assertThat(vitals.backupMs()).isBetween(beforeMs, vitals.nowMs());

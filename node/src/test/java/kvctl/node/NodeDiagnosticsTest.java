@@ -25,7 +25,9 @@ class NodeDiagnosticsTest {
     private KvClient client;
 
     private NodeSight fetchDiagnostics(int nodeId, long after) throws Exception {
-        return client.sightAsync(nodeId, after, 20_000).get(30, TimeUnit.SECONDS);
+        return client.admin()
+                .diagnosticsAsync(nodeId, after, Duration.ofSeconds(20))
+                .get(30, TimeUnit.SECONDS);
     }
 
     private static NodeSight.Replica replicaDiagnostics(NodeSight diagnostics) {

@@ -177,11 +177,12 @@ class NodeFaultsTest {
         int third = other % 3 + 1;
         List<String> endpoints =
                 cluster.topology.nodes().stream().map(Topology.Node::address).toList();
-        KvClient.Builder builder = KvClient.builder().endpoints(endpoints).requestTimeoutMs(REQUEST_TIMEOUT_MS);
+        KvClient.Builder builder =
+                KvClient.builder().endpoints(endpoints).requestTimeout(Duration.ofMillis(REQUEST_TIMEOUT_MS));
         try (KvClient minority = builder.at(other).build();
                 KvClient majority = builder.at(third).build()) {
             minority.put("a", "1");
-            minority.setRequestTimeoutMs(1500);
+            minority.setRequestTimeout(Duration.ofMillis(1500));
             injector.inject(
                     "f1",
                     "cut n" + other + ">n" + leader,
@@ -302,7 +303,7 @@ class NodeFaultsTest {
         client.put("a", "1");
         injector.heal("f1");
         eventually().ignoreExceptions().until(() -> {
-            client.await(client.transferAsync(1, leader));
+            client.await(client.admin().transferLeadershipAsync(1, leader));
             return cluster.awaitLeader(1) == leader;
         });
         client.put("a", "2");

@@ -11,6 +11,7 @@ import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import kvctl.client.KvClient;
 import org.junit.jupiter.api.AfterEach;
@@ -55,7 +56,7 @@ class NodeMainTest {
     private KvClient createClient() {
         return KvClient.builder()
                 .endpoints(List.of("127.0.0.1:" + port))
-                .requestTimeoutMs(30_000)
+                .requestTimeout(Duration.ofSeconds(30))
                 .build();
     }
 

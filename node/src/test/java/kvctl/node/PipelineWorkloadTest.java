@@ -146,22 +146,22 @@ final class PipelineWorkloadTest {
 
     private void transferLeadership(int groupId, int nodeId) {
         retryUntil(() -> {
-            admin.await(admin.transferAsync(groupId, nodeId));
+            admin.await(admin.admin().transferLeadershipAsync(groupId, nodeId));
             return cluster.awaitLeader(groupId) == nodeId;
         });
     }
 
     /** Moves the shard to the other group and back, so that later phases still use both groups. */
     private void moveShard(String tag) {
-        ShardMap map = admin.await(admin.mapAsync());
+        ShardMap map = admin.await(admin.admin().shardMapAsync());
         int shardId = Shards.forKey(TestCluster.utf8Bytes(tag), map.shardGroups().length);
         int owner = map.shardGroups()[shardId];
         for (int groupId : List.of(3 - owner, owner)) {
             retryUntil(() -> {
-                admin.await(admin.reconfigureAsync(new Change.Move(shardId, "g" + groupId), 0, false));
+                admin.await(admin.admin().reconfigureAsync(new Change.Move(shardId, "g" + groupId), 0, false));
                 return true;
             });
-            retryUntil(() -> admin.await(admin.mapAsync()).shardGroups()[shardId] == groupId);
+            retryUntil(() -> admin.await(admin.admin().shardMapAsync()).shardGroups()[shardId] == groupId);
         }
     }
 

@@ -290,8 +290,8 @@ final class RedisClusterTest {
                         .startAll();
                 KvClient client = cluster.createClient(30_000)) {
             putTestKeys(client);
-            client.await(client.steerMovesAsync(true, -1));
-            client.await(client.reconfigureAsync(new Change.Move(0, "g2"), 0, false));
+            client.await(client.admin().updateMigrationSettingsAsync(true, -1));
+            client.await(client.admin().reconfigureAsync(new Change.Move(0, "g2"), 0, false));
             for (Topology.Node node : cluster.topology.nodes()) {
                 eventually().until(() -> {
                     try (RawClient raw = RawClient.connect(node)) {
@@ -336,7 +336,7 @@ final class RedisClusterTest {
      */
     private static void assignLeaders(TestCluster cluster, KvClient client, Map<Integer, Integer> leaders) {
         eventually().until(() -> {
-            leaders.forEach((groupId, nodeId) -> client.await(client.transferAsync(groupId, nodeId)));
+            leaders.forEach((groupId, nodeId) -> client.await(client.admin().transferLeadershipAsync(groupId, nodeId)));
             return leaders.entrySet().stream().allMatch(each -> cluster.awaitLeader(each.getKey()) == each.getValue());
         });
     }
@@ -385,8 +385,9 @@ final class RedisClusterTest {
             cluster.stop(cluster.awaitLeader(1));
             cluster.awaitLeader(1);
             awaitProgress(workers);
-            client.await(client.reconfigureAsync(new Change.Move(0, "g2"), 0, false));
-            eventually().until(() -> client.await(client.mapAsync()).moves() == 0);
+            client.await(client.admin().reconfigureAsync(new Change.Move(0, "g2"), 0, false));
+            eventually()
+                    .until(() -> client.await(client.admin().shardMapAsync()).moves() == 0);
             awaitProgress(workers);
         } finally {
             stop.set(true);

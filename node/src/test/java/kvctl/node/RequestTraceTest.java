@@ -65,10 +65,10 @@ class RequestTraceTest {
 
             cluster.stop(leader % 3 + 1);
             cluster.stop((leader + 1) % 3 + 1);
-            client.setRequestTimeoutMs(1_000);
+            client.setRequestTimeout(Duration.ofSeconds(1));
             assertThatThrownBy(() -> client.await(Ways.send(client, 10, "append", utf8Bytes("a"), utf8Bytes("2"))))
                     .isInstanceOf(KvException.class);
-            client.setRequestTimeoutMs(20_000);
+            client.setRequestTimeout(Duration.ofSeconds(20));
             await().atMost(Duration.ofSeconds(30))
                     .until(() -> stepKinds(fetchTrace(client, leader, 10)).contains("saved"));
             Way incomplete = fetchTrace(client, leader, 10);

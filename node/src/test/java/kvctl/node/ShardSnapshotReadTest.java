@@ -65,7 +65,7 @@ class ShardSnapshotReadTest {
     }
 
     private Result readPage(int nodeId, long viewId, byte[] from) {
-        return client.await(client.viewAsync(SHARD, nodeId, viewId, from));
+        return client.await(client.admin().snapshotPageAsync(SHARD, nodeId, viewId, from));
     }
 
     private static byte[] nextStartKey(Response.ViewPage page) {
@@ -81,7 +81,7 @@ class ShardSnapshotReadTest {
         writeAllKeys("after");
         int groupId = firstPage.page().groupId();
         int other = 1 + first.nodeId() % 3;
-        client.await(client.transferAsync(groupId, other));
+        client.await(client.admin().transferLeadershipAsync(groupId, other));
         writeAllKeys("later");
         Response.ViewPage lastPage =
                 (Response.ViewPage) readPage(first.nodeId(), firstPage.viewId(), nextStartKey(firstPage))

@@ -191,7 +191,7 @@ final class TestCluster implements AutoCloseable {
                 .endpoints(endpoints)
                 .credentials(credentials)
                 .clusterId("test")
-                .requestTimeoutMs(timeoutMs)
+                .requestTimeout(Duration.ofMillis(timeoutMs))
                 .build();
     }
 

@@ -5,21 +5,10 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
 import kvctl.protocol.Ack;
-import kvctl.protocol.Change;
 import kvctl.protocol.KeyEvent;
-import kvctl.protocol.Limits;
-import kvctl.protocol.MigrationStatus;
-import kvctl.protocol.NodeSight;
-import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Op;
-import kvctl.protocol.Request;
-import kvctl.protocol.Response;
-import kvctl.protocol.ShardMap;
-import kvctl.protocol.ShardStatus;
 import kvctl.protocol.Txn;
 import org.jspecify.annotations.Nullable;
 
@@ -35,43 +24,15 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Keys, values and transactions are copied before a method returns, so the caller may reuse its arrays immediately.
  */
-public final class KvClient implements AutoCloseable {
-    private final Transport transport;
-    private final ClientConfig config;
-    private final CallDispatcher dispatcher;
-    private final AtomicInteger pendingCalls;
-    private final @Nullable Reads reads;
-    private final @Nullable Ack ack;
-    private final SharedDeadline sharedDeadline;
-    private final boolean zeroCopy;
-    /** One year. Request timeouts are capped at this value so that deadlines cannot overflow. */
-    private static final long MAX_REQUEST_TIMEOUT_MS = 365L * 24 * 3_600_000;
+public final class KvClient implements LegacyAdminMethods, AutoCloseable {
+    final CallSubmitter calls;
 
-    private volatile long requestTimeoutMs;
-
-    private KvClient(ClientConfig config, Transport transport, boolean zeroCopy) {
-        this.zeroCopy = zeroCopy;
-        this.config = config;
-        this.transport = transport;
-        this.requestTimeoutMs = config.requestTimeoutMs();
-        this.pendingCalls = new AtomicInteger();
-        this.reads = null;
-        this.ack = null;
-        this.sharedDeadline = SharedDeadline.NONE;
-        this.dispatcher = new CallDispatcher(transport, config, pendingCalls::decrementAndGet);
-        transport.start(dispatcher::onTimer, this::onTransportFailure);
+    private KvClient(CallSubmitter calls) {
+        this.calls = calls;
     }
 
-    private KvClient(KvClient parent, @Nullable Reads reads, @Nullable Ack ack, SharedDeadline sharedDeadline) {
-        this.zeroCopy = parent.zeroCopy;
-        this.config = parent.config;
-        this.transport = parent.transport;
-        this.requestTimeoutMs = parent.requestTimeoutMs;
-        this.pendingCalls = parent.pendingCalls;
-        this.reads = reads;
-        this.ack = ack;
-        this.sharedDeadline = sharedDeadline;
-        this.dispatcher = parent.dispatcher;
+    private KvClient view(@Nullable Reads reads, @Nullable Ack ack, SharedDeadline sharedDeadline) {
+        return new KvClient(new CallSubmitter(calls, reads, ack, sharedDeadline));
     }
 
     /**
@@ -86,9 +47,20 @@ public final class KvClient implements AutoCloseable {
         return new Builder();
     }
 
+    @Override
+    public AdminClient admin() {
+        return new AdminClient(this);
+    }
+
     /** Sets the timeout for subsequent requests. */
+    public void setRequestTimeout(Duration timeout) {
+        calls.requestTimeoutMs = Timeouts.toMillis(timeout);
+    }
+
+    /** @deprecated Use {@link #setRequestTimeout}. */
+    @Deprecated
     public void setRequestTimeoutMs(long timeoutMs) {
-        requestTimeoutMs = Math.min(timeoutMs, MAX_REQUEST_TIMEOUT_MS);
+        setRequestTimeout(Duration.ofMillis(timeoutMs));
     }
 
     /**
@@ -100,7 +72,7 @@ public final class KvClient implements AutoCloseable {
      *     configured otherwise
      */
     public KvClient with(@Nullable Reads newReads) {
-        return new KvClient(this, newReads, ack, sharedDeadline);
+        return view(newReads, calls.ack, calls.sharedDeadline);
     }
 
     /**
@@ -112,7 +84,7 @@ public final class KvClient implements AutoCloseable {
      *     unless configured otherwise
      */
     public KvClient with(@Nullable Ack newAck) {
-        return new KvClient(this, reads, newAck, sharedDeadline);
+        return view(calls.reads, newAck, calls.sharedDeadline);
     }
 
     /**
@@ -120,8 +92,15 @@ public final class KvClient implements AutoCloseable {
      * is sent once {@code cancelled} returns true. The view shares this client's connections and its record of the
      * newest data it has seen, and is closed together with it.
      */
+    public KvClient during(Duration timeout, BooleanSupplier cancelled) {
+        long deadlineMs = calls.transport.nowMs() + Timeouts.toMillis(timeout);
+        return view(calls.reads, calls.ack, new SharedDeadline(deadlineMs, cancelled));
+    }
+
+    /** @deprecated Use {@link #during(Duration, BooleanSupplier)}. */
+    @Deprecated
     public KvClient during(long timeMs, BooleanSupplier cancelled) {
-        return new KvClient(this, reads, ack, new SharedDeadline(transport.nowMs() + timeMs, cancelled));
+        return during(Duration.ofMillis(timeMs), cancelled);
     }
 
     /**
@@ -137,12 +116,7 @@ public final class KvClient implements AutoCloseable {
      * operation's output in place of the key's value.
      */
     public CompletableFuture<Result> readAsync(Op op, byte[] key) {
-        return startRead(op, defensiveCopy(key));
-    }
-
-    private CompletableFuture<Result> startRead(Op op, byte[] key) {
-        return startKeyOperation(
-                op, applyReadOptions(new Call.Builder(op.word(), tag -> new Request.Get(op, key))), key, null);
+        return calls.startRead(op, calls.defensiveCopy(key));
     }
 
     /**
@@ -156,19 +130,7 @@ public final class KvClient implements AutoCloseable {
      */
     public CompletableFuture<Result> writeAsync(
             Op op, byte[] key, long expectedVersion, byte @Nullable [] value, @Nullable RequestId id) {
-        return startWrite(op, defensiveCopy(key), expectedVersion, defensiveCopy(value), id);
-    }
-
-    private CompletableFuture<Result> startWrite(
-            Op op, byte[] key, long expectedVersion, byte[] value, @Nullable RequestId id) {
-        if (!op.writes()) {
-            throw new IllegalArgumentException(op.word() + " is not a write operation");
-        }
-        Call.Builder builder =
-                new Call.Builder(op.word(), tag -> Request.Write.of(op, tag, key, expectedVersion, value));
-        builder.ack = ack;
-        builder.requestId = id;
-        return startKeyOperation(op, builder, key, value);
+        return calls.startWrite(op, calls.defensiveCopy(key), expectedVersion, calls.defensiveCopy(value), id);
     }
 
     public CompletableFuture<Result> putAsync(byte[] key, byte[] value) {
@@ -222,15 +184,7 @@ public final class KvClient implements AutoCloseable {
      * @param id the request id of the transaction to retry, or null for a new transaction
      */
     public CompletableFuture<Result> txnAsync(Txn txn, @Nullable RequestId id) {
-        return startTxn(defensiveCopy(txn), id);
-    }
-
-    private CompletableFuture<Result> startTxn(Txn txn, @Nullable RequestId id) {
-        Call.Builder builder = new Call.Builder(Call.operationName(txn), tag -> new Request.Transact(tag, txn));
-        builder.key = txn.firstKey();
-        builder.isWrite = true;
-        builder.requestId = id;
-        return startCallIfValid(txn.problem(), builder);
+        return calls.startTxn(calls.defensiveCopy(txn), id);
     }
 
     public Result txn(Txn txn) {
@@ -242,7 +196,7 @@ public final class KvClient implements AutoCloseable {
         if (ttl.toMillis() < 1) {
             throw KvException.notAppliedError(KvException.Code.BAD_REQUEST, "The TTL must be at least 1 ms.");
         }
-        return await(startTxn(Txn.of(Txn.Write.put(utf8(key), utf8(value), ttl.toMillis())), null));
+        return await(calls.startTxn(Txn.of(Txn.Write.put(utf8(key), utf8(value), ttl.toMillis())), null));
     }
 
     /**
@@ -250,7 +204,8 @@ public final class KvClient implements AutoCloseable {
      * 0.
      */
     public long incr(String key, long delta) {
-        return await(startTxn(Txn.of(Txn.Write.incr(utf8(key), delta)), null)).sum();
+        return await(calls.startTxn(Txn.of(Txn.Write.incr(utf8(key), delta)), null))
+                .sum();
     }
 
     /**
@@ -260,142 +215,9 @@ public final class KvClient implements AutoCloseable {
      *     start from now
      */
     public Watch watch(KeyEvent.Scope scope, byte[] watched, @Nullable String after) {
-        KvClient withoutDeadline = new KvClient(this, null, null, SharedDeadline.NONE);
-        return new Watch(withoutDeadline, transport::nowMs, config.failoverTimeoutMs() / 2, scope, watched)
+        KvClient withoutDeadline = view(null, null, SharedDeadline.NONE);
+        return new Watch(withoutDeadline, calls.transport::nowMs, calls.config.failoverTimeoutMs() / 2, scope, watched)
                 .start(after);
-    }
-
-    /** Fetches the latest shard map from any node. */
-    public CompletableFuture<ShardMap> mapAsync() {
-        return startCall(new Call.Builder("map", tag -> new Request.GetMap()))
-                .thenApply(result -> ((Response.MapReply) result.response()).map());
-    }
-
-    /** Fetches the status of a node. Fails immediately if the node is unreachable. */
-    public CompletableFuture<NodeStatus> statusAsync(int nodeId) {
-        return statusAsync(nodeId, Long.MAX_VALUE);
-    }
-
-    /**
-     * Fetches the status of a node, waiting at most {@code timeoutMs}. Fails immediately if the node is unreachable.
-     */
-    public CompletableFuture<NodeStatus> statusAsync(int nodeId, long timeoutMs) {
-        return sendToNode("status", nodeId, new Request.GetStatus(), timeoutMs)
-                .thenApply(response -> ((Response.StatusReply) response).status());
-    }
-
-    /** Fetches the status of the node at {@code host:port}. Fails immediately if the node is unreachable. */
-    public CompletableFuture<NodeStatus> statusAsync(String address) {
-        Call.Builder builder = new Call.Builder("status", tag -> new Request.GetStatus());
-        builder.address = address;
-        return startCall(builder).thenApply(result -> ((Response.StatusReply) result.response()).status());
-    }
-
-    /**
-     * Fetches the kvctl version that a node runs. Fails if the node's release does not support this request, or if the
-     * node cannot be reached within {@code timeoutMs}.
-     */
-    public CompletableFuture<String> versionAsync(int nodeId, long timeoutMs) {
-        return sendToNode("version", nodeId, new Request.GetVersion(), timeoutMs)
-                .thenApply(response -> ((Response.VersionReply) response).version());
-    }
-
-    /**
-     * Fetches a node's diagnostics for its Raft groups; see {@link Request.GetSight}. Fails under the same conditions
-     * as {@link #versionAsync}.
-     */
-    public CompletableFuture<NodeSight> sightAsync(int nodeId, long after, long timeoutMs) {
-        return sendToNode("sight", nodeId, new Request.GetSight(after), timeoutMs)
-                .thenApply(response -> ((Response.SightReply) response).sight());
-    }
-
-    /**
-     * Sends a fault injection request to one node. Fails immediately if the node is unreachable.
-     *
-     * @return a future of {@link Response.Ok}, {@link Response.FaultsReply} or {@link Response.ProbesReply}
-     */
-    public CompletableFuture<Response> faultsAsync(int nodeId, Request.OfFaults request, long timeoutMs) {
-        return sendToNode("faults", nodeId, request, timeoutMs);
-    }
-
-    /** Requests that a group's leader transfer leadership to another replica. */
-    public CompletableFuture<Result> transferAsync(int groupId, int toNodeId) {
-        Call.Builder builder = new Call.Builder("transfer", tag -> new Request.TransferLeadership(groupId, toNodeId));
-        builder.groupId = groupId;
-        return startCall(builder);
-    }
-
-    /**
-     * Submits a configuration change to the controller. Fails with CONFLICT if another change is in progress. If the
-     * request was sent but no response arrives, it is unknown whether the change will take effect.
-     *
-     * @param expectedNumber the number that the latest configuration must have, or 0 to apply the change
-     *     unconditionally
-     * @param planOnly whether to do a dry run, which only reports what would change
-     */
-    public CompletableFuture<Response.Reconfigured> reconfigureAsync(
-            Change change, long expectedNumber, boolean planOnly) {
-        // The request factory, which generates the change's id, runs only once, on the event loop, so all retries carry
-        // the same id.
-        Call.Builder builder = new Call.Builder(
-                planOnly ? "plan" : Call.operationName(change),
-                tag -> new Request.Reconfigure(
-                        transport.epochMs(), transport.random().nextLong(), expectedNumber, planOnly, change));
-        builder.groupId = ShardMap.CONTROLLER;
-        builder.isConfigChange = !planOnly;
-        return startCall(builder).thenApply(result -> (Response.Reconfigured) result.response());
-    }
-
-    /**
-     * Performs a linearizable read of the configuration with the given number, or of the latest configuration if the
-     * number is 0.
-     */
-    public CompletableFuture<Response.ConfigurationReply> configurationAsync(long number) {
-        Call.Builder builder = new Call.Builder("query", tag -> new Request.GetConfiguration(number));
-        builder.groupId = ShardMap.CONTROLLER;
-        return startCall(builder).thenApply(result -> (Response.ConfigurationReply) result.response());
-    }
-
-    /**
-     * Pauses, resumes or throttles shard migrations.
-     *
-     * @param paused true to pause, false to resume, or null to leave this setting unchanged
-     * @param bytesPerS the maximum rate at which a group receives data, in bytes per second; 0 for no limit, or
-     *     negative to leave the limit unchanged
-     */
-    public CompletableFuture<Result> steerMovesAsync(@Nullable Boolean paused, long bytesPerS) {
-        return updateMigrationSettingsAsync(new Request.SteerMoves(paused, bytesPerS));
-    }
-
-    /** Changes the migration settings, including the phase in which migrations pause and the delay of each phase. */
-    public CompletableFuture<Result> updateMigrationSettingsAsync(Request.SteerMoves settings) {
-        Call.Builder builder = new Call.Builder("migrate", tag -> settings);
-        builder.groupId = ShardMap.CONTROLLER;
-        builder.isConfigChange = true;
-        return startCall(builder);
-    }
-
-    /**
-     * Fetches what a node knows about shard migrations; see {@link MigrationStatus#merge}. Fails immediately if the node
-     * is unreachable or runs an older release.
-     */
-    public CompletableFuture<List<MigrationStatus>> migrationsAsync(int nodeId, long timeoutMs) {
-        return sendToNode("migrations", nodeId, new Request.GetMigrations(), timeoutMs)
-                .thenApply(response -> ((Response.MigrationsReply) response).migrations());
-    }
-
-    /** Fetches the status of the shards that a node's replicas hold. Fails immediately if the node is unreachable. */
-    public CompletableFuture<List<ShardStatus>> shardsAsync(int nodeId) {
-        return shardsAsync(nodeId, Long.MAX_VALUE);
-    }
-
-    /**
-     * Fetches the status of the shards that a node's replicas hold, waiting at most {@code timeoutMs}. Fails
-     * immediately if the node is unreachable.
-     */
-    public CompletableFuture<List<ShardStatus>> shardsAsync(int nodeId, long timeoutMs) {
-        return sendToNode("shards", nodeId, new Request.GetShards(), timeoutMs)
-                .thenApply(response -> ((Response.ShardsReply) response).shards());
     }
 
     /**
@@ -407,12 +229,7 @@ public final class KvClient implements AutoCloseable {
      * @param limit the maximum total number of rows
      */
     public Scan scan(byte[] prefix, byte[] from, long limit) {
-        return new Scan(this, defensiveCopy(prefix), defensiveCopy(from), limit);
-    }
-
-    /** Like {@link #scan}, but reads only one shard. A shard that does not exist has no keys. */
-    public Scan scanShard(int shardId, byte[] prefix, byte[] from, long limit) {
-        return new Scan(this, shardId, defensiveCopy(prefix), defensiveCopy(from), limit);
+        return new Scan(this, calls.defensiveCopy(prefix), calls.defensiveCopy(from), limit);
     }
 
     public Result get(byte[] key) {
@@ -437,12 +254,12 @@ public final class KvClient implements AutoCloseable {
 
     /** Returns the value of a key decoded as UTF-8, or null if the key does not exist. */
     public @Nullable String get(String key) {
-        byte[] value = await(startRead(Op.GET, utf8(key))).value();
+        byte[] value = await(calls.startRead(Op.GET, utf8(key))).value();
         return value == null ? null : new String(value, StandardCharsets.UTF_8);
     }
 
     public Result put(String key, String value) {
-        return await(startWrite(Op.PUT, utf8(key), 0, utf8(value), null));
+        return await(calls.startWrite(Op.PUT, utf8(key), 0, utf8(value), null));
     }
 
     /**
@@ -451,17 +268,7 @@ public final class KvClient implements AutoCloseable {
      * @throws KvException if the future fails, or with an unknown outcome if the waiting thread is interrupted
      */
     public <T> T await(CompletableFuture<T> future) {
-        if (transport.inLoop()) {
-            throw new IllegalStateException("a blocking method cannot be called on the client's I/O thread");
-        }
-        try {
-            return future.get();
-        } catch (ExecutionException e) {
-            throw failure(e.getCause());
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            throw ClientErrors.interruptedError();
-        }
+        return calls.await(future);
     }
 
     /** Unwraps the {@link KvException} from a failure that a future or callback reported. */
@@ -471,7 +278,7 @@ public final class KvClient implements AutoCloseable {
 
     /** Returns the number of requests that have not completed yet, including those queued in the client. */
     public int inFlight() {
-        return pendingCalls.get();
+        return calls.pendingCallCount();
     }
 
     /**
@@ -480,143 +287,15 @@ public final class KvClient implements AutoCloseable {
      */
     @Override
     public void close() {
-        transport.execute(() -> {
-            dispatcher.close((call, failure) -> failure);
-            transport.stop();
-        });
-    }
-
-    /**
-     * Fetches one page of one shard's keys. The next page starts after this page's last key. {@link #scan} merges such
-     * pages across shards.
-     *
-     * @param limit the maximum number of rows, or {@link Request.Scan#COUNT} to count the rows instead of returning
-     *     them
-     * @return a future whose result holds a {@link Response.Page} or {@link Response.Counted}
-     */
-    public CompletableFuture<Result> pageAsync(int shardId, byte[] prefix, byte[] from, int limit) {
-        Request.Scan request = new Request.Scan(shardId, defensiveCopy(prefix), defensiveCopy(from), limit);
-        Call.Builder builder = new Call.Builder("scan", tag -> request);
-        builder.shardId = shardId;
-        // If a node found only expired keys, it returns no page but the key at which to continue, so fetch the page
-        // from there.
-        return startCall(applyReadOptions(builder))
-                .thenCompose(
-                        result -> limit != Request.Scan.COUNT && result.response() instanceof Response.Counted skipped
-                                ? pageAsync(shardId, request.prefix(), skipped.next(), limit)
-                                : CompletableFuture.completedFuture(result));
-    }
-
-    /**
-     * Fetches one page of a point-in-time snapshot of a shard; see {@link Request.ReadView}.
-     *
-     * @param nodeId the node to read from, which with {@link Reads#STALE} responds even without a leader; 0 selects the
-     *     leader and is valid only for the first page
-     * @param viewId the snapshot id that the first page returned, or 0 to request the first page
-     * @return a future whose result holds a {@link Response.ViewPage}
-     */
-    public CompletableFuture<Result> viewAsync(int shardId, int nodeId, long viewId, byte[] from) {
-        Request request = new Request.ReadView(shardId, viewId, defensiveCopy(from));
-        Call.Builder builder = applyReadOptions(new Call.Builder("read", tag -> request));
-        builder.shardId = shardId;
-        builder.nodeId = nodeId;
-        return startCall(builder);
-    }
-
-    /**
-     * Restores rows from a backup into a shard; see {@link Request.Restore}.
-     *
-     * @param id the id of the request to retry, or null for a new request
-     */
-    public CompletableFuture<Result> restoreAsync(
-            int shardId, long version, List<Response.Row> rows, @Nullable RequestId id) {
-        List<Response.Row> copies = rows.stream().map(this::defensiveCopy).toList();
-        Call.Builder builder = new Call.Builder("restore", tag -> new Request.Restore(tag, shardId, version, copies));
-        builder.shardId = shardId;
-        builder.isWrite = true;
-        builder.requestId = id;
-        return startCall(builder);
-    }
-
-    private Call.Builder applyReadOptions(Call.Builder builder) {
-        builder.reads = reads;
-        builder.nodeId = reads == null ? 0 : Math.max(0, reads.from());
-        return builder;
-    }
-
-    /** Sends a request to one specific node, without failing over to another. */
-    CompletableFuture<Response> sendToNode(String operationName, int nodeId, Request request, long timeoutMs) {
-        Call.Builder builder = new Call.Builder(operationName, tag -> request);
-        builder.nodeId = nodeId;
-        builder.timeoutMs = timeoutMs;
-        return startCall(builder).thenApply(Result::response);
-    }
-
-    CompletableFuture<Result> startKeyOperation(Op op, Call.Builder builder, byte[] key, byte @Nullable [] value) {
-        builder.key = key;
-        builder.isWrite = op.writes();
-        builder.rotatesNodes = reads != null && reads.from() == Reads.EACH;
-        return startCallIfValid(op.hasValue() ? Limits.validateWrite(key, value) : Limits.validateKey(key), builder);
-    }
-
-    private CompletableFuture<Result> startCallIfValid(@Nullable String validationError, Call.Builder builder) {
-        return validationError == null
-                ? startCall(builder)
-                : CompletableFuture.failedFuture(
-                        KvException.notAppliedError(KvException.Code.BAD_REQUEST, validationError));
+        calls.close();
     }
 
     CompletableFuture<Result> startCall(Call.Builder builder) {
-        builder.timeoutMs = Math.min(builder.timeoutMs, requestTimeoutMs);
-        builder.sharedDeadline = sharedDeadline;
-        Call call = new Call(dispatcher, builder);
-        if (pendingCalls.incrementAndGet() > config.maxWaiting()) {
-            pendingCalls.decrementAndGet();
-            String message = config.maxWaiting() + " requests are already waiting in this client.";
-            call.future.completeExceptionally(ClientErrors.createCallError(call, KvException.Code.BUSY, message));
-        } else if (!transport.execute(call)) {
-            pendingCalls.decrementAndGet();
-            call.future.completeExceptionally(ClientErrors.clientClosedError(call));
-        }
-        return call.future;
-    }
-
-    /**
-     * Copies an argument, because a request is encoded later and again for each retry. Blocking methods need the copy too: their
-     * request stays in flight if the waiting thread is interrupted.
-     */
-    byte @Nullable [] defensiveCopy(byte @Nullable [] bytes) {
-        return zeroCopy || bytes == null ? bytes : bytes.clone();
-    }
-
-    private Response.Row defensiveCopy(Response.Row row) {
-        return new Response.Row(defensiveCopy(row.key()), defensiveCopy(row.value()), row.version(), row.ttlMs());
-    }
-
-    private Txn defensiveCopy(Txn txn) {
-        if (zeroCopy) {
-            return txn;
-        }
-        List<Txn.Condition> conditions = new ArrayList<>();
-        for (Txn.Condition each : txn.conditions()) {
-            conditions.add(new Txn.Condition(
-                    each.test(), defensiveCopy(each.key()), each.number(), defensiveCopy(each.value())));
-        }
-        List<Txn.Write> writes = new ArrayList<>();
-        for (Txn.Write each : txn.writes()) {
-            writes.add(new Txn.Write(
-                    each.action(), defensiveCopy(each.key()), defensiveCopy(each.value()), each.number()));
-        }
-        return new Txn(conditions, writes);
+        return calls.startCall(builder);
     }
 
     private static byte[] utf8(String text) {
         return text.getBytes(StandardCharsets.UTF_8);
-    }
-
-    private void onTransportFailure(Throwable cause) {
-        dispatcher.close((call, failure) -> ClientErrors.internalError(
-                cause, failure.outcome(), failure.requestId().orElse(null)));
     }
 
     /** Builds a {@link KvClient}. Every setting except the endpoints has a default. */
@@ -678,15 +357,28 @@ public final class KvClient implements AutoCloseable {
          * Sets how long the client waits for a response, including retries, before a request fails. The default is 2000
          * ms.
          */
-        public Builder requestTimeoutMs(long value) {
-            requestTimeoutMs = Math.min(value, MAX_REQUEST_TIMEOUT_MS);
+        public Builder requestTimeout(Duration value) {
+            requestTimeoutMs = Timeouts.toMillis(value);
             return this;
+        }
+
+        /** @deprecated Use {@link #requestTimeout}. */
+        @Deprecated
+        public Builder requestTimeoutMs(long value) {
+            return requestTimeout(Duration.ofMillis(value));
         }
 
         /**
          * Sets the failover timeout: how long the client waits for an unresponsive replica before it tries another one.
          * The default is a quarter of the request timeout, but at most 500 ms.
          */
+        public Builder failoverTimeout(Duration value) {
+            silentMs = Timeouts.toMillis(value);
+            return this;
+        }
+
+        /** @deprecated Use {@link #failoverTimeout}. */
+        @Deprecated
         public Builder silentMs(long value) {
             silentMs = value;
             return this;
@@ -736,7 +428,7 @@ public final class KvClient implements AutoCloseable {
         /** Creates a client that uses the given transport, such as a simulated network. */
         public KvClient build(Transport transport) {
             long failoverTimeoutMs = silentMs > 0 ? silentMs : Math.max(1, Math.min(500, requestTimeoutMs / 4));
-            return new KvClient(
+            return new KvClient(new CallSubmitter(
                     new ClientConfig(
                             endpoints,
                             clusterId,
@@ -749,7 +441,7 @@ public final class KvClient implements AutoCloseable {
                             maxWaiting,
                             giveUpWhenAllRefuse),
                     transport,
-                    zeroCopy);
+                    zeroCopy));
         }
     }
 }

@@ -1,24 +1,36 @@
 package kvctl.client;
 
+import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
-import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.Vitals;
 
 /**
- * Host-level requests: fetching a node's host health metrics and recording a completed backup. A request fails if the
- * node's release does not support it, or if the node cannot be reached within {@code timeoutMs}.
+ * Host-level requests to a node. All methods are thread-safe.
+ *
+ * @deprecated Use {@link KvClient#admin}.
  */
+@Deprecated
 public final class Machines {
     private Machines() {}
 
+    /**
+     * Fetches the health metrics of a node's host.
+     *
+     * @deprecated Use {@link AdminClient#hostMetricsAsync(int, Duration)}.
+     */
+    @Deprecated
     public static CompletableFuture<Vitals> vitals(KvClient client, int nodeId, long timeoutMs) {
-        return client.sendToNode("vitals", nodeId, new Request.GetVitals(), timeoutMs)
-                .thenApply(response -> ((Response.VitalsReply) response).vitals());
+        return client.admin().hostMetricsAsync(nodeId, Duration.ofMillis(timeoutMs));
     }
 
-    /** Notifies a node that a backup of its cluster has completed. */
+    /**
+     * Notifies a node that a backup has completed.
+     *
+     * @deprecated Use {@link AdminClient#recordBackupAsync(int, Duration)}.
+     */
+    @Deprecated
     public static CompletableFuture<Response> noteBackup(KvClient client, int nodeId, long timeoutMs) {
-        return client.sendToNode("backup", nodeId, new Request.NoteBackup(), timeoutMs);
+        return client.admin().recordBackupAsync(nodeId, Duration.ofMillis(timeoutMs));
     }
 }

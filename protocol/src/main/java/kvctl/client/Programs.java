@@ -18,12 +18,12 @@ public final class Programs {
      * {@link Request.CasValue}.
      */
     public static CompletableFuture<Result> cas(KvClient client, byte[] key, byte[] expected, byte[] value) {
-        byte[] keyCopy = client.defensiveCopy(key);
-        byte[] expectedCopy = client.defensiveCopy(expected);
-        byte[] valueCopy = client.defensiveCopy(value);
+        byte[] keyCopy = client.calls.defensiveCopy(key);
+        byte[] expectedCopy = client.calls.defensiveCopy(expected);
+        byte[] valueCopy = client.calls.defensiveCopy(value);
         Call.Builder builder =
                 new Call.Builder("cas", tag -> new Request.CasValue(tag, keyCopy, expectedCopy, valueCopy));
-        return client.startKeyOperation(Op.CAS, builder, keyCopy, valueCopy);
+        return client.calls.startKeyOperation(Op.CAS, builder, keyCopy, valueCopy);
     }
 
     /**
@@ -31,8 +31,8 @@ public final class Programs {
      * completes with the body of the program's reply.
      */
     public static CompletableFuture<String> send(KvClient client, int nodeId, String body) {
-        return client.sendToNode(
-                        "send", nodeId, new Request.Send(body.getBytes(StandardCharsets.UTF_8)), Long.MAX_VALUE)
+        return client.calls
+                .sendToNode("send", nodeId, new Request.Send(body.getBytes(StandardCharsets.UTF_8)), Long.MAX_VALUE)
                 .thenApply(response -> new String(((Response.Value) response).value(), StandardCharsets.UTF_8));
     }
 }

@@ -1,30 +1,38 @@
 package kvctl.client;
 
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import kvctl.protocol.EntryText;
-import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 
 /**
- * Requests to the Raft replicas of one node, used to demonstrate how Raft works. They fail immediately if the node's
- * release does not support them.
+ * Requests to the Raft replicas of a node. All methods are thread-safe.
+ *
+ * @deprecated Use {@link KvClient#admin}.
  */
+@Deprecated
 public final class Replicas {
     private Replicas() {}
 
     /**
-     * Fetches the contents of the last {@code count} entries in each of a node's Raft logs; see
-     * {@link Request.GetEntryTexts}.
+     * Fetches summaries of the last entries in a node's Raft logs.
+     *
+     * @deprecated Use {@link AdminClient#logEntriesAsync(int, int, Duration)}.
      */
+    @Deprecated
     public static CompletableFuture<List<EntryText>> entryTexts(
             KvClient client, int nodeId, int count, long timeoutMs) {
-        return client.sendToNode("entries", nodeId, new Request.GetEntryTexts(count), timeoutMs)
-                .thenApply(response -> ((Response.EntryTextsReply) response).entries());
+        return client.admin().logEntriesAsync(nodeId, count, Duration.ofMillis(timeoutMs));
     }
 
-    /** Makes a node start an election in a group, and completes once it has done so; see {@link Request.Campaign}. */
+    /**
+     * Makes a node start an election in a group.
+     *
+     * @deprecated Use {@link AdminClient#startElectionAsync(int, int, Duration)}.
+     */
+    @Deprecated
     public static CompletableFuture<Response> campaign(KvClient client, int nodeId, int groupId, long timeoutMs) {
-        return client.sendToNode("campaign", nodeId, new Request.Campaign(groupId), timeoutMs);
+        return client.admin().startElectionAsync(nodeId, groupId, Duration.ofMillis(timeoutMs));
     }
 }

@@ -252,7 +252,8 @@ public final class Scan implements Iterable<Response.Row> {
     }
 
     private CompletableFuture<Long> countRowsOnServer(ShardCursor cursor) {
-        return client.pageAsync(cursor.shardId, prefix, cursor.from, Request.Scan.COUNT)
+        return client.admin()
+                .scanPageAsync(cursor.shardId, prefix, cursor.from, Request.Scan.COUNT)
                 .handle((result, thrown) -> {
                     if (thrown == null) {
                         trackStalestResult(result);
@@ -271,12 +272,14 @@ public final class Scan implements Iterable<Response.Row> {
     }
 
     private CompletableFuture<Long> countRowsInClient(ShardCursor cursor) {
-        return client.pageAsync(cursor.shardId, prefix, cursor.from, pageRows).thenApply(page -> {
-            appendPageToCursor(cursor, page);
-            long rows = cursor.rows.size();
-            cursor.rows.clear();
-            return rows;
-        });
+        return client.admin()
+                .scanPageAsync(cursor.shardId, prefix, cursor.from, pageRows)
+                .thenApply(page -> {
+                    appendPageToCursor(cursor, page);
+                    long rows = cursor.rows.size();
+                    cursor.rows.clear();
+                    return rows;
+                });
     }
 
     /**
@@ -296,7 +299,9 @@ public final class Scan implements Iterable<Response.Row> {
     }
 
     private CompletableFuture<Void> ensureShardCursorsCreated() {
-        return cursors == null ? client.mapAsync().thenAccept(this::createShardCursors) : completedVoidFuture();
+        return cursors == null
+                ? client.admin().shardMapAsync().thenAccept(this::createShardCursors)
+                : completedVoidFuture();
     }
 
     private void createShardCursors(kvctl.protocol.ShardMap map) {
@@ -332,7 +337,8 @@ public final class Scan implements Iterable<Response.Row> {
     }
 
     private CompletableFuture<Void> fetchPage(ShardCursor cursor) {
-        return client.pageAsync(cursor.shardId, prefix, cursor.from, (int) Math.min(remainingLimit, pageRows))
+        return client.admin()
+                .scanPageAsync(cursor.shardId, prefix, cursor.from, (int) Math.min(remainingLimit, pageRows))
                 .thenAccept(page -> bufferPageAndEvictExcess(cursor, page));
     }
 

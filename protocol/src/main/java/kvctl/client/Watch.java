@@ -125,7 +125,8 @@ public final class Watch implements Iterable<KeyEvent>, AutoCloseable {
             terminateWithError(KvException.notAppliedError(KvException.Code.BAD_REQUEST, problem));
             return this;
         }
-        client.mapAsync()
+        client.admin()
+                .shardMapAsync()
                 .thenAccept(map -> startPolling(map.shardGroups().length, after))
                 .exceptionally(thrown -> {
                     terminateWithError(KvClient.failure(thrown));

@@ -23,14 +23,14 @@ public final class Ways {
     public static CompletableFuture<Result> send(
             KvClient client, long traceId, String verb, byte[] key, byte @Nullable [] value) {
         Op op = Op.valueOf(verb.toUpperCase(Locale.ROOT));
-        byte[] keyCopy = client.defensiveCopy(key);
-        byte[] valueCopy = client.defensiveCopy(value);
+        byte[] keyCopy = client.calls.defensiveCopy(key);
+        byte[] valueCopy = client.calls.defensiveCopy(value);
         Call.Builder builder = new Call.Builder(
                 verb,
                 tag -> new Request.Explain(
                         traceId,
                         op == Op.GET ? new Request.Get(keyCopy) : Request.Write.of(op, tag, keyCopy, 0, valueCopy)));
-        return client.startKeyOperation(op, builder, keyCopy, valueCopy);
+        return client.calls.startKeyOperation(op, builder, keyCopy, valueCopy);
     }
 
     /**
@@ -38,7 +38,8 @@ public final class Ways {
      * cannot be reached within {@code timeoutMs}.
      */
     public static CompletableFuture<Way> of(KvClient client, int nodeId, long traceId, long timeoutMs) {
-        return client.sendToNode("way", nodeId, new Request.GetWay(traceId), timeoutMs)
+        return client.calls
+                .sendToNode("way", nodeId, new Request.GetWay(traceId), timeoutMs)
                 .thenApply(response -> ((Response.WayReply) response).way());
     }
 }

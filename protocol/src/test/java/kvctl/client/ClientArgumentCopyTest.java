@@ -45,12 +45,15 @@ class ClientArgumentCopyTest {
                                         .next()),
                         testCase(
                                 "page",
-                                client ->
-                                        client.pageAsync(0, newArrayMutatedAfterCall(), newArrayMutatedAfterCall(), 1)),
-                        testCase("view", client -> client.viewAsync(0, 0, 0, newArrayMutatedAfterCall())),
+                                client -> client.admin()
+                                        .scanPageAsync(0, newArrayMutatedAfterCall(), newArrayMutatedAfterCall(), 1)),
+                        testCase(
+                                "view",
+                                client -> client.admin().snapshotPageAsync(0, 0, 0, newArrayMutatedAfterCall())),
                         testCase(
                                 "restore",
-                                client -> client.restoreAsync(0, 1, newListClearedAfterCall(createRow()), null)),
+                                client ->
+                                        client.admin().restoreAsync(0, 1, newListClearedAfterCall(createRow()), null)),
                         testCase(
                                 "cas by value",
                                 client -> Programs.cas(
@@ -106,7 +109,7 @@ class ClientArgumentCopyTest {
     }
 
     private static Map.Entry<String, Consumer<KvClient>> configChangeTestCase(String name, Supplier<Change> change) {
-        return testCase(name, client -> client.reconfigureAsync(change.get(), 0, false));
+        return testCase(name, client -> client.admin().reconfigureAsync(change.get(), 0, false));
     }
 
     private Txn createTxn() {

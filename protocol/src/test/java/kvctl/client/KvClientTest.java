@@ -67,12 +67,12 @@ class KvClientTest {
             assertThat(net.awaitResult(outside.putAsync(utf8("a"), utf8("1"))).node())
                     .isEqualTo("n" + leader);
         }
-        assertThat(net.awaitResult(outside.statusAsync(3)).name()).isEqualTo("n3");
+        assertThat(net.awaitResult(outside.admin().statusAsync(3)).name()).isEqualTo("n3");
         net.killNode(net.nodeState(3));
-        assertThat(net.awaitFailure(outside.statusAsync(3)).code()).isEqualTo(Code.UNREACHABLE);
+        assertThat(net.awaitFailure(outside.admin().statusAsync(3)).code()).isEqualTo(Code.UNREACHABLE);
         net.nodeState(3).down = false;
         net.runUntil(() -> false, 1000);
-        assertThat(net.awaitResult(outside.statusAsync(3)).name()).isEqualTo("n3");
+        assertThat(net.awaitResult(outside.admin().statusAsync(3)).name()).isEqualTo("n3");
     }
 
     /**
@@ -87,8 +87,8 @@ class KvClientTest {
         net.nodes.put("db3:1003", net.nodes.get("127.0.0.1:1003"));
         net.nodes.put("127.0.0.1:1003", net.nodes.get("127.0.0.1:1001"));
         KvClient local = KvClient.builder().endpoints(List.of("127.0.0.1:1001")).build(net);
-        assertThat(net.awaitResult(local.statusAsync(2)).name()).isEqualTo("n2");
-        assertThat(net.awaitResult(local.statusAsync(3)).name()).isEqualTo("n3");
+        assertThat(net.awaitResult(local.admin().statusAsync(2)).name()).isEqualTo("n2");
+        assertThat(net.awaitResult(local.admin().statusAsync(3)).name()).isEqualTo("n3");
         cluster.leaderId = 3;
         assertThat(net.awaitResult(local.putAsync(utf8("a"), utf8("1"))).node()).isEqualTo("n3");
     }
@@ -267,8 +267,8 @@ class KvClientTest {
         KvClient wide = KvClient.builder()
                 .endpoints(List.of("127.0.0.1:1001"))
                 .maxInFlight(5000)
-                .requestTimeoutMs(20_000)
-                .silentMs(10_000)
+                .requestTimeout(Duration.ofSeconds(20))
+                .failoverTimeout(Duration.ofSeconds(10))
                 .build(net);
         List<CompletableFuture<Result>> appends = new ArrayList<>();
         for (int i = 0; i < 3000; i++) {
@@ -310,7 +310,7 @@ class KvClientTest {
     @Test
     void A4_requestsShareDeadlineAndAreNotSentAfterCancellation() {
         AtomicBoolean cancelled = new AtomicBoolean();
-        KvClient withDeadline = client.during(1000, cancelled::get);
+        KvClient withDeadline = client.during(Duration.ofSeconds(1), cancelled::get);
         cluster.leaderId = 0;
         net.schedule(600, () -> cluster.leaderId = 1);
         net.awaitResult(withDeadline.getAsync(utf8("k")));
@@ -322,7 +322,8 @@ class KvClientTest {
         assertThat(net.awaitFailure(withDeadline.getAsync(utf8("k"))))
                 .hasMessage("get 'k' was not sent, because its time limit had " + "passed.");
 
-        CompletableFuture<Result> put = client.during(2000, cancelled::get).putAsync(utf8("k"), utf8("2"));
+        CompletableFuture<Result> put =
+                client.during(Duration.ofSeconds(2), cancelled::get).putAsync(utf8("k"), utf8("2"));
         net.schedule(300, () -> {
             cancelled.set(true);
             cluster.leaderId = 1;
@@ -337,7 +338,7 @@ class KvClientTest {
         KvException e = net.awaitFailure(client.getAsync(utf8("k")));
         assertThat(e.code()).isEqualTo(Code.BAD_REQUEST);
         assertThat(e).hasMessage("No such thing.");
-        assertThat(net.awaitFailure(client.statusAsync(9))).hasMessage("There is no node 9.");
+        assertThat(net.awaitFailure(client.admin().statusAsync(9))).hasMessage("There is no node 9.");
     }
 
     /**

@@ -149,7 +149,7 @@ class ShardMigrationRoutingTest {
         net.runUntil(() -> false, 20);
         cluster.assignShard(shard, 2);
         long startMs = net.nowMs;
-        net.awaitResult(client.mapAsync());
+        net.awaitResult(client.admin().shardMapAsync());
         assertThat(net.awaitResult(put).groupId()).isEqualTo(2);
         assertThat(net.nowMs - startMs).isLessThan(30);
     }
@@ -209,7 +209,7 @@ class ShardMigrationRoutingTest {
         assertThat(net.sentRequests - before).isLessThan(21 * 100);
         // The calls share shard map refreshes instead of each sending its own.
         assertThat(maps).hasValueLessThan(2000 / 50 + 2);
-        assertThat(net.awaitFailure(client.pageAsync(shard, utf8(""), utf8(""), 1)))
+        assertThat(net.awaitFailure(client.admin().scanPageAsync(shard, utf8(""), utf8(""), 1)))
                 .hasMessageContaining("is moving from g1 to g2");
     }
 
@@ -262,7 +262,7 @@ class ShardMigrationRoutingTest {
             cluster.assignShard(s, 2);
         }
         cluster.removeGroup(1);
-        net.awaitResult(client.mapAsync());
+        net.awaitResult(client.admin().shardMapAsync());
         long startMs = net.nowMs;
         assertThat(net.awaitResult(put).groupId()).isEqualTo(2);
         assertThat(net.nowMs - startMs).isLessThan(20);
@@ -307,7 +307,8 @@ class ShardMigrationRoutingTest {
             return newConfigChangeResponse();
         };
         cluster.dropResponses = true;
-        CompletableFuture<Response.Reconfigured> change = client.reconfigureAsync(new Change.Move(1, "g2"), 0, false);
+        CompletableFuture<Response.Reconfigured> change =
+                client.admin().reconfigureAsync(new Change.Move(1, "g2"), 0, false);
         net.runUntil(() -> received.size() == 1, 1000);
         cluster.dropResponses = false;
         net.dropConnections(net.nodeState(5));
@@ -315,23 +316,23 @@ class ShardMigrationRoutingTest {
         assertThat(received).hasSizeGreaterThan(1);
         assertThat(Set.copyOf(received)).as("one change has one id").hasSize(1);
         received.clear();
-        net.awaitResult(client.reconfigureAsync(new Change.Move(1, "g2"), 0, false));
-        net.awaitResult(client.reconfigureAsync(new Change.Move(1, "g2"), 0, false));
+        net.awaitResult(client.admin().reconfigureAsync(new Change.Move(1, "g2"), 0, false));
+        net.awaitResult(client.admin().reconfigureAsync(new Change.Move(1, "g2"), 0, false));
         assertThat(Set.copyOf(received)).as("two changes have two ids").hasSize(2);
     }
 
     @Test
     void timedOutConfigChangeHasUnknownOutcome() {
         cluster.dropResponses = true;
-        KvException e = net.awaitFailure(client.reconfigureAsync(new Change.Leave(List.of("g2")), 0, false));
+        KvException e = net.awaitFailure(client.admin().reconfigureAsync(new Change.Leave(List.of("g2")), 0, false));
         assertThat(e.code()).isEqualTo(Code.UNKNOWN);
         assertThat(e.outcome()).isEqualTo(Outcome.UNKNOWN);
         assertThat(e).hasMessage("leave timed out after 2.0 s; it may still take effect.");
         assertThat(e.hint()).contains("kvctl query");
-        KvException plan = net.awaitFailure(client.reconfigureAsync(new Change.Leave(List.of("g2")), 0, true));
+        KvException plan = net.awaitFailure(client.admin().reconfigureAsync(new Change.Leave(List.of("g2")), 0, true));
         assertThat(plan.code()).as("a plan changes nothing").isEqualTo(Code.TIMED_OUT);
         cluster.addGroup(0, 0, 1, 2, 3);
-        assertThat(net.awaitFailure(client.reconfigureAsync(new Change.Leave(List.of("g2")), 0, false)))
+        assertThat(net.awaitFailure(client.admin().reconfigureAsync(new Change.Leave(List.of("g2")), 0, false)))
                 .hasMessageStartingWith("The controller has no leader: 3 of 3 replicas respond");
     }
 
@@ -340,7 +341,7 @@ class ShardMigrationRoutingTest {
         cluster.controller =
                 request -> new Response.Refused(Response.Code.CONFLICT, "The newest configuration is 4, not 3.", 0);
         long startMs = net.nowMs;
-        KvException e = net.awaitFailure(client.reconfigureAsync(new Change.Leave(List.of("g2")), 3, false));
+        KvException e = net.awaitFailure(client.admin().reconfigureAsync(new Change.Leave(List.of("g2")), 3, false));
         assertThat(e.code()).isEqualTo(Code.CONFLICT);
         assertThat(e.code().exitCode()).isEqualTo(7);
         assertThat(e.outcome()).isEqualTo(Outcome.NOT_APPLIED);
@@ -351,7 +352,7 @@ class ShardMigrationRoutingTest {
     @Test
     void configQueryFailsIfClusterHasNoController() {
         cluster.removeGroup(0);
-        assertThat(net.awaitFailure(client.configurationAsync(0)))
+        assertThat(net.awaitFailure(client.admin().configurationAsync(0)))
                 .hasMessage("This cluster has no controller, so its shards can't move.");
     }
 
@@ -364,7 +365,7 @@ class ShardMigrationRoutingTest {
     private void connectToAllNodes() {
         net.awaitResult(client.putAsync(utf8("k"), utf8("0")));
         for (int nodeId = 1; nodeId <= 6; nodeId++) {
-            net.awaitResult(client.statusAsync(nodeId));
+            net.awaitResult(client.admin().statusAsync(nodeId));
         }
         net.runUntil(() -> false, 100);
     }

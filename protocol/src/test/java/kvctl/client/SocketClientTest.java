@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -37,7 +38,7 @@ class SocketClientTest {
         }
         client = KvClient.builder()
                 .endpoints(List.of(address(2)))
-                .requestTimeoutMs(20_000)
+                .requestTimeout(Duration.ofSeconds(20))
                 .build();
     }
 
@@ -67,16 +68,17 @@ class SocketClientTest {
         assertThat(client.cas(utf8("a"), read.version(), utf8("x")).done()).isTrue();
         assertThat(client.delete(utf8("a")).done()).isTrue();
         assertThat(client.delete(utf8("a")).done()).isFalse();
-        assertThat(client.await(client.mapAsync()).clusterId()).isEqualTo("toy");
-        assertThat(client.await(client.statusAsync(3)).name()).isEqualTo("n3");
-        assertThat(client.await(client.statusAsync(address(2))).name()).isEqualTo("n2");
-        assertThat(client.await(client.transferAsync(1, 2)).response()).isEqualTo(new Response.Ok());
+        assertThat(client.await(client.admin().shardMapAsync()).clusterId()).isEqualTo("toy");
+        assertThat(client.await(client.admin().statusAsync(3)).name()).isEqualTo("n3");
+        assertThat(client.await(client.admin().statusAsync(address(2))).name()).isEqualTo("n2");
+        assertThat(client.await(client.admin().transferLeadershipAsync(1, 2)).response())
+                .isEqualTo(new Response.Ok());
         assertThat(client.inFlight()).isZero();
     }
 
     @Test
     void multiMebibyteValuesRoundTrip() {
-        client.setRequestTimeoutMs(30_000);
+        client.setRequestTimeout(Duration.ofSeconds(30));
         byte[] value = new byte[4 << 20];
         new java.util.SplittableRandom(1).nextBytes(value);
         client.put(utf8("big"), value);
@@ -135,7 +137,7 @@ class SocketClientTest {
         try (ServerSocket unresponsive = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
                 KvClient other = KvClient.builder()
                         .endpoints(List.of("127.0.0.1:" + unresponsive.getLocalPort(), address(1)))
-                        .requestTimeoutMs(20_000)
+                        .requestTimeout(Duration.ofSeconds(20))
                         .build()) {
             other.put("a", "1");
             assertThat(other.get("a")).isEqualTo("1");
@@ -151,13 +153,13 @@ class SocketClientTest {
         try (ServerSocket unresponsive = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
                 KvClient other = KvClient.builder()
                         .endpoints(List.of(address(1)))
-                        .requestTimeoutMs(150)
+                        .requestTimeout(Duration.ofMillis(150))
                         .build()) {
-            other.setRequestTimeoutMs(100);
+            other.setRequestTimeout(Duration.ofMillis(100));
             String unresponsiveAddress = "127.0.0.1:" + unresponsive.getLocalPort();
             for (int i = 0; i < 6; i++) { // During this loop, the connection times out and is reopened.
                 KvException e = catchThrowableOfType(
-                        KvException.class, () -> other.await(other.statusAsync(unresponsiveAddress)));
+                        KvException.class, () -> other.await(other.admin().statusAsync(unresponsiveAddress)));
                 assertThat(e.code()).as(e.getMessage()).isEqualTo(KvException.Code.TIMED_OUT);
             }
         }
@@ -179,7 +181,8 @@ class SocketClientTest {
                     .hasMessageStartingWith("None of the 2 nodes responds: " + address(1) + ", " + address(2)
                             + " refused the connection.");
         }
-        KvException e = catchThrowableOfType(KvException.class, () -> client.await(client.statusAsync(address(3))));
+        KvException e = catchThrowableOfType(
+                KvException.class, () -> client.await(client.admin().statusAsync(address(3))));
         assertThat(e).hasMessage(address(3) + " refused the connection.");
     }
 
@@ -187,7 +190,7 @@ class SocketClientTest {
     void A6_wrongClusterIdFailsImmediately() {
         try (KvClient other = KvClient.builder()
                 .endpoints(List.of(address(1)))
-                .requestTimeoutMs(20_000)
+                .requestTimeout(Duration.ofSeconds(20))
                 .clusterId("mine")
                 .build()) {
             KvException e = catchThrowableOfType(KvException.class, () -> other.get("a"));
@@ -210,10 +213,11 @@ class SocketClientTest {
             thread.start();
             try (KvClient other = KvClient.builder()
                     .endpoints(List.of("127.0.0.1:" + rogue.getLocalPort()))
-                    .requestTimeoutMs(20_000)
+                    .requestTimeout(Duration.ofSeconds(20))
                     .build()) {
                 String address = "127.0.0.1:" + rogue.getLocalPort();
-                KvException e = catchThrowableOfType(KvException.class, () -> other.await(other.statusAsync(address)));
+                KvException e = catchThrowableOfType(
+                        KvException.class, () -> other.await(other.admin().statusAsync(address)));
                 assertThat(e)
                         .hasMessage(address
                                 + " sent an invalid response: frame of 1213486160 bytes; the allowed range is 1 to "
@@ -226,7 +230,7 @@ class SocketClientTest {
     @Test
     void closeFailsAllPendingRequests() {
         cluster.interceptor = (nodeId, request) -> request instanceof Request.GetMap ? null : FakeCluster.NO_RESPONSE;
-        client.await(client.mapAsync());
+        client.await(client.admin().shardMapAsync());
         CompletableFuture<Result> write = client.putAsync(utf8("a"), utf8("1"));
         CompletableFuture<Result> read = client.getAsync(utf8("a"));
         org.awaitility.Awaitility.await().until(() -> client.inFlight() == 2);

@@ -58,7 +58,7 @@ class TlsChannelTest {
         try (ServerSocketChannel listener = ServerSocketChannel.open().bind(new InetSocketAddress(HOST, 0));
                 KvClient client = KvClient.builder()
                         .endpoints(List.of(HOST + ":" + listener.socket().getLocalPort()))
-                        .requestTimeoutMs(20)
+                        .requestTimeout(Duration.ofMillis(20))
                         .build(transport)) {
             await().atMost(Duration.ofMinutes(1)).untilAsserted(() -> {
                 assertThatThrownBy(() -> client.get("k")).isInstanceOf(KvException.class);

@@ -1,6 +1,7 @@
 package kvctl.cluster.process;
 
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -35,7 +36,7 @@ import org.jspecify.annotations.Nullable;
 public final class NodeStartupCoordinator {
     private static final long POLL_INTERVAL_MS = 25;
     private static final int STATUS_TIMEOUT_MS = 300;
-    private static final int LIST_FAULTS_TIMEOUT_MS = 1_000;
+    private static final Duration LIST_FAULTS_TIMEOUT = Duration.ofSeconds(1);
     private static final int TAIL_LINES = 10;
     private static final long DIAGNOSIS_GRACE_MS = 10_000;
 
@@ -274,7 +275,7 @@ public final class NodeStartupCoordinator {
                 .build()) {
             for (int nodeId : reportedIds.keySet()) {
                 Response response =
-                        client.await(client.faultsAsync(nodeId, new Request.ListFaults(), LIST_FAULTS_TIMEOUT_MS));
+                        client.await(client.admin().faultsAsync(nodeId, new Request.ListFaults(), LIST_FAULTS_TIMEOUT));
                 fetched.addAll(((Response.FaultsReply) response).faults());
             }
         } catch (KvException e) {

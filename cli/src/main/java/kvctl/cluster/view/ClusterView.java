@@ -1,5 +1,6 @@
 package kvctl.cluster.view;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
@@ -91,7 +92,8 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> acti
      */
     public static CompletableFuture<ClusterView> fetch(
             KvClient client, @Nullable ShardMap fallbackMap, long nodeTimeoutMs) {
-        return client.mapAsync()
+        return client.admin()
+                .shardMapAsync()
                 .exceptionally(error -> {
                     if (fallbackMap == null) {
                         throw KvClient.failure(error);
@@ -104,7 +106,8 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> acti
     private static CompletableFuture<ClusterView> fetchStatuses(KvClient client, ShardMap map, long nodeTimeoutMs) {
         List<CompletableFuture<Node>> futures = new ArrayList<>();
         for (ShardMap.Node info : map.nodes()) {
-            futures.add(client.statusAsync(info.nodeId(), nodeTimeoutMs)
+            futures.add(client.admin()
+                    .statusAsync(info.nodeId(), Duration.ofMillis(nodeTimeoutMs))
                     .handle((status, error) -> new Node(info, status, error == null ? null : KvClient.failure(error))));
         }
         return CompletableFuture.allOf(futures.toArray(CompletableFuture<?>[]::new))
@@ -153,7 +156,7 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> acti
      * release are omitted.
      */
     public CompletableFuture<Map<Integer, String>> fetchReleaseVersions(KvClient client, long nodeTimeoutMs) {
-        return queryEachNode(id -> client.versionAsync(id, nodeTimeoutMs));
+        return queryEachNode(id -> client.admin().versionAsync(id, Duration.ofMillis(nodeTimeoutMs)));
     }
 
     /**

@@ -1,5 +1,6 @@
 package kvctl.cluster.view;
 
+import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -18,7 +19,8 @@ public final class NetworkPartitions {
     static CompletableFuture<List<FaultStatus>> fetchFaults(
             KvClient client, List<Integer> nodeIds, long nodeTimeoutMs) {
         List<CompletableFuture<List<FaultStatus>>> futures = nodeIds.stream()
-                .map(id -> client.faultsAsync(id, new Request.ListFaults(), nodeTimeoutMs)
+                .map(id -> client.admin()
+                        .faultsAsync(id, new Request.ListFaults(), Duration.ofMillis(nodeTimeoutMs))
                         .thenApply(reply -> ((Response.FaultsReply) reply).faults())
                         .exceptionally(error -> List.of()))
                 .toList();

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.netty.handler.codec.http.HttpMethod;
 import io.netty.handler.codec.http.HttpRequest;
 import io.netty.handler.codec.http.HttpResponseStatus;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -31,7 +32,7 @@ final class AdminRoutes {
     private static final long MAX_READY_LAG_ENTRIES = 1000;
 
     /** The timeout for status requests to other nodes. It is well below Prometheus's ten-second scrape timeout. */
-    private static final long PEER_STATUS_TIMEOUT_MS = 1000;
+    private static final Duration PEER_STATUS_TIMEOUT = Duration.ofSeconds(1);
 
     private static final String METRICS_CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8";
     private static final String ASSET_PATH_PREFIX = "/picture/";
@@ -107,6 +108,7 @@ final class AdminRoutes {
     private static CompletableFuture<NodeStatus> fetchLocalNodeStatus(Gateway gateway) {
         return gateway.clients()
                 .sharedClient()
+                .admin()
                 .statusAsync(gateway.cluster().localNode().id());
     }
 
@@ -164,7 +166,8 @@ final class AdminRoutes {
                 .filter(id -> id != selfId && gateway.cluster().isReachable(id))
                 .map(id -> gateway.clients()
                         .sharedClient()
-                        .statusAsync(id, PEER_STATUS_TIMEOUT_MS)
+                        .admin()
+                        .statusAsync(id, PEER_STATUS_TIMEOUT)
                         .exceptionally(failure -> null))
                 .toList();
         return CompletableFuture.allOf(queries.toArray(CompletableFuture<?>[]::new))

@@ -1,10 +1,10 @@
 package kvctl.node.http;
 
 import io.netty.channel.ChannelHandlerContext;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
-import kvctl.client.Replicas;
 import kvctl.node.net.Gateway;
 import kvctl.protocol.EntryText;
 import kvctl.protocol.FaultStatus;
@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class StatusEventStream {
     private static final long POLL_INTERVAL_MS = 100;
-    private static final long REQUEST_TIMEOUT_MS = 1_000;
+    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(1);
     private static final int RECENT_ENTRY_COUNT = 12;
 
     private final ChannelHandlerContext ctx;
@@ -62,15 +62,15 @@ final class StatusEventStream {
             return;
         }
         pollInFlight = true;
-        Replicas.entryTexts(
-                        gateway.clients().sharedClient(),
-                        gateway.cluster().localNode().id(),
-                        RECENT_ENTRY_COUNT,
-                        REQUEST_TIMEOUT_MS)
+        gateway.clients()
+                .sharedClient()
+                .admin()
+                .logEntriesAsync(gateway.cluster().localNode().id(), RECENT_ENTRY_COUNT, REQUEST_TIMEOUT)
                 .thenAccept(this::sendLogEntriesIfChanged);
         gateway.clients()
                 .sharedClient()
-                .sightAsync(gateway.cluster().localNode().id(), lastEventNumber, REQUEST_TIMEOUT_MS)
+                .admin()
+                .diagnosticsAsync(gateway.cluster().localNode().id(), lastEventNumber, REQUEST_TIMEOUT)
                 .whenComplete((diagnostics, failure) -> {
                     pollInFlight = false;
                     if (diagnostics != null) {

@@ -3,6 +3,7 @@ package kvctl.node.net;
 import io.netty.channel.Channel;
 import io.netty.channel.EventLoop;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.Executor;
@@ -74,7 +75,7 @@ public final class EmbeddedClients {
                         .name(self.node().name())
                         .credentials(credentials())
                         .at(self.node().id())
-                        .requestTimeoutMs(Math.max(REQUEST_TIMEOUT_MS, responseTimeoutMs()))
+                        .requestTimeout(Duration.ofMillis(Math.max(REQUEST_TIMEOUT_MS, responseTimeoutMs())))
                         // The client must not copy values, because the memory budget counts each value only once.
                         .zeroCopy(true)
                         .build(transport));
@@ -90,7 +91,9 @@ public final class EmbeddedClients {
     public KvClient clientForRequest(Channel channel, long receivedAtMs) {
         GatewayConnection connection = channel.pipeline().get(GatewayConnection.class);
         return sharedClient()
-                .during(receivedAtMs + responseTimeoutMs() - MonotonicClock.nowMs(), connection::isAbandonedByClient);
+                .during(
+                        Duration.ofMillis(receivedAtMs + responseTimeoutMs() - MonotonicClock.nowMs()),
+                        connection::isAbandonedByClient);
     }
 
     /**

@@ -1,5 +1,6 @@
 package kvctl.node.net;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -11,7 +12,7 @@ import kvctl.protocol.ShardMap;
  * leadership can change at any time. It must be used only on the gateway's event loop.
  */
 public final class LeaderLocator {
-    private static final long LEADER_LOOKUP_TIMEOUT_MS = 500;
+    private static final Duration LEADER_LOOKUP_TIMEOUT = Duration.ofMillis(500);
 
     private final ClusterView cluster;
     private final EmbeddedClients clients;
@@ -38,7 +39,8 @@ public final class LeaderLocator {
         List<CompletableFuture<?>> queries = new ArrayList<>();
         for (int member : group.nodeIds()) {
             queries.add(clients.sharedClient()
-                    .statusAsync(member, LEADER_LOOKUP_TIMEOUT_MS)
+                    .admin()
+                    .statusAsync(member, LEADER_LOOKUP_TIMEOUT)
                     .handle((status, failure) -> {
                         int leaderId = status == null ? 0 : nodeIdIfReachable(leaderIdFromStatus(status, groupId));
                         return leaderId != 0 && found.complete(leaderId);

@@ -102,20 +102,22 @@ final class FlushCommand {
                 .clientForRequest(session.channel)
                 .with(Ack.QUORUM)
                 .with(Reads.LINEARIZABLE);
-        return client.pageAsync(shardId, EMPTY_KEY, key, DELETE_BATCH_SIZE).thenCompose(result -> {
-            Response.Page page = (Response.Page) result.response();
-            boolean isLast = !page.more();
-            byte[] next = isLast
-                    ? EMPTY_KEY
-                    : ScanCommands.successorKey(
-                            page.rows().get(page.rows().size() - 1).key());
-            hasSentDelete |= !page.rows().isEmpty();
-            return CompletableFuture.allOf(page.rows().stream()
-                            .map(row -> session.unknownWrites.trackIfOutcomeUnknown(
-                                    row.key(), client.deleteAsync(row.key())))
-                            .toArray(CompletableFuture<?>[]::new))
-                    .thenCompose(deleted -> deleteKeysFromPosition(isLast ? shardId + 1 : shardId, next));
-        });
+        return client.admin()
+                .scanPageAsync(shardId, EMPTY_KEY, key, DELETE_BATCH_SIZE)
+                .thenCompose(result -> {
+                    Response.Page page = (Response.Page) result.response();
+                    boolean isLast = !page.more();
+                    byte[] next = isLast
+                            ? EMPTY_KEY
+                            : ScanCommands.successorKey(
+                                    page.rows().get(page.rows().size() - 1).key());
+                    hasSentDelete |= !page.rows().isEmpty();
+                    return CompletableFuture.allOf(page.rows().stream()
+                                    .map(row -> session.unknownWrites.trackIfOutcomeUnknown(
+                                            row.key(), client.deleteAsync(row.key())))
+                                    .toArray(CompletableFuture<?>[]::new))
+                            .thenCompose(deleted -> deleteKeysFromPosition(isLast ? shardId + 1 : shardId, next));
+                });
     }
 
     private Reply failureReply(Throwable thrown) {

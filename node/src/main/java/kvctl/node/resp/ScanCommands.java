@@ -163,7 +163,8 @@ final class ScanCommands {
         if (!shards.hasNext()) {
             return CompletableFuture.completedFuture(Reply.NIL);
         }
-        return client.pageAsync(shards.next(), EMPTY_KEY, EMPTY_KEY, RANDOM_KEY_CANDIDATES)
+        return client.admin()
+                .scanPageAsync(shards.next(), EMPTY_KEY, EMPTY_KEY, RANDOM_KEY_CANDIDATES)
                 .thenCompose(result -> {
                     List<Response.Row> rows = ((Response.Page) result.response()).rows();
                     return rows.isEmpty()
@@ -226,7 +227,8 @@ final class ScanCommands {
         int limit = Math.min(state.count, rows);
         return gateway.clients()
                 .clientForRequest(state.session.channel)
-                .pageAsync(shardId, state.pattern.literalPrefix(), from, limit)
+                .admin()
+                .scanPageAsync(shardId, state.pattern.literalPrefix(), from, limit)
                 .thenCompose(result ->
                         scanNextPage(state, collectMatches(state, scanned, (Response.Page) result.response())));
     }

@@ -2,6 +2,7 @@ package kvctl.node.resp;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -31,7 +32,7 @@ final class ServerCommands {
     /** The Redis version reported to clients, which use it to decide which commands they may send. */
     static final String REDIS_VERSION = "7.2.0";
 
-    private static final long STATUS_TIMEOUT_MS = 1000;
+    private static final Duration STATUS_TIMEOUT = Duration.ofSeconds(1);
 
     private static final int MAX_CONFIG_PATTERNS = 64;
 
@@ -60,7 +61,7 @@ final class ServerCommands {
         return gateway.clients()
                 .sharedClient()
                 .with(Reads.LINEARIZABLE)
-                .during(STATUS_TIMEOUT_MS, () -> false)
+                .during(STATUS_TIMEOUT, () -> false)
                 .scan(new byte[0], new byte[0], Long.MAX_VALUE)
                 .count()
                 .exceptionally(failure -> 0L)
@@ -87,7 +88,8 @@ final class ServerCommands {
                     || each.nodeId() == gateway.cluster().localNode().id()) {
                 statusRequests.add(gateway.clients()
                         .sharedClient()
-                        .statusAsync(each.nodeId(), STATUS_TIMEOUT_MS)
+                        .admin()
+                        .statusAsync(each.nodeId(), STATUS_TIMEOUT)
                         .exceptionally(failure -> null));
             }
         }
@@ -127,6 +129,7 @@ final class ServerCommands {
                 all || wanted.contains("KEYSPACE") ? countKeys() : CompletableFuture.completedFuture(0L);
         return gateway.clients()
                 .sharedClient()
+                .admin()
                 .statusAsync(gateway.cluster().localNode().id())
                 .thenCombine(
                         keys,

@@ -159,7 +159,7 @@ final class ClusterFaultInjector implements ChaosInjector.Target {
      */
     private void resumeMigrations() {
         if (!cluster.shardMap().steering().equals(ShardMap.Steering.FREE)) {
-            adminClients.get(0).kv().steerMovesAsync(false, 0);
+            adminClients.get(0).kv().admin().updateMigrationSettingsAsync(false, 0);
         }
         simulation.schedule(100_000, this::resumeMigrations);
     }
@@ -177,15 +177,20 @@ final class ClusterFaultInjector implements ChaosInjector.Target {
                 ? Operation.JOIN
                 : change instanceof Change.Leave ? Operation.LEAVE : Operation.MOVE;
         coverage.operationStarted(operation);
-        adminClients.get(adminIndex).kv().reconfigureAsync(change, 0, false).whenComplete((reply, thrown) -> {
-            if (thrown == null) {
-                pendingChanges.add(
-                        new PendingConfigChange(operation, reply.after().number()));
-                reportCompletedConfigChanges();
-            } else {
-                coverage.operationFinished(operation);
-            }
-        });
+        adminClients
+                .get(adminIndex)
+                .kv()
+                .admin()
+                .reconfigureAsync(change, 0, false)
+                .whenComplete((reply, thrown) -> {
+                    if (thrown == null) {
+                        pendingChanges.add(
+                                new PendingConfigChange(operation, reply.after().number()));
+                        reportCompletedConfigChanges();
+                    } else {
+                        coverage.operationFinished(operation);
+                    }
+                });
     }
 
     /** Reports a configuration change as finished to the coverage tracker once all of its shards have migrated. */
@@ -264,7 +269,11 @@ final class ClusterFaultInjector implements ChaosInjector.Target {
                 text,
                 target -> target.trackOperationForCoverage(
                         Operation.STEER,
-                        target.adminClients.get(adminIndex).kv().steerMovesAsync(pause, bytesPerS)));
+                        target.adminClients
+                                .get(adminIndex)
+                                .kv()
+                                .admin()
+                                .updateMigrationSettingsAsync(pause, bytesPerS)));
     }
 
     private Fault newClientPartitionFault() {
@@ -406,6 +415,7 @@ final class ClusterFaultInjector implements ChaosInjector.Target {
         return newAdminRequestFault(
                 "transfer leadership of " + group.name() + " to " + nodeName(to),
                 target -> target.trackOperationForCoverage(
-                        Operation.TRANSFER, target.adminClients.get(0).kv().transferAsync(group.groupId(), to)));
+                        Operation.TRANSFER,
+                        target.adminClients.get(0).kv().admin().transferLeadershipAsync(group.groupId(), to)));
     }
 }

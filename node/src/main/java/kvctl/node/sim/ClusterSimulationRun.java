@@ -1,5 +1,6 @@
 package kvctl.node.sim;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -217,7 +218,7 @@ public final class ClusterSimulationRun {
         } else {
             txnWorkload.runFinalChecks(chaos.clockJumps(), CONVERGENCE_TIMEOUT_MS);
         }
-        load.clients().forEach(client -> client.kv().setRequestTimeoutMs(CONVERGENCE_TIMEOUT_MS));
+        load.clients().forEach(client -> client.kv().setRequestTimeout(Duration.ofMillis(CONVERGENCE_TIMEOUT_MS)));
         load.runFinalChecks();
         cluster.awaitQuiescenceAndVerify(CONVERGENCE_TIMEOUT_MS);
     }

@@ -1,5 +1,6 @@
 package kvctl.node.sim;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
@@ -236,7 +237,7 @@ public final class SimKvCluster {
                 .clusterId(topology.cluster())
                 .name("c" + clientId)
                 .at(nodeId)
-                .requestTimeoutMs(clientTimeoutMs)
+                .requestTimeout(Duration.ofMillis(clientTimeoutMs))
                 .build(transport);
         Client client = new Client(clientId, transport, kv);
         clients.add(client);
@@ -399,7 +400,7 @@ public final class SimKvCluster {
 
     /** Submits a configuration change once, without retrying it. */
     public CompletableFuture<Response.Reconfigured> submitConfigChange(Change change) {
-        return admin.kv().reconfigureAsync(change, 0, false);
+        return admin.kv().admin().reconfigureAsync(change, 0, false);
     }
 
     public static Change newJoinGroupChange(String name, Integer... nodeIds) {

@@ -1,5 +1,6 @@
 package kvctl.node.sim;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeSet;
@@ -228,7 +229,7 @@ final class SimTxnWorkload {
      */
     void runFinalChecks(List<TxnHistory.Jump> jumps, long limitMs) {
         cluster.awaitQuiescence(limitMs);
-        clients.forEach(client -> client.setRequestTimeoutMs(limitMs));
+        clients.forEach(client -> client.setRequestTimeout(Duration.ofMillis(limitMs)));
         start(true);
         cluster.runFor(FAULT_FREE_LOAD_MS);
         stop();

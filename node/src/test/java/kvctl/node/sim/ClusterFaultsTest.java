@@ -386,7 +386,7 @@ class ClusterFaultsTest {
             for (ShardMap.Group group : cluster.shardMap().groups()) {
                 if (cluster.leaderId(group.groupId()) == nodeId) {
                     int next = nodeId % 3 + 1;
-                    cluster.newClient().kv().transferAsync(group.groupId(), next);
+                    cluster.newClient().kv().admin().transferLeadershipAsync(group.groupId(), next);
                     cluster.await("next leader", () -> cluster.leaderId(group.groupId()) == next, SHORT_TIMEOUT_MS);
                 }
             }
@@ -417,7 +417,7 @@ class ClusterFaultsTest {
         cluster.runFor(2 * ELECTION_TIMEOUT_MS);
         ContinuousWriter writer = new ContinuousWriter(cluster, "a");
         for (int i = 0; i < 10; i++) {
-            cluster.newClient().kv().transferAsync(1, downId);
+            cluster.newClient().kv().admin().transferLeadershipAsync(1, downId);
             cluster.runFor(100);
         }
         cluster.startNode(downId);
@@ -552,9 +552,13 @@ class ClusterFaultsTest {
             SimWorkload load = new SimWorkload(cluster, BUSY_WORKLOAD).start();
             cluster.runFor(500);
             List<CompletableFuture<Response.Reconfigured>> requests = List.of(
-                    cluster.newClient().kv().reconfigureAsync(SimKvCluster.newJoinGroupChange("g2", 4, 5, 6), 1, false),
                     cluster.newClient()
                             .kv()
+                            .admin()
+                            .reconfigureAsync(SimKvCluster.newJoinGroupChange("g2", 4, 5, 6), 1, false),
+                    cluster.newClient()
+                            .kv()
+                            .admin()
                             .reconfigureAsync(SimKvCluster.newJoinGroupChange("g3", 4, 5, 6), 1, false));
             cluster.simulation().runFor(afterUs);
             int leader = cluster.leaderId(ShardMap.CONTROLLER);
@@ -563,7 +567,8 @@ class ClusterFaultsTest {
             cluster.awaitMigrations(LONG_TIMEOUT_MS);
             cluster.startNode(leader);
 
-            Configuration second = cluster.await(cluster.newClient().kv().configurationAsync(2), SHORT_TIMEOUT_MS)
+            Configuration second = cluster.await(
+                            cluster.newClient().kv().admin().configurationAsync(2), SHORT_TIMEOUT_MS)
                     .configuration();
             assertThat(cluster.shardMap().number()).isEqualTo(2);
             List<String> names =

@@ -154,7 +154,7 @@ class MembershipChangeScenarioTest {
                 "replica", () -> cluster.server(1).storage().replicaId(ShardMap.CONTROLLER) != 0, LONG_TIMEOUT_MS);
         cluster.awaitDesiredMembership(LONG_TIMEOUT_MS);
         for (int tries = 0; cluster.leaderId(ShardMap.CONTROLLER) != 1 && tries < 100; tries++) {
-            client.transferAsync(ShardMap.CONTROLLER, 1);
+            client.admin().transferLeadershipAsync(ShardMap.CONTROLLER, 1);
             cluster.runFor(200);
         }
         assertThat(cluster.leaderId(ShardMap.CONTROLLER)).isEqualTo(1);
@@ -188,7 +188,8 @@ class MembershipChangeScenarioTest {
             cluster.reconfigure(SimKvCluster.newJoinGroupChange("g3", 1, 2, 3), LONG_TIMEOUT_MS);
             cluster.awaitMigrations(LONG_TIMEOUT_MS);
             cluster.await(
-                    client.reconfigureAsync(newReplicaPlacementChange(group, 1, 2, 3), 0, false), LONG_TIMEOUT_MS);
+                    client.admin().reconfigureAsync(newReplicaPlacementChange(group, 1, 2, 3), 0, false),
+                    LONG_TIMEOUT_MS);
             cluster.awaitDesiredMembership(LONG_TIMEOUT_MS);
         }
     }

@@ -2,6 +2,7 @@ package kvctl.node.sim;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.EnumMap;
@@ -47,7 +48,7 @@ class MigrationPauseTest {
         load.start();
         admin = cluster.newClient().kv();
         cluster.await(
-                admin.updateMigrationSettingsAsync(new Request.SteerMoves(false, -1, pauseAt, phaseDelayMs)),
+                admin.admin().updateMigrationSettingsAsync(new Request.SteerMoves(false, -1, pauseAt, phaseDelayMs)),
                 TIMEOUT_MS);
         cluster.reconfigure(new Change.Move(0, "g2"), TIMEOUT_MS);
     }
@@ -55,15 +56,16 @@ class MigrationPauseTest {
     private @Nullable MigrationStatus reportedStatus() {
         List<MigrationStatus> reports = new ArrayList<>();
         for (int nodeId : cluster.nodeIds()) {
-            CompletableFuture<List<MigrationStatus>> report =
-                    admin.migrationsAsync(nodeId, 500).exceptionally(error -> List.of());
+            CompletableFuture<List<MigrationStatus>> report = admin.admin()
+                    .migrationsAsync(nodeId, Duration.ofMillis(500))
+                    .exceptionally(error -> List.of());
             reports.addAll(cluster.await(report, TIMEOUT_MS));
         }
         return MigrationStatus.merge(cluster.shardMap(), reports).get(0);
     }
 
     private void resumeAndVerify() {
-        cluster.await(admin.steerMovesAsync(false, -1), TIMEOUT_MS);
+        cluster.await(admin.admin().updateMigrationSettingsAsync(false, -1), TIMEOUT_MS);
         cluster.awaitMigrations(TIMEOUT_MS);
         cluster.await(
                 "drop",

@@ -54,7 +54,7 @@ class MigrationProgressTest {
 
     private static void setMigrationPauseAndThrottle(
             SimKvCluster cluster, KvClient client, Boolean paused, long bytesPerS) {
-        cluster.await(client.steerMovesAsync(paused, bytesPerS), SHORT_TIMEOUT_MS);
+        cluster.await(client.admin().updateMigrationSettingsAsync(paused, bytesPerS), SHORT_TIMEOUT_MS);
     }
 
     private static Status shardStatus(SimKvCluster cluster, String group) {
@@ -132,7 +132,7 @@ class MigrationProgressTest {
             // The delay before the pause request grows with each iteration, so that migrations are paused at points
             // across roughly their whole duration.
             cluster.simulation().runFor(i * (shared ? 1_500L : 300L));
-            CompletableFuture<?> paused = admin.steerMovesAsync(true, -1);
+            CompletableFuture<?> paused = admin.admin().updateMigrationSettingsAsync(true, -1);
             cluster.await("pause", () -> cluster.shardMap().steering().paused(), SHORT_TIMEOUT_MS);
             observedStates.add(shardStatus(cluster, from) + " " + shardStatus(cluster, to));
             cluster.runFor(1_000);
@@ -356,7 +356,7 @@ class MigrationProgressTest {
         cluster.runFor(500);
         int leader = cluster.leaderId(ShardMap.CONTROLLER);
         SimKvCluster.Client client = cluster.newClient();
-        cluster.await(client.kv().configurationAsync(0), SHORT_TIMEOUT_MS);
+        cluster.await(client.kv().admin().configurationAsync(0), SHORT_TIMEOUT_MS);
         for (int node = 1; node <= 4; node++) {
             if (node != leader) {
                 // The followers still receive entries, but their replies do not reach the leader.
@@ -369,7 +369,7 @@ class MigrationProgressTest {
                         .boxed()
                         .collect(Collectors.toSet()));
         CompletableFuture<Response.Reconfigured> request =
-                client.kv().reconfigureAsync(SimKvCluster.newJoinGroupChange("g2", 4), 0, false);
+                client.kv().admin().reconfigureAsync(SimKvCluster.newJoinGroupChange("g2", 4), 0, false);
         cluster.await("answer", request::isDone, 3 * SHORT_TIMEOUT_MS);
         assertThat(request).isCompletedExceptionally();
         KvException failure =

@@ -86,7 +86,7 @@ class RestoreScenarioTest {
     private void restoreWithRetries(int shard, List<Response.Row> rows) {
         RequestId id = null;
         while (true) {
-            CompletableFuture<Result> request = client.restoreAsync(shard, VERSION, rows, id);
+            CompletableFuture<Result> request = client.admin().restoreAsync(shard, VERSION, rows, id);
             cluster.await("answer", request::isDone, TIMEOUT_MS);
             if (!request.isCompletedExceptionally()) {
                 assertThat(request.join().response()).isInstanceOf(Response.Written.class);

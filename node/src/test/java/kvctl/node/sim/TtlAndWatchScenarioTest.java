@@ -109,8 +109,8 @@ class TtlAndWatchScenarioTest {
         }
         await(client.putAsync(toUtf8Bytes("{a}last"), LOCK));
         awaitExpiryTimeMs(toUtf8Bytes("{a}999"));
-        Result page =
-                await(client.pageAsync(Shards.forKey(toUtf8Bytes("{a}"), SHARDS), toUtf8Bytes("{a}"), new byte[0], 10));
+        Result page = await(client.admin()
+                .scanPageAsync(Shards.forKey(toUtf8Bytes("{a}"), SHARDS), toUtf8Bytes("{a}"), new byte[0], 10));
         assertThat(((Response.Page) page.response()).rows()).hasSize(1);
     }
 
@@ -191,7 +191,7 @@ class TtlAndWatchScenarioTest {
         cluster.nodeIds().forEach(cluster::crashNode);
         cluster.startAllNodes();
         Response.Row restoredRow = new Response.Row(keys.get(0), LOCK, 50);
-        await(client.restoreAsync(0, 50, List.of(restoredRow), null));
+        await(client.admin().restoreAsync(0, 50, List.of(restoredRow), null));
         assertThatThrownBy(() ->
                         await(client.watch(KeyEvent.Scope.KEY, keys.get(0), "0").nextAsync()))
                 .cause()

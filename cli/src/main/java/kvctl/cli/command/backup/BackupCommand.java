@@ -3,6 +3,7 @@ package kvctl.cli.command.backup;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
@@ -15,7 +16,6 @@ import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.KvException;
-import kvctl.client.Machines;
 import kvctl.client.Reads;
 import kvctl.client.Result;
 import kvctl.cluster.view.ClusterView;
@@ -61,7 +61,7 @@ public final class BackupCommand implements Callable<Integer> {
 
     private static final long RETRY_DELAY_MS = 500;
 
-    private static final long NOTIFY_TIMEOUT_MS = 3000;
+    private static final Duration NOTIFY_TIMEOUT = Duration.ofSeconds(3);
 
     private final Shell shell;
 
@@ -178,7 +178,8 @@ public final class BackupCommand implements Callable<Integer> {
      * is down or too old for this request does not fail the backup.
      */
     private void notifyNodesOfBackup(ClusterView view) {
-        connection.sendAndAwait(client -> view.queryEachNode(id -> Machines.noteBackup(client, id, NOTIFY_TIMEOUT_MS)));
+        connection.sendAndAwait(
+                client -> view.queryEachNode(id -> client.admin().recordBackupAsync(id, NOTIFY_TIMEOUT)));
     }
 
     /**
@@ -247,7 +248,8 @@ public final class BackupCommand implements Callable<Integer> {
         ShardMap.Group owner = connection.shardMap().owner(shard);
         int source = owner == null ? 0 : sourceNodeByGroup.getOrDefault(owner.groupId(), 0);
         Reads reads = source == 0 ? null : Reads.STALE;
-        Result first = connection.sendAndAwait(client -> client.with(reads).viewAsync(shard, source, 0, FIRST_KEY));
+        Result first = connection.sendAndAwait(
+                client -> client.with(reads).admin().snapshotPageAsync(shard, source, 0, FIRST_KEY));
         Response.ViewPage view = (Response.ViewPage) first.response();
         out.write(new BackupBlock.ShardStart(shard, view.page().shardVersion()));
         long keys = 0;
@@ -263,7 +265,7 @@ public final class BackupCommand implements Callable<Integer> {
             byte[] last = rows.get(rows.size() - 1).key();
             byte[] next = Arrays.copyOf(last, last.length + 1);
             view = (Response.ViewPage) connection
-                    .sendAndAwait(client -> client.viewAsync(shard, first.nodeId(), viewId, next))
+                    .sendAndAwait(client -> client.admin().snapshotPageAsync(shard, first.nodeId(), viewId, next))
                     .response();
         }
     }

@@ -77,7 +77,7 @@ final class ReplicaCursor {
         for (int attempt = 1; rows.isEmpty() && !hasLastPage; attempt++) {
             try {
                 addPage((Response.ViewPage) connection
-                        .sendAndAwait(client -> client.viewAsync(shard, nodeId, viewId, nextKey))
+                        .sendAndAwait(client -> client.admin().snapshotPageAsync(shard, nodeId, viewId, nextKey))
                         .response());
             } catch (KvException e) {
                 boolean isUnreachable =

@@ -169,7 +169,7 @@ public final class RestoreBackupCommand implements Callable<Integer> {
     private void raiseShardVersions() {
         try {
             connection.sendAndAwait(client -> CompletableFuture.allOf(IntStream.range(0, shards)
-                    .mapToObj(shard -> client.restoreAsync(shard, versionFloor, List.of(), null))
+                    .mapToObj(shard -> client.admin().restoreAsync(shard, versionFloor, List.of(), null))
                     .toArray(CompletableFuture<?>[]::new)));
         } catch (KvException e) {
             throw new UserException(
@@ -224,7 +224,8 @@ public final class RestoreBackupCommand implements Callable<Integer> {
                                 ? e.requestId().orElse(null)
                                 : null;
                         return connection
-                                .sendAndAwait(client -> client.restoreAsync(shard, versionFloor, batch.rows, retryId))
+                                .sendAndAwait(
+                                        client -> client.admin().restoreAsync(shard, versionFloor, batch.rows, retryId))
                                 .valueBytes();
                     });
         } catch (KvException e) {

@@ -275,13 +275,13 @@ final class CheckpointRestorer {
         int missing = Math.toIntExact(revision - map.revision());
         shell.connection()
                 .sendAndAwait(client -> CompletableFuture.allOf(IntStream.range(0, missing)
-                        .mapToObj(i -> client.steerMovesAsync(null, rate))
+                        .mapToObj(i -> client.admin().updateMigrationSettingsAsync(null, rate))
                         .toArray(CompletableFuture<?>[]::new)));
         // Change the migration rate limit and reset it, to force a new shard map revision. The temporary limit is
         // practically the same as the configured one, so no harm is done if the command is interrupted before the
         // reset.
         long temporaryRate = rate == 0 ? UNLIMITED_BYTES_PER_S : rate + 1;
-        shell.connection().sendAndAwait(client -> client.steerMovesAsync(null, temporaryRate));
-        shell.connection().sendAndAwait(client -> client.steerMovesAsync(null, rate));
+        shell.connection().sendAndAwait(client -> client.admin().updateMigrationSettingsAsync(null, temporaryRate));
+        shell.connection().sendAndAwait(client -> client.admin().updateMigrationSettingsAsync(null, rate));
     }
 }

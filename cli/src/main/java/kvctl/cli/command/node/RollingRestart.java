@@ -1,6 +1,7 @@
 package kvctl.cli.command.node;
 
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
@@ -128,7 +129,7 @@ final class RollingRestart implements AutoCloseable {
 
     /** Polls the status of all nodes. If none responds, the view takes its groups from the stored topology. */
     private ClusterView pollCluster(long nodeTimeoutMs) {
-        client.setRequestTimeoutMs(Math.max(nodeTimeoutMs, MIN_REQUEST_TIMEOUT_MS));
+        client.setRequestTimeout(Duration.ofMillis(Math.max(nodeTimeoutMs, MIN_REQUEST_TIMEOUT_MS)));
         return client.await(ClusterView.fetch(client, starter.topology().shardMap(), nodeTimeoutMs));
     }
 
@@ -207,7 +208,8 @@ final class RollingRestart implements AutoCloseable {
             return before;
         }
         try {
-            client.await(client.transferAsync(group.groupId(), next.info().nodeId()));
+            client.await(client.admin()
+                    .transferLeadershipAsync(group.groupId(), next.info().nodeId()));
         } catch (KvException e) {
             // The leadership transfer failed. Either the node is no longer the leader, or it will retry the transfer
             // itself during its shutdown.

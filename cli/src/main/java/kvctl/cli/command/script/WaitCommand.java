@@ -111,7 +111,8 @@ public final class WaitCommand implements Callable<Integer> {
     private @Nullable String findNodeNotReadyReason(String name) {
         int nodeId = NodeSelector.requireNode(shell.connection().fetchShardMap(), name)
                 .nodeId();
-        return ClusterView.nodeNotReadyReason(shell.connection().sendAndAwait(client -> client.statusAsync(nodeId)));
+        return ClusterView.nodeNotReadyReason(
+                shell.connection().sendAndAwait(client -> client.admin().statusAsync(nodeId)));
     }
 
     /**

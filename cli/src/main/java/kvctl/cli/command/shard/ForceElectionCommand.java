@@ -1,5 +1,6 @@
 package kvctl.cli.command.shard;
 
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.random.RandomGenerator;
@@ -9,7 +10,6 @@ import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
-import kvctl.client.Replicas;
 import kvctl.protocol.ShardMap;
 import kvctl.text.UserException;
 import picocli.CommandLine.Command;
@@ -58,7 +58,8 @@ public final class ForceElectionCommand implements Callable<Integer> {
         NodePollResult.queryNodes(
                 shell.connection(),
                 nodes.stream().map(resolver::nodeId).toList(),
-                (client, id) -> Replicas.campaign(client, id, group.groupId(), Long.MAX_VALUE));
+                (client, id) ->
+                        client.admin().startElectionAsync(id, group.groupId(), Duration.ofMillis(Long.MAX_VALUE)));
         try (RowWriter rows =
                 shell.openConfirmationRowWriter("campaign", Column.ofText("group"), Column.ofText("candidates"))) {
             rows.writeRow(groupName, nodes);

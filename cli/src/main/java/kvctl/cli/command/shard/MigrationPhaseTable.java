@@ -1,5 +1,6 @@
 package kvctl.cli.command.shard;
 
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -19,7 +20,8 @@ final class MigrationPhaseTable {
 
     /** Fetches and merges the reports of all nodes. Nodes that are down or run an older release contribute nothing. */
     static CompletableFuture<Map<Integer, MigrationStatus>> fetch(KvClient client, ClusterView cluster) {
-        return cluster.queryEachNode(nodeId -> client.migrationsAsync(nodeId, ClusterView.NODE_TIMEOUT_MS))
+        return cluster.queryEachNode(nodeId ->
+                        client.admin().migrationsAsync(nodeId, Duration.ofMillis(ClusterView.NODE_TIMEOUT_MS)))
                 .thenApply(byNode -> MigrationStatus.merge(
                         cluster.map(),
                         byNode.values().stream().flatMap(List::stream).toList()));

@@ -1,10 +1,10 @@
 package kvctl.cli.command.status;
 
+import java.time.Duration;
 import java.util.Comparator;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import kvctl.client.KvClient;
-import kvctl.client.Machines;
 import kvctl.cluster.view.ClusterView;
 import kvctl.protocol.Tls;
 import kvctl.protocol.Vitals;
@@ -21,8 +21,9 @@ final class CertificateExpiry {
      * release too old to report them are omitted.
      */
     static CompletableFuture<Map<String, Tls.Ends>> fetch(KvClient client, ClusterView view) {
-        return view.queryEachNode(id ->
-                        Machines.vitals(client, id, ClusterView.NODE_TIMEOUT_MS).thenApply(Vitals::ends))
+        return view.queryEachNode(id -> client.admin()
+                        .hostMetricsAsync(id, Duration.ofMillis(ClusterView.NODE_TIMEOUT_MS))
+                        .thenApply(Vitals::ends))
                 .thenApply(view::keyByNodeName);
     }
 

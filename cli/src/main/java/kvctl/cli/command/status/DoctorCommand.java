@@ -3,6 +3,7 @@ package kvctl.cli.command.status;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -20,7 +21,6 @@ import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.Target;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.client.KvException;
-import kvctl.client.Machines;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
 import kvctl.cluster.view.ClusterView;
@@ -106,7 +106,8 @@ public final class DoctorCommand implements Callable<Integer> {
     private Map<String, DoctorChecks.HealthSample> fetchHealthSamples(ClusterConnection connection, ClusterView view) {
         return view.keyByNodeName(connection.sendAndAwait(client -> view.queryEachNode(id -> {
             long sentMs = System.currentTimeMillis();
-            return Machines.vitals(client, id, shell.settings().requestTimeoutMs())
+            return client.admin()
+                    .hostMetricsAsync(id, Duration.ofMillis(shell.settings().requestTimeoutMs()))
                     .thenApply(vitals -> new DoctorChecks.HealthSample(vitals, sentMs, System.currentTimeMillis()));
         })));
     }

@@ -1,5 +1,6 @@
 package kvctl.cli.command.status;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -34,7 +35,8 @@ public record ShardStatusView(ClusterView cluster, Map<Integer, Map<Integer, Sha
         }
         List<CompletableFuture<List<ShardStatus>>> requests = new ArrayList<>();
         for (int nodeId : new TreeSet<>(leaders.values())) {
-            requests.add(client.shardsAsync(nodeId, ClusterView.NODE_TIMEOUT_MS)
+            requests.add(client.admin()
+                    .shardsAsync(nodeId, Duration.ofMillis(ClusterView.NODE_TIMEOUT_MS))
                     .exceptionally(error -> List.of())
                     .thenApply(shards -> shards.stream()
                             .filter(shard -> Integer.valueOf(nodeId).equals(leaders.get(shard.groupId())))

@@ -98,7 +98,7 @@ public final class ClusterPoller implements AutoCloseable {
 
     private void pollNodes() {
         if (ticks % MAP_REFRESH_TICKS == 0 || map == null) {
-            connection.client().mapAsync().thenAccept(this::updateShardMap);
+            connection.client().admin().shardMapAsync().thenAccept(this::updateShardMap);
         }
         ShardMap currentMap = map;
         if (currentMap == null

@@ -1,5 +1,6 @@
 package kvctl.cli.core.monitor;
 
+import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -73,7 +74,8 @@ public record NodePollResult(
      */
     public static CompletableFuture<NodePollResult> poll(
             KvClient client, int nodeId, long lastEventNumber, long timeoutMs) {
-        return client.sightAsync(nodeId, lastEventNumber, timeoutMs)
+        return client.admin()
+                .diagnosticsAsync(nodeId, lastEventNumber, Duration.ofMillis(timeoutMs))
                 .handle((diagnostics, error) -> new NodePollResult(diagnostics, false, toKvException(error)))
                 .thenCompose(result -> result.diagnostics != null || result.isTimedOut()
                         ? CompletableFuture.completedFuture(result)
@@ -82,7 +84,8 @@ public record NodePollResult(
 
     /** Polls a node whose release does not support the diagnostics request, by requesting its status instead. */
     public static CompletableFuture<NodePollResult> pollOlderReleaseNode(KvClient client, int nodeId, long timeoutMs) {
-        return client.statusAsync(nodeId, timeoutMs)
+        return client.admin()
+                .statusAsync(nodeId, Duration.ofMillis(timeoutMs))
                 .handle((status, error) -> fromStatus(status, toKvException(error)));
     }
 

@@ -1,5 +1,6 @@
 package kvctl.cli.core.monitor;
 
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
@@ -86,15 +87,19 @@ final class NodePoller {
         olderSinceMs = isOlderRelease ? olderSinceMs : nowMs();
         if (faultsChanged || refreshFaults) {
             faultsChanged = false;
-            client.faultsAsync(nodeId, new Request.ListFaults(), REQUEST_TIMEOUT_MS)
+            client.admin()
+                    .faultsAsync(nodeId, new Request.ListFaults(), Duration.ofMillis(REQUEST_TIMEOUT_MS))
                     .thenAccept(reply -> {
                         faults = reply instanceof Response.FaultsReply listed ? listed.faults() : List.of();
                     });
         }
         if (fetchShards) {
-            client.shardsAsync(nodeId, REQUEST_TIMEOUT_MS)
+            client.admin()
+                    .shardsAsync(nodeId, Duration.ofMillis(REQUEST_TIMEOUT_MS))
                     .thenAccept(listed -> shards = loadMeter.update(listed, latestReplicas(), nowMs()));
-            client.migrationsAsync(nodeId, REQUEST_TIMEOUT_MS).thenAccept(listed -> migrations = listed);
+            client.admin()
+                    .migrationsAsync(nodeId, Duration.ofMillis(REQUEST_TIMEOUT_MS))
+                    .thenAccept(listed -> migrations = listed);
         }
     }
 

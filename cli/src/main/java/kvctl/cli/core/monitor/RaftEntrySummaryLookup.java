@@ -1,12 +1,12 @@
 package kvctl.cli.core.monitor;
 
+import java.time.Duration;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import kvctl.client.KvClient;
-import kvctl.client.Replicas;
 import kvctl.protocol.EntryText;
 import kvctl.protocol.NodeSight;
 import org.jspecify.annotations.Nullable;
@@ -41,7 +41,8 @@ public final class RaftEntrySummaryLookup {
      * release does not support the request.
      */
     public static CompletableFuture<List<EntryText>> fetchRecentEntries(KvClient client, int nodeId, int count) {
-        return Replicas.entryTexts(client, nodeId, count, NodePollResult.SHORT_TIMEOUT_MS)
+        return client.admin()
+                .logEntriesAsync(nodeId, count, Duration.ofMillis(NodePollResult.SHORT_TIMEOUT_MS))
                 .exceptionally(error -> List.of());
     }
 

@@ -1,5 +1,6 @@
 package kvctl.cli.core.shell;
 
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
@@ -190,7 +191,7 @@ public final class ClusterConnection implements AutoCloseable {
             throw UserException.usage(
                     "There is no shard " + shardId + "; the shards are 0 to " + (shardCount - 1) + ".", "kvctl shards");
         }
-        return client(reads).scanShard(shardId, prefix, from, limit);
+        return client(reads).admin().scanShard(shardId, prefix, from, limit);
     }
 
     /** Waits for a future like {@link Shell#await}, and adds the likely cause to the message of a failed request. */
@@ -237,7 +238,7 @@ public final class ClusterConnection implements AutoCloseable {
                 return view.leaderId(group.groupId()) == nodeId;
             }
             try {
-                sendAndAwait(client -> client.transferAsync(group.groupId(), nodeId));
+                sendAndAwait(client -> client.admin().transferLeadershipAsync(group.groupId(), nodeId));
             } catch (KvException e) {
                 if (!isRetryable(e)) {
                     throw e;
@@ -263,7 +264,7 @@ public final class ClusterConnection implements AutoCloseable {
 
     /** Sends a fault injection request to one node. */
     public CompletableFuture<Response> sendFaultRequest(int nodeId, Request.OfFaults request, long timeoutMs) {
-        return client().faultsAsync(nodeId, request, timeoutMs);
+        return client().admin().faultsAsync(nodeId, request, Duration.ofMillis(timeoutMs));
     }
 
     /** Sends a request through the underlying client and waits for the response. */
@@ -276,7 +277,7 @@ public final class ClusterConnection implements AutoCloseable {
      * 0.
      */
     public Response.ConfigurationReply fetchShardConfiguration(long number) {
-        return await(client().configurationAsync(number), CONTROLLER);
+        return await(client().admin().configurationAsync(number), CONTROLLER);
     }
 
     /**
@@ -323,7 +324,7 @@ public final class ClusterConnection implements AutoCloseable {
     /** Performs a dry run of a change to the cluster's configuration and returns what the change would do. */
     public Response.Reconfigured planReconfiguration(Change change, long expectedNumber) {
         return callWithConflictAsUserError(
-                () -> await(client().reconfigureAsync(change, expectedNumber, true), CONTROLLER));
+                () -> await(client().admin().reconfigureAsync(change, expectedNumber, true), CONTROLLER));
     }
 
     /** Applies a change to the cluster's configuration of nodes, groups and shards. */
@@ -333,7 +334,7 @@ public final class ClusterConnection implements AutoCloseable {
         return callWithConflictAsUserError(() -> runTrackingInFlightWrite(
                 description,
                 "kvctl query",
-                () -> await(client().reconfigureAsync(change, expectedNumber, false), CONTROLLER)));
+                () -> await(client().admin().reconfigureAsync(change, expectedNumber, false), CONTROLLER)));
     }
 
     private static Response.Reconfigured callWithConflictAsUserError(Supplier<Response.Reconfigured> change) {
@@ -361,12 +362,12 @@ public final class ClusterConnection implements AutoCloseable {
         runTrackingInFlightWrite(
                 description,
                 "kvctl migrations",
-                () -> await(client().updateMigrationSettingsAsync(settings), CONTROLLER));
+                () -> await(client().admin().updateMigrationSettingsAsync(settings), CONTROLLER));
     }
 
     /** Fetches the latest shard map and caches it. */
     public ShardMap fetchShardMap() {
-        map = await(client().mapAsync());
+        map = await(client().admin().shardMapAsync());
         return map;
     }
 
@@ -413,7 +414,7 @@ public final class ClusterConnection implements AutoCloseable {
 
     private KvClient client() {
         requestStartNs = shell.clock().nowNs();
-        client.setRequestTimeoutMs(shell.settings().requestTimeoutMs());
+        client.setRequestTimeout(Duration.ofMillis(shell.settings().requestTimeoutMs()));
         return client;
     }
 

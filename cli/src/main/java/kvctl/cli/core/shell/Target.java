@@ -5,6 +5,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import kvctl.client.Credentials;
@@ -165,7 +166,7 @@ public record Target(
                 .endpoints(addresses)
                 .clusterId(clusterId)
                 .name("kvctl")
-                .requestTimeoutMs(timeoutMs)
+                .requestTimeout(Duration.ofMillis(timeoutMs))
                 .giveUpWhenAllRefuse(true)
                 .build();
     }

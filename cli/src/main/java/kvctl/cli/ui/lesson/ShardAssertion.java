@@ -1,5 +1,6 @@
 package kvctl.cli.ui.lesson;
 
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -124,8 +125,8 @@ final class ShardAssertion {
 
     private boolean isInPhase(int shardId, String phase) {
         ClusterView view = view();
-        Map<Integer, List<MigrationStatus>> reports = connection.sendAndAwait(
-                client -> view.queryEachNode(id -> client.migrationsAsync(id, ClusterView.NODE_TIMEOUT_MS)));
+        Map<Integer, List<MigrationStatus>> reports = connection.sendAndAwait(client -> view.queryEachNode(
+                id -> client.admin().migrationsAsync(id, Duration.ofMillis(ClusterView.NODE_TIMEOUT_MS))));
         MigrationStatus status = MigrationStatus.merge(
                         view.map(),
                         reports.values().stream().flatMap(List::stream).toList())

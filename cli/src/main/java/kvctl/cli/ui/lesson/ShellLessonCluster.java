@@ -2,6 +2,7 @@ package kvctl.cli.ui.lesson;
 
 import java.io.ByteArrayOutputStream;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -19,7 +20,6 @@ import kvctl.cli.core.shell.ScriptPosition;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.Tokenizer;
 import kvctl.client.KvException;
-import kvctl.client.Replicas;
 import kvctl.cluster.view.ClusterView;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.ShardMap;
@@ -196,7 +196,9 @@ public final class ShellLessonCluster implements LessonCluster {
     public void requireCompatibleRelease(List<Integer> nodeIds) {
         try {
             NodePollResult.queryNodes(
-                    shell.connection(), nodeIds, (client, id) -> Replicas.entryTexts(client, id, 1, TIMEOUT_MS));
+                    shell.connection(),
+                    nodeIds,
+                    (client, id) -> client.admin().logEntriesAsync(id, 1, Duration.ofMillis(TIMEOUT_MS)));
         } catch (KvException e) {
             throw e.code() == KvException.Code.CONFLICT
                     ? new UserException(ExitCode.CONFLICT, e.getMessage(), "kvctl cluster restart", e)

@@ -1,6 +1,7 @@
 package kvctl.cli.verify.bench;
 
 import java.nio.file.Files;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -60,7 +61,7 @@ import picocli.CommandLine.Mixin;
         })
 public final class BenchCommand implements Callable<Integer> {
     private static final long POLL_INTERVAL_MS = 100;
-    private static final long STATUS_TIMEOUT_MS = 500;
+    private static final Duration STATUS_TIMEOUT = Duration.ofMillis(500);
     private static final long SECOND_NS = TimeUnit.SECONDS.toNanos(1);
 
     /**
@@ -176,7 +177,7 @@ public final class BenchCommand implements Callable<Integer> {
     private @Nullable NodeStatus fetchAnyNodeStatus(KvClient client, ShardMap map) {
         for (ShardMap.Node node : map.nodes()) {
             try {
-                CompletableFuture<NodeStatus> status = client.statusAsync(node.nodeId(), STATUS_TIMEOUT_MS);
+                CompletableFuture<NodeStatus> status = client.admin().statusAsync(node.nodeId(), STATUS_TIMEOUT);
                 shell.clock().join(status);
                 return client.await(status);
             } catch (KvException e) {

@@ -256,7 +256,7 @@ public final class RaftGroupFixture {
                     }
                     // A leadership transfer fails while the group has no leader, so it is retried.
                     CompletableFuture<Result> transfer =
-                            context.client().transferAsync(group.groupId(), context.nodeId(node));
+                            context.client().admin().transferLeadershipAsync(group.groupId(), context.nodeId(node));
                     context.awaitCondition(transfer::isDone, LOSSY_REQUEST_TIMEOUT_MS);
                     return false;
                 },

@@ -43,7 +43,7 @@ public final class ShardControllerFixture {
         while (true) {
             context.throwIfStopRequested();
             try {
-                return context.awaitResponse(client().configurationAsync(number), "query");
+                return context.awaitResponse(client().admin().configurationAsync(number), "query");
             } catch (KvException e) {
                 context.assertCondition(
                         e.code().retryable() && context.nowNs() < deadlineNs,
@@ -93,7 +93,7 @@ public final class ShardControllerFixture {
         while (true) {
             context.throwIfStopRequested();
             try {
-                return context.awaitResponse(client().reconfigureAsync(change, 0, false), description)
+                return context.awaitResponse(client().admin().reconfigureAsync(change, 0, false), description)
                         .after();
             } catch (KvException e) {
                 Configuration current = fetchConfiguration(0);

@@ -1,5 +1,6 @@
 package kvctl.cli.verify.suite;
 
+import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -155,7 +156,7 @@ public final class ConsistencyDemos {
             // nodes.
             KvClient client = context.newColocatedClient(leader, context.scaleHangTimeoutMs(LONG_TIMEOUT_MS));
             readDemoKey(client, Reads.LINEARIZABLE);
-            client.setRequestTimeoutMs(SHORT_TIMEOUT_MS);
+            client.setRequestTimeout(Duration.ofMillis(SHORT_TIMEOUT_MS));
             CompletableFuture<Result> put = sendOnceNodeIsIsolated(
                     client,
                     context.nodeId(leader),
@@ -186,7 +187,7 @@ public final class ConsistencyDemos {
             KvClient reader = context.newClient(context.scaleHangTimeoutMs(LONG_TIMEOUT_MS));
             Reads reads = Reads.LEASE.from(context.nodeId(leader));
             readDemoKey(reader, reads);
-            reader.setRequestTimeoutMs(SHORT_TIMEOUT_MS);
+            reader.setRequestTimeout(Duration.ofMillis(SHORT_TIMEOUT_MS));
             FaultSpec slowClock = new FaultSpec(
                     "clock " + leader + " rate 0.01", List.of(new Fault.ClockRate(context.nodeId(leader), 10)));
             cut = fixture.isolate(
@@ -230,7 +231,8 @@ public final class ConsistencyDemos {
      */
     private static CompletableFuture<Result> sendOnceNodeIsIsolated(
             KvClient client, int nodeId, Supplier<CompletableFuture<Result>> request) {
-        return client.faultsAsync(nodeId, new Request.ListFaults(), SHORT_TIMEOUT_MS)
+        return client.admin()
+                .faultsAsync(nodeId, new Request.ListFaults(), Duration.ofMillis(SHORT_TIMEOUT_MS))
                 .thenCompose(response -> {
                     boolean isCut = response instanceof Response.FaultsReply reply
                             && !reply.faults().isEmpty();

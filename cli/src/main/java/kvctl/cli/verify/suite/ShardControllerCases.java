@@ -274,7 +274,7 @@ public final class ShardControllerCases {
             completion.complete(null);
             return;
         }
-        client.reconfigureAsync(pendingChanges.get(0), 0, false).whenComplete((updated, thrown) -> {
+        client.admin().reconfigureAsync(pendingChanges.get(0), 0, false).whenComplete((updated, thrown) -> {
             if (thrown == null) {
                 pendingChanges.remove(0);
             }

@@ -357,7 +357,7 @@ public final class ShardKvCases {
         bytes[1] = 0;
         for (String node : context.nodes()) {
             for (ShardStatus status :
-                    context.await(context.client().shardsAsync(context.nodeId(node)), "shards of " + node)) {
+                    context.await(context.client().admin().shardsAsync(context.nodeId(node)), "shards of " + node)) {
                 if (IntStream.of(shards).anyMatch(shard -> shard == status.shardId())) {
                     bytes[owners[status.shardId()] == status.groupId() ? 0 : 1] += status.bytes();
                 }

@@ -4,6 +4,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -337,7 +338,8 @@ public final class SystemUnderTest implements AutoCloseable {
     private List<FaultStatus> fetchFaults(int nodeId) {
         try {
             Response response = pollClient
-                    .faultsAsync(nodeId, new Request.ListFaults(), ClusterView.NODE_TIMEOUT_MS)
+                    .admin()
+                    .faultsAsync(nodeId, new Request.ListFaults(), Duration.ofMillis(ClusterView.NODE_TIMEOUT_MS))
                     .get(POLL_TIMEOUT_MS, TimeUnit.MILLISECONDS);
             return response instanceof Response.FaultsReply reply ? reply.faults() : List.of();
         } catch (ExecutionException | TimeoutException e) {

@@ -1,0 +1,264 @@
+package kvctl.client;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import kvctl.protocol.Change;
+import kvctl.protocol.EntryText;
+import kvctl.protocol.MigrationStatus;
+import kvctl.protocol.NodeSight;
+import kvctl.protocol.NodeStatus;
+import kvctl.protocol.Request;
+import kvctl.protocol.Response;
+import kvctl.protocol.ShardMap;
+import kvctl.protocol.ShardStatus;
+import kvctl.protocol.Vitals;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Cluster administration, diagnostics, and access to individual shards. {@link KvClient#admin} returns an instance,
+ * which uses that client's connections and options and does not need to be closed. This class is thread-safe.
+ *
+ * <p>A future fails with a {@link KvException}, and {@link KvClient#await} waits for one. A request to a specific node
+ * does not fail over to another node. It fails immediately if the node is unreachable or its release does not support
+ * the request. A {@code timeout} argument can only shorten the client's request timeout.
+ */
+public final class AdminClient {
+    private final KvClient client;
+    private final CallSubmitter calls;
+
+    AdminClient(KvClient client) {
+        this.client = client;
+        this.calls = client.calls;
+    }
+
+    /** Fetches the latest shard map from any node. The map lists the nodes, the Raft groups and the shards' owners. */
+    public CompletableFuture<ShardMap> shardMapAsync() {
+        return calls.startCall(new Call.Builder("map", tag -> new Request.GetMap()))
+                .thenApply(result -> ((Response.MapReply) result.response()).map());
+    }
+
+    /** Fetches the status of a node and its replicas. Fails immediately if the node is unreachable. */
+    public CompletableFuture<NodeStatus> statusAsync(int nodeId) {
+        return statusAsync(nodeId, Duration.ofMillis(calls.requestTimeoutMs));
+    }
+
+    /**
+     * Fetches the status of a node and its replicas, waiting at most {@code timeout}. Fails immediately if the node is
+     * unreachable.
+     */
+    public CompletableFuture<NodeStatus> statusAsync(int nodeId, Duration timeout) {
+        return sendToNode("status", nodeId, new Request.GetStatus(), timeout)
+                .thenApply(response -> ((Response.StatusReply) response).status());
+    }
+
+    /** Fetches the status of the node at {@code host:port}. Fails immediately if the node is unreachable. */
+    public CompletableFuture<NodeStatus> statusAsync(String address) {
+        Call.Builder builder = new Call.Builder("status", tag -> new Request.GetStatus());
+        builder.address = address;
+        return calls.startCall(builder).thenApply(result -> ((Response.StatusReply) result.response()).status());
+    }
+
+    /** Fetches the kvctl version that a node runs, waiting at most {@code timeout}. */
+    public CompletableFuture<String> versionAsync(int nodeId, Duration timeout) {
+        return sendToNode("version", nodeId, new Request.GetVersion(), timeout)
+                .thenApply(response -> ((Response.VersionReply) response).version());
+    }
+
+    /**
+     * Fetches the state and the recent events of a node's Raft replicas, waiting at most {@code timeout}.
+     *
+     * @param afterEvent the number of the last event that the caller has received, or 0 for all retained events
+     */
+    public CompletableFuture<NodeSight> diagnosticsAsync(int nodeId, long afterEvent, Duration timeout) {
+        return sendToNode("sight", nodeId, new Request.GetSight(afterEvent), timeout)
+                .thenApply(response -> ((Response.SightReply) response).sight());
+    }
+
+    /** Fetches the health metrics of a node's host, waiting at most {@code timeout}. */
+    public CompletableFuture<Vitals> hostMetricsAsync(int nodeId, Duration timeout) {
+        return sendToNode("vitals", nodeId, new Request.GetVitals(), timeout)
+                .thenApply(response -> ((Response.VitalsReply) response).vitals());
+    }
+
+    /**
+     * Fetches summaries of the last {@code count} entries in each of a node's Raft logs, waiting at most
+     * {@code timeout}.
+     */
+    public CompletableFuture<List<EntryText>> logEntriesAsync(int nodeId, int count, Duration timeout) {
+        return sendToNode("entries", nodeId, new Request.GetEntryTexts(count), timeout)
+                .thenApply(response -> ((Response.EntryTextsReply) response).entries());
+    }
+
+    /** Fetches the status of the shards that a node's replicas hold. Fails immediately if the node is unreachable. */
+    public CompletableFuture<List<ShardStatus>> shardsAsync(int nodeId) {
+        return shardsAsync(nodeId, Duration.ofMillis(calls.requestTimeoutMs));
+    }
+
+    /**
+     * Fetches the status of the shards that a node's replicas hold, waiting at most {@code timeout}. Fails immediately
+     * if the node is unreachable.
+     */
+    public CompletableFuture<List<ShardStatus>> shardsAsync(int nodeId, Duration timeout) {
+        return sendToNode("shards", nodeId, new Request.GetShards(), timeout)
+                .thenApply(response -> ((Response.ShardsReply) response).shards());
+    }
+
+    /**
+     * Fetches one node's view of the shard migrations, waiting at most {@code timeout}. {@link MigrationStatus#merge}
+     * combines the views of several nodes.
+     */
+    public CompletableFuture<List<MigrationStatus>> migrationsAsync(int nodeId, Duration timeout) {
+        return sendToNode("migrations", nodeId, new Request.GetMigrations(), timeout)
+                .thenApply(response -> ((Response.MigrationsReply) response).migrations());
+    }
+
+    /**
+     * Sends a fault injection request to one node, waiting at most {@code timeout}.
+     *
+     * @return a future of {@link Response.Ok}, {@link Response.FaultsReply} or {@link Response.ProbesReply}
+     */
+    public CompletableFuture<Response> faultsAsync(int nodeId, Request.OfFaults request, Duration timeout) {
+        return sendToNode("faults", nodeId, request, timeout);
+    }
+
+    /** Requests that a group's leader transfer leadership to the replica on another node. */
+    public CompletableFuture<Result> transferLeadershipAsync(int groupId, int toNodeId) {
+        Call.Builder builder = new Call.Builder("transfer", tag -> new Request.TransferLeadership(groupId, toNodeId));
+        builder.groupId = groupId;
+        return calls.startCall(builder);
+    }
+
+    /**
+     * Makes a node start an election in a group, waiting at most {@code timeout}. The future completes when the
+     * election has started, and the node may still lose it.
+     */
+    public CompletableFuture<Response> startElectionAsync(int nodeId, int groupId, Duration timeout) {
+        return sendToNode("campaign", nodeId, new Request.Campaign(groupId), timeout);
+    }
+
+    /**
+     * Performs a linearizable read of the configuration with the given number, or of the latest configuration if the
+     * number is 0.
+     */
+    public CompletableFuture<Response.ConfigurationReply> configurationAsync(long number) {
+        Call.Builder builder = new Call.Builder("query", tag -> new Request.GetConfiguration(number));
+        builder.groupId = ShardMap.CONTROLLER;
+        return calls.startCall(builder).thenApply(result -> (Response.ConfigurationReply) result.response());
+    }
+
+    /**
+     * Submits a configuration change to the controller. Fails with {@code CONFLICT} if another change is in progress.
+     * If the request was sent but no response arrives, it is unknown whether the change will take effect.
+     *
+     * @param expectedNumber the number that the latest configuration must have, or 0 to apply the change
+     *     unconditionally
+     * @param dryRun whether to only report what would change
+     */
+    public CompletableFuture<Response.Reconfigured> reconfigureAsync(
+            Change change, long expectedNumber, boolean dryRun) {
+        Transport transport = calls.transport;
+        // The request factory, which generates the change's id, runs only once, on the event loop, so all retries carry
+        // the same id.
+        Call.Builder builder = new Call.Builder(
+                dryRun ? "plan" : Call.operationName(change),
+                tag -> new Request.Reconfigure(
+                        transport.epochMs(), transport.random().nextLong(), expectedNumber, dryRun, change));
+        builder.groupId = ShardMap.CONTROLLER;
+        builder.isConfigChange = !dryRun;
+        return calls.startCall(builder).thenApply(result -> (Response.Reconfigured) result.response());
+    }
+
+    /**
+     * Pauses, resumes or throttles shard migrations.
+     *
+     * @param paused true to pause, false to resume, or null to leave this setting unchanged
+     * @param bytesPerSecond the maximum rate at which a group receives data; 0 for no limit, or negative to leave the
+     *     limit unchanged
+     */
+    public CompletableFuture<Result> updateMigrationSettingsAsync(@Nullable Boolean paused, long bytesPerSecond) {
+        return updateMigrationSettingsAsync(new Request.SteerMoves(paused, bytesPerSecond));
+    }
+
+    /** Changes the migration settings, including the phase in which migrations pause and the delay of each phase. */
+    public CompletableFuture<Result> updateMigrationSettingsAsync(Request.SteerMoves settings) {
+        Call.Builder builder = new Call.Builder("migrate", tag -> settings);
+        builder.groupId = ShardMap.CONTROLLER;
+        builder.isConfigChange = true;
+        return calls.startCall(builder);
+    }
+
+    /**
+     * Returns a cursor over the keys of one shard that start with {@code prefix}, in key order. A shard that does not
+     * exist has no keys.
+     *
+     * @param from the first key (inclusive), or empty to start at the beginning
+     * @param limit the maximum total number of rows
+     */
+    public Scan scanShard(int shardId, byte[] prefix, byte[] from, long limit) {
+        return new Scan(client, shardId, calls.defensiveCopy(prefix), calls.defensiveCopy(from), limit);
+    }
+
+    /**
+     * Fetches one page of the keys of one shard that start with {@code prefix}. The next page starts after this page's
+     * last key. A {@link Scan} merges such pages across shards.
+     *
+     * @param from the first key (inclusive), or empty to start at the beginning
+     * @param limit the maximum number of rows, or {@link Request.Scan#COUNT} to count the rows instead of returning
+     *     them
+     * @return a future whose result holds a {@link Response.Page} or {@link Response.Counted}
+     */
+    public CompletableFuture<Result> scanPageAsync(int shardId, byte[] prefix, byte[] from, int limit) {
+        Request.Scan request = new Request.Scan(shardId, calls.defensiveCopy(prefix), calls.defensiveCopy(from), limit);
+        Call.Builder builder = new Call.Builder("scan", tag -> request);
+        builder.shardId = shardId;
+        // If a node found only expired keys, it returns no page but the key at which to continue, so fetch the page
+        // from there.
+        return calls.startCall(calls.applyReadOptions(builder))
+                .thenCompose(
+                        result -> limit != Request.Scan.COUNT && result.response() instanceof Response.Counted skipped
+                                ? scanPageAsync(shardId, request.prefix(), skipped.next(), limit)
+                                : CompletableFuture.completedFuture(result));
+    }
+
+    /**
+     * Fetches one page of a point-in-time snapshot of a shard, as a backup does.
+     *
+     * @param nodeId the node to read from, which with {@link Reads#STALE} responds even without a leader; 0 selects the
+     *     leader and is valid only for the first page
+     * @param snapshotId the id that the first page returned, or 0 to request the first page
+     * @param from the first key (inclusive), or empty to start at the beginning
+     * @return a future whose result holds a {@link Response.ViewPage}
+     */
+    public CompletableFuture<Result> snapshotPageAsync(int shardId, int nodeId, long snapshotId, byte[] from) {
+        Request request = new Request.ReadView(shardId, snapshotId, calls.defensiveCopy(from));
+        Call.Builder builder = calls.applyReadOptions(new Call.Builder("read", tag -> request));
+        builder.shardId = shardId;
+        builder.nodeId = nodeId;
+        return calls.startCall(builder);
+    }
+
+    /**
+     * Restores rows from a backup into a shard; see {@link Request.Restore}.
+     *
+     * @param id the id of the request to retry, or null for a new request
+     */
+    public CompletableFuture<Result> restoreAsync(
+            int shardId, long version, List<Response.Row> rows, @Nullable RequestId id) {
+        List<Response.Row> copies = rows.stream().map(calls::defensiveCopy).toList();
+        Call.Builder builder = new Call.Builder("restore", tag -> new Request.Restore(tag, shardId, version, copies));
+        builder.shardId = shardId;
+        builder.isWrite = true;
+        builder.requestId = id;
+        return calls.startCall(builder);
+    }
+
+    /** Notifies a node that a backup of its cluster has completed, waiting at most {@code timeout}. */
+    public CompletableFuture<Response> recordBackupAsync(int nodeId, Duration timeout) {
+        return sendToNode("backup", nodeId, new Request.NoteBackup(), timeout);
+    }
+
+    private CompletableFuture<Response> sendToNode(String operation, int nodeId, Request request, Duration timeout) {
+        return calls.sendToNode(operation, nodeId, request, Timeouts.toMillis(timeout));
+    }
+}

@@ -1,0 +1,188 @@
+package kvctl.client;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.atomic.AtomicInteger;
+import kvctl.protocol.Ack;
+import kvctl.protocol.Limits;
+import kvctl.protocol.Op;
+import kvctl.protocol.Request;
+import kvctl.protocol.Response;
+import kvctl.protocol.Txn;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Validates requests, applies the options of one client view to them, and submits them to the {@link CallDispatcher}.
+ * Each view of a {@link KvClient} has its own submitter, and all of them share the dispatcher. This class is
+ * thread-safe.
+ */
+final class CallSubmitter {
+    final Transport transport;
+    final ClientConfig config;
+    final @Nullable Reads reads;
+    final @Nullable Ack ack;
+    final SharedDeadline sharedDeadline;
+    volatile long requestTimeoutMs;
+
+    private final CallDispatcher dispatcher;
+    private final AtomicInteger pendingCalls;
+    private final boolean zeroCopy;
+
+    /** Creates the submitter of a new client and starts its transport. */
+    CallSubmitter(ClientConfig config, Transport transport, boolean zeroCopy) {
+        this.transport = transport;
+        this.config = config;
+        this.reads = null;
+        this.ack = null;
+        this.sharedDeadline = SharedDeadline.NONE;
+        this.requestTimeoutMs = config.requestTimeoutMs();
+        this.pendingCalls = new AtomicInteger();
+        this.zeroCopy = zeroCopy;
+        this.dispatcher = new CallDispatcher(transport, config, pendingCalls::decrementAndGet);
+        transport.start(dispatcher::onTimer, this::onTransportFailure);
+    }
+
+    /** Creates the submitter of a view. */
+    CallSubmitter(CallSubmitter parent, @Nullable Reads reads, @Nullable Ack ack, SharedDeadline sharedDeadline) {
+        this.transport = parent.transport;
+        this.config = parent.config;
+        this.reads = reads;
+        this.ack = ack;
+        this.sharedDeadline = sharedDeadline;
+        this.requestTimeoutMs = parent.requestTimeoutMs;
+        this.pendingCalls = parent.pendingCalls;
+        this.zeroCopy = parent.zeroCopy;
+        this.dispatcher = parent.dispatcher;
+    }
+
+    CompletableFuture<Result> startRead(Op op, byte[] key) {
+        return startKeyOperation(
+                op, applyReadOptions(new Call.Builder(op.word(), tag -> new Request.Get(op, key))), key, null);
+    }
+
+    CompletableFuture<Result> startWrite(
+            Op op, byte[] key, long expectedVersion, byte @Nullable [] value, @Nullable RequestId id) {
+        if (!op.writes()) {
+            throw new IllegalArgumentException(op.word() + " is not a write operation");
+        }
+        Call.Builder builder =
+                new Call.Builder(op.word(), tag -> Request.Write.of(op, tag, key, expectedVersion, value));
+        builder.ack = ack;
+        builder.requestId = id;
+        return startKeyOperation(op, builder, key, value);
+    }
+
+    CompletableFuture<Result> startTxn(Txn txn, @Nullable RequestId id) {
+        Call.Builder builder = new Call.Builder(Call.operationName(txn), tag -> new Request.Transact(tag, txn));
+        builder.key = txn.firstKey();
+        builder.isWrite = true;
+        builder.requestId = id;
+        return startCallIfValid(txn.problem(), builder);
+    }
+
+    Call.Builder applyReadOptions(Call.Builder builder) {
+        builder.reads = reads;
+        builder.nodeId = reads == null ? 0 : Math.max(0, reads.from());
+        return builder;
+    }
+
+    /** Sends a request to one specific node, without failing over to another. */
+    CompletableFuture<Response> sendToNode(String operationName, int nodeId, Request request, long timeoutMs) {
+        Call.Builder builder = new Call.Builder(operationName, tag -> request);
+        builder.nodeId = nodeId;
+        builder.timeoutMs = timeoutMs;
+        return startCall(builder).thenApply(Result::response);
+    }
+
+    CompletableFuture<Result> startKeyOperation(Op op, Call.Builder builder, byte[] key, byte @Nullable [] value) {
+        builder.key = key;
+        builder.isWrite = op.writes();
+        builder.rotatesNodes = reads != null && reads.from() == Reads.EACH;
+        return startCallIfValid(op.hasValue() ? Limits.validateWrite(key, value) : Limits.validateKey(key), builder);
+    }
+
+    private CompletableFuture<Result> startCallIfValid(@Nullable String validationError, Call.Builder builder) {
+        return validationError == null ? startCall(builder) : badRequest(validationError);
+    }
+
+    static CompletableFuture<Result> badRequest(String message) {
+        return CompletableFuture.failedFuture(KvException.notAppliedError(KvException.Code.BAD_REQUEST, message));
+    }
+
+    CompletableFuture<Result> startCall(Call.Builder builder) {
+        builder.timeoutMs = Math.min(builder.timeoutMs, requestTimeoutMs);
+        builder.sharedDeadline = sharedDeadline;
+        Call call = new Call(dispatcher, builder);
+        if (pendingCalls.incrementAndGet() > config.maxWaiting()) {
+            pendingCalls.decrementAndGet();
+            String message = config.maxWaiting() + " requests are already waiting in this client.";
+            call.future.completeExceptionally(ClientErrors.createCallError(call, KvException.Code.BUSY, message));
+        } else if (!transport.execute(call)) {
+            pendingCalls.decrementAndGet();
+            call.future.completeExceptionally(ClientErrors.clientClosedError(call));
+        }
+        return call.future;
+    }
+
+    <T> T await(CompletableFuture<T> future) {
+        if (transport.inLoop()) {
+            throw new IllegalStateException("a blocking method cannot be called on the client's I/O thread");
+        }
+        try {
+            return future.get();
+        } catch (ExecutionException e) {
+            throw ClientErrors.unwrapKvException(e.getCause());
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw ClientErrors.interruptedError();
+        }
+    }
+
+    int pendingCallCount() {
+        return pendingCalls.get();
+    }
+
+    /** Fails the pending calls of all views and stops the transport. */
+    void close() {
+        transport.execute(() -> {
+            dispatcher.close((call, failure) -> failure);
+            transport.stop();
+        });
+    }
+
+    /**
+     * Copies an argument, because a request is encoded later and again for each retry. Blocking methods need the copy
+     * too: their request stays in flight if the waiting thread is interrupted.
+     */
+    byte @Nullable [] defensiveCopy(byte @Nullable [] bytes) {
+        return zeroCopy || bytes == null ? bytes : bytes.clone();
+    }
+
+    Response.Row defensiveCopy(Response.Row row) {
+        return new Response.Row(defensiveCopy(row.key()), defensiveCopy(row.value()), row.version(), row.ttlMs());
+    }
+
+    Txn defensiveCopy(Txn txn) {
+        if (zeroCopy) {
+            return txn;
+        }
+        List<Txn.Condition> conditions = new ArrayList<>();
+        for (Txn.Condition each : txn.conditions()) {
+            conditions.add(new Txn.Condition(
+                    each.test(), defensiveCopy(each.key()), each.number(), defensiveCopy(each.value())));
+        }
+        List<Txn.Write> writes = new ArrayList<>();
+        for (Txn.Write each : txn.writes()) {
+            writes.add(new Txn.Write(
+                    each.action(), defensiveCopy(each.key()), defensiveCopy(each.value()), each.number()));
+        }
+        return new Txn(conditions, writes);
+    }
+
+    private void onTransportFailure(Throwable cause) {
+        dispatcher.close((call, failure) -> ClientErrors.internalError(
+                cause, failure.outcome(), failure.requestId().orElse(null)));
+    }
+}
