@@ -214,11 +214,22 @@ final class LayeringTest {
     static final ArchRule clusterSubpackagesDoNotDependOnParentPackage = noClasses()
             .that()
             .resideInAPackage("kvctl.cluster.*..")
+            .and()
+            .resideOutsideOfPackage("kvctl.cluster.junit")
             .should()
             .dependOnClassesThat()
             .resideInAPackage("kvctl.cluster")
             .because("the lower-level packages must be understandable without the cluster operations that are"
                     + " built on them");
+
+    @ArchTest
+    static final ArchRule onlyTheExtensionDependsOnJunit = noClasses()
+            .that()
+            .resideOutsideOfPackage("kvctl.cluster.junit")
+            .should()
+            .dependOnClassesThat()
+            .resideInAnyPackage("kvctl.cluster.junit", "org.junit..", "org.opentest4j..")
+            .because("JUnit is on the class path only if the application provides it");
 
     @ArchTest
     static final ArchRule cliAndClusterDoNotCallSleepDirectly = noClasses()

@@ -13,16 +13,27 @@ import org.jspecify.annotations.Nullable;
  * simulated. Nodes are identified by name. Callers must not sleep or read the system clock: time may be virtual, in
  * which case it advances only in {@link #await}.
  *
+ * <p>An application's tests need only the static methods {@link #start(int)} and {@link #builder()}, which create a
+ * {@link LocalCluster}.
+ *
  * <p>An instance is used by a single thread, but tasks passed to {@link #later} and callbacks on client responses may
  * run on other threads. Operations throw a {@link UserException} if they fail.
  */
 public interface Cluster extends Time {
     /**
      * Starts a local cluster for an application's own tests, with the given number of nodes and one replica group, and
-     * waits until the group has a leader.
+     * waits until the group has a leader. The caller must close it.
+     *
+     * @throws IllegalArgumentException unless {@code nodes} is 1 to 9
+     * @throws UserException if a node fails to start
      */
     static LocalCluster start(int nodes) {
-        return LocalCluster.start(nodes);
+        return builder().nodes(nodes).start();
+    }
+
+    /** Returns a builder for a local cluster, preset to three nodes, one group, 16 shards and storage on disk. */
+    static ClusterBuilder builder() {
+        return new ClusterBuilder();
     }
 
     /** Returns the cluster's nodes and groups as they were when this handle was opened. */
@@ -46,7 +57,8 @@ public interface Cluster extends Time {
     // --- faults and processes ---
 
     /**
-     * Injects a fault into all nodes that it involves.
+     * Injects a fault into all nodes that it involves. The fault expires after ten minutes unless it is healed first,
+     * and a node that restarts no longer enforces it. The cuts of a {@link LocalCluster} have neither limit.
      *
      * @param seed the seed for the fault's random decisions, such as which messages to drop
      */

@@ -9,7 +9,7 @@ import java.util.stream.Collectors;
 import kvctl.protocol.Fault;
 
 /**
- * The specification of a fault to inject.
+ * The specification of a fault to inject with {@link Cluster#make}. It is thread-safe if {@code rules} is not modified.
  *
  * @param text the command that injects the fault, for display to users
  * @param rules the rules that define how the affected nodes and links behave while the fault is active
@@ -30,6 +30,7 @@ public record FaultSpec(String text, List<Fault> rules) {
 
     /** Creates the fault rule for one directed link, given the ids of its source and destination nodes. */
     public interface Rule {
+        /** Returns the rule for the link from node {@code from} to node {@code to}. */
         Fault of(int from, int to);
     }
 

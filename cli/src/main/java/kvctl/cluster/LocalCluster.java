@@ -1,272 +1,149 @@
 package kvctl.cluster;
 
-import java.io.IOException;
-import java.io.UncheckedIOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.Collection;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
-import java.util.Optional;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.Function;
-import java.util.stream.Collectors;
-import java.util.stream.IntStream;
-import java.util.stream.Stream;
-import kvctl.client.Credentials;
+import java.util.function.Predicate;
 import kvctl.client.KvClient;
-import kvctl.cluster.local.ClusterDir;
-import kvctl.cluster.local.Launch;
-import kvctl.cluster.local.ProcessRef;
-import kvctl.cluster.local.StoredTopology;
-import kvctl.cluster.process.NodeLauncher;
-import kvctl.cluster.process.NodeProcessManager;
-import kvctl.cluster.process.NodeStartupCoordinator;
-import kvctl.cluster.process.ProcessFreezer;
+import kvctl.client.KvException;
 import kvctl.cluster.view.ClusterView;
-import kvctl.cluster.view.Poll;
 import kvctl.node.topology.Topology;
-import kvctl.protocol.Fault;
-import kvctl.protocol.ShardMap;
+import kvctl.protocol.Change;
 import kvctl.protocol.Shards;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 
 /**
- * A temporary cluster for an application's own tests, created by {@link Cluster#start}. Each node is a local process
- * with a free port and its own directory. Closing the cluster kills the nodes and deletes their files. The nodes also
- * exit when the application's JVM terminates for any reason.
+ * A temporary cluster for an application's own tests, created by {@link Cluster#start(int)} or
+ * {@link Cluster#builder()}. Each node is a local process with a free port and its own directory. The nodes are named
+ * n1, n2 and so on. Closing the cluster kills the nodes and deletes their files. The nodes also exit when the
+ * application's JVM terminates for any reason.
  *
- * <p>Operations block until they are complete and throw a {@link UserException} if they fail. The nodes are named n1,
- * n2 and so on.
+ * <p>Operations block until they are complete. They throw a {@link UserException} if they fail or a wait exceeds two
+ * minutes, and an {@link IllegalStateException} if the cluster is closed. A null argument causes a
+ * {@link NullPointerException}, and an unknown name an {@link IllegalArgumentException}, before anything is changed.
+ *
+ * <p>This class is thread-safe.
  */
 public final class LocalCluster implements AutoCloseable {
-    private static final String TEMP_DIR_PREFIX = "kvctl-test-";
-    private static final String CLUSTER_NAME = "test";
-    /** JVM options that limit JIT compilation, because test nodes exit before most of it would pay off. */
-    private static final List<String> SHORT_LIVED_JVM_ARGS =
-            List.of("-XX:TieredStopAtLevel=1", "-XX:CompileThresholdScaling=10");
+    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(30);
 
-    private static final int MAX_START_ATTEMPTS = 3;
-    private static final long WAIT_TIMEOUT_MS = 120_000;
-    private static final long REQUEST_TIMEOUT_MS = 30_000;
-    private static final long POLL_INTERVAL_MS = 20;
-
-    private final Path home;
-    private final ClusterDir dir;
-    private final Topology topology;
-    private final NodeProcessManager processManager;
-    private final Thread shutdownHook = new Thread(this::destroy, "kvctl-test-end");
-    private final List<Cluster.ActiveFault> faults = new ArrayList<>();
-
-    /**
-     * The paused nodes. If this JVM is killed, each node is resumed, so that it can notice the JVM's exit and exit too.
-     */
-    private final Map<String, ProcessFreezer> paused = new ConcurrentHashMap<>();
-
+    private final LocalNodes localNodes;
     private final KvClient client;
-    private final RunningCluster running;
-    private volatile boolean closed;
+    private final LinkCuts cuts;
+    private final ClusterPoller poller;
 
-    private LocalCluster(Path home, Topology topology) throws IOException {
-        this.home = home;
-        this.topology = topology;
-        this.dir = ClusterDir.of(home, CLUSTER_NAME);
-        this.processManager = new NodeProcessManager(dir);
-        Runtime.getRuntime().addShutdownHook(shutdownHook);
-        StoredTopology.write(dir, topology);
-        dir.makeToken();
-        dir.write(StoredTopology.toEndpoints(topology, System.currentTimeMillis()));
-        dir.write(new Launch(Optional.of(ProcessRef.self()), SHORT_LIVED_JVM_ARGS, false));
-        try {
-            startNodes(topology.nodes());
-        } catch (IOException | RuntimeException e) {
-            destroy();
-            Runtime.getRuntime().removeShutdownHook(shutdownHook);
-            throw e;
-        }
+    /** Serializes changes to processes and links, so that a node cannot miss a cut while it restarts or resumes. */
+    private final Object faultLock = new Object();
+
+    LocalCluster(LocalNodes localNodes) {
+        this.localNodes = localNodes;
         this.client = client();
-        this.running = new RunningCluster(
-                topology.shardMap(), credentials(), this::createClient, new LocalProcessController());
-    }
-
-    /** Implements {@link Cluster#start}. */
-    static LocalCluster start(int nodes) {
-        deleteStaleDirectories();
-        for (int attempt = 1; ; attempt++) {
-            try {
-                Topology topology = createTopology(nodes);
-                return new LocalCluster(Files.createTempDirectory(TEMP_DIR_PREFIX), topology);
-            } catch (IOException e) {
-                throw new UncheckedIOException(e);
-            } catch (UserException e) {
-                if (attempt == MAX_START_ATTEMPTS) {
-                    // Startup is retried, because another process may have taken a port that was chosen as free.
-                    throw e;
-                }
-            }
-        }
-    }
-
-    private static Topology createTopology(int nodes) throws IOException {
-        String nodeNames =
-                IntStream.rangeClosed(1, nodes).mapToObj(id -> "n" + id).collect(Collectors.joining(", "));
-        StringBuilder text =
-                new StringBuilder("cluster: " + CLUSTER_NAME + "\ngroups: { g1: [" + nodeNames + "] }\nnodes:\n");
-        List<ServerSocket> sockets = new ArrayList<>();
-        try {
-            for (int id = 1; id <= nodes; id++) {
-                ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
-                sockets.add(socket);
-                text.append("  n" + id + ": { port: " + socket.getLocalPort() + " }\n");
-            }
-        } finally {
-            for (ServerSocket socket : sockets) {
-                socket.close();
-            }
-        }
-        return Topology.parse(CLUSTER_NAME, text.toString());
-    }
-
-    /** Deletes the directories of test clusters whose JVM was killed before it could clean up. */
-    private static void deleteStaleDirectories() {
-        try (Stream<Path> paths = Files.list(Path.of(System.getProperty("java.io.tmpdir")))) {
-            paths.filter(home -> home.getFileName().toString().startsWith(TEMP_DIR_PREFIX))
-                    .filter(home -> ClusterDir.of(home, CLUSTER_NAME)
-                            .launch()
-                            .flatMap(Launch::launcher)
-                            .filter(launcher -> launcher.life() == ProcessRef.Life.GONE)
-                            .isPresent())
-                    .forEach(home -> runUninterruptibly(() -> ClusterDir.deleteTree(home)));
-        } catch (IOException | UncheckedIOException e) {
-            return; // The directory belongs to another user or is being deleted concurrently.
-        }
-    }
-
-    private void startNodes(List<Topology.Node> nodes) throws IOException {
-        NodeStartupCoordinator startup = new NodeStartupCoordinator(
-                dir,
-                topology,
-                new NodeLauncher(dir, dir.launch().orElseThrow(), System.getenv()),
-                new NoOpProgressListener());
-        startup.start(nodes);
-        startup.awaitReady(WAIT_TIMEOUT_MS, () -> false);
-    }
-
-    private static final class NoOpProgressListener implements NodeStartupCoordinator.ProgressListener {
-        private final long startNs = System.nanoTime();
-
-        @Override
-        public long elapsedMs() {
-            return (System.nanoTime() - startNs) / 1_000_000;
-        }
-
-        @Override
-        public void onStartupStep(String who, String step) {
-            // Startup progress is not displayed.
-        }
-
-        @Override
-        public void onMessage(String text) {
-            // Startup messages are ignored, because a failed startup is reported by an exception.
-        }
-    }
-
-    private final class LocalProcessController implements RunningCluster.Processes {
-        @Override
-        public void kill(Collection<String> nodes) {
-            killNodes(List.copyOf(nodes));
-        }
-
-        @Override
-        public void start(Collection<String> nodes) {
-            runUninterruptibly(
-                    () -> startNodes(nodes.stream().map(topology::node).toList()));
-        }
+        this.cuts = new LinkCuts(localNodes, client);
+        this.poller = new ClusterPoller(localNodes, cuts, client);
     }
 
     // --- clients ---
 
     /**
-     * Returns the addresses of all nodes, such as {@code 127.0.0.1:40123}. HTTP and Redis clients use the same
-     * addresses.
+     * Returns the addresses of all nodes, such as {@code 127.0.0.1:40123}, in the order of {@link #nodes()}. HTTP and
+     * Redis clients use the same addresses. A node keeps its address when it restarts.
      */
     public List<String> addresses() {
-        return topology.nodes().stream().map(Topology.Node::address).toList();
+        return localNodes.topology().nodes().stream()
+                .map(Topology.Node::address)
+                .toList();
     }
 
-    /** Creates a client that knows the addresses of all nodes. The caller must close it. */
+    /**
+     * Creates a client that knows the addresses of all nodes and is not affected by cut links. Its requests time out
+     * after 30 seconds. The caller must close it.
+     */
     public KvClient client() {
-        return createClient(0, REQUEST_TIMEOUT_MS);
+        return createClient(0);
     }
 
     /**
      * Creates a client that is co-located with the given node: while that node is isolated, the client cannot reach any
      * other node. The caller must close it.
+     *
+     * @throws IllegalArgumentException if there is no such node
      */
     public KvClient clientBeside(String node) {
-        return createClient(nodeId(node), REQUEST_TIMEOUT_MS);
+        return createClient(localNodes.id(requireNode(node)));
     }
 
-    private KvClient createClient(int colocatedNodeId, long timeoutMs) {
+    private KvClient createClient(int colocatedNodeId) {
         return KvClient.builder()
                 .at(colocatedNodeId)
-                .credentials(credentials())
+                .credentials(localNodes.credentials())
                 .endpoints(addresses())
-                .clusterId(CLUSTER_NAME)
-                .requestTimeout(Duration.ofMillis(timeoutMs))
+                .clusterId(LocalNodes.CLUSTER_NAME)
+                .requestTimeout(REQUEST_TIMEOUT)
                 .build();
-    }
-
-    private Credentials credentials() {
-        return dir.credentials(dir.endpoints());
-    }
-
-    private int nodeId(String node) {
-        return topology.node(node).id();
     }
 
     // --- cluster state ---
 
+    /** Returns the names of all nodes, including those that are down: n1, n2 and so on. */
     public List<String> nodes() {
-        return topology.nodes().stream().map(Topology.Node::name).toList();
+        return localNodes.names();
+    }
+
+    /**
+     * Returns the paths of a node's log and of the output of its JVM. Both files are deleted when the cluster is closed.
+     *
+     * @throws IllegalArgumentException if there is no such node
+     */
+    public List<Path> logFiles(String node) {
+        return localNodes.logFiles(requireNode(node));
+    }
+
+    /** Returns the number of the shard that contains the key, which never changes. Shards are numbered from 0. */
+    public int shardOf(String key) {
+        Objects.requireNonNull(key, "The key must not be null.");
+        return Shards.forKey(
+                key.getBytes(StandardCharsets.UTF_8), localNodes.topology().shards());
+    }
+
+    /** Returns the name of the group that currently owns the key's shard. Waits until at least one node responds. */
+    public String groupOf(String key) {
+        int shard = shardOf(key);
+        return poller.awaitMap("the group of '" + key + "'", map -> map.owner(shard) != null)
+                .owner(shard)
+                .name();
     }
 
     /**
      * Returns the name of the node that leads the group that owns the key. If the group has no leader, waits until one
-     * is elected.
+     * is elected. A node that is down, paused, or cut off from a majority of the group does not count as the leader.
      */
     public String leaderOf(String key) {
-        return awaitCondition("a leader for '" + key + "'", view -> {
-            ShardMap map = view.map();
-            int shard = Shards.forKey(key.getBytes(StandardCharsets.UTF_8), map.shardGroups().length);
-            ClusterView.Node leader = view.leader(map.shardGroups()[shard]);
-            return leader == null ? null : leader.info().name();
-        });
+        return poller.awaitLeader(shardOf(key), null, "a leader for '" + key + "'");
     }
 
-    /** Waits until every node responds and every group has a leader that all of its replicas follow. */
+    /**
+     * Waits until the group that owns the key has a leader other than {@code previousLeader}, and returns its name. This
+     * method does not cause an election: kill, pause or isolate the previous leader first.
+     *
+     * @throws IllegalArgumentException if there is no node named {@code previousLeader}
+     * @throws UserException if no other node becomes the leader within two minutes
+     */
+    public String awaitNewLeader(String key, String previousLeader) {
+        return poller.awaitLeader(
+                shardOf(key), requireNode(previousLeader), "a leader for '" + key + "' other than " + previousLeader);
+    }
+
+    /**
+     * Waits until every node responds and every group has a leader that all of its replicas follow.
+     *
+     * @throws UserException if the cluster is not healthy within two minutes
+     */
     public void awaitHealthy() {
-        awaitCondition("a healthy cluster", view -> view.isHealthy() ? view : null);
-    }
-
-    private <T> T awaitCondition(String description, Function<ClusterView, T> condition) {
-        T result = Poll.until(
-                WAIT_TIMEOUT_MS,
-                POLL_INTERVAL_MS,
-                () -> condition.apply(client.await(ClusterView.fetch(client, topology.shardMap()))),
-                Objects::nonNull);
-        if (result == null) {
-            throw new UserException(ExitCode.UNREACHABLE, "Timed out waiting for " + description + ".", null);
-        }
-        return result;
+        poller.awaitView("a healthy cluster", ClusterView::isHealthy);
     }
 
     // --- processes ---
@@ -274,61 +151,209 @@ public final class LocalCluster implements AutoCloseable {
     /**
      * Kills nodes immediately with SIGKILL. This simulates a process crash, not a power failure: unsynced writes
      * survive in the operating system's page cache. Nodes that are already down are skipped.
+     *
+     * @throws IllegalArgumentException if one of the nodes does not exist
      */
     public void kill(String... nodes) {
-        running.kill(validateNodeNames(nodes));
+        List<String> names = requireNodes(nodes);
+        synchronized (faultLock) {
+            localNodes.kill(names);
+        }
     }
 
     /**
-     * Starts nodes again with their data, and waits until they follow their leaders. A node that is running or paused is killed
-     * first.
+     * Starts nodes again, and waits until they follow their leaders, unless cut links or other stopped nodes prevent
+     * that. A node that is running or paused is killed first. Links that were cut stay cut.
+     *
+     * <p>With {@link Storage#DISK}, a node keeps its data. With {@link Storage#MEMORY}, it comes back empty and copies
+     * the data from the other nodes, so restarting a majority of a group at once loses the group's data.
+     *
+     * @throws IllegalArgumentException if one of the nodes does not exist
      */
     public void restart(String... nodes) {
-        kill(nodes);
-        running.start(validateNodeNames(nodes));
+        List<String> names = requireNodes(nodes);
+        synchronized (faultLock) {
+            localNodes.kill(names);
+            if (cuts.isEmpty()) {
+                localNodes.start(names);
+            } else {
+                // Two nodes that start together could communicate before either of them enforces the cut.
+                localNodes.startSequentially(names, cuts::applyTo);
+            }
+        }
     }
 
     /**
      * Pauses nodes (SIGSTOP): they keep their connections but do not respond. Nodes that are already paused are skipped.
      *
+     * @throws IllegalArgumentException if one of the nodes does not exist
      * @throws UserException if one of the nodes is down; none is paused then
      */
     public void pause(String... nodes) {
-        for (String node : requireNodesAlive("pause", nodes)) {
-            if (!paused.containsKey(node)) {
-                ProcessRef process = dir.run(node).orElseThrow().process();
-                runUninterruptibly(() -> paused.put(node, new ProcessFreezer(List.of(process))));
-            }
+        synchronized (faultLock) {
+            requireNodesAlive("pause", nodes).forEach(localNodes::pause);
         }
     }
 
     /**
      * Resumes paused nodes (SIGCONT). Nodes that are running are skipped.
      *
+     * @throws IllegalArgumentException if one of the nodes does not exist
      * @throws UserException if one of the nodes is down; none is resumed then
      */
     public void resume(String... nodes) {
-        releasePausedProcesses(requireNodesAlive("resume", nodes));
-    }
-
-    private void killNodes(List<String> nodes) {
-        runUninterruptibly(() -> processManager.kill(nodes));
-        releasePausedProcesses(nodes);
-    }
-
-    private void releasePausedProcesses(List<String> nodes) {
-        for (String node : nodes) {
-            ProcessFreezer freezer = paused.remove(node);
-            if (freezer != null) {
-                runUninterruptibly(freezer::close);
+        synchronized (faultLock) {
+            for (String node : requireNodesAlive("resume", nodes)) {
+                localNodes.resume(node);
+                cuts.applyTo(node);
             }
         }
     }
 
+    /**
+     * Reverts all faults: restores cut links, resumes paused nodes, restarts nodes that are down, and waits until the
+     * cluster is healthy. The data and the groups stay as they are, with one exception: if a group with
+     * {@link Storage#MEMORY} has lost its data, all nodes are restarted, which yields an empty cluster with the initial
+     * groups.
+     */
+    public void repair() {
+        synchronized (faultLock) {
+            heal();
+            resume(selectNodes(localNodes::isAlive));
+            restart(selectNodes(node -> !localNodes.isAlive(node)));
+            boolean isInMemory = localNodes.topology().isInMemory();
+            ClusterView status = poller.awaitView(
+                    "a healthy cluster",
+                    view -> view.isHealthy()
+                            || (isInMemory && view.detectQuorumLoss().isPermanent()));
+            if (!status.isHealthy()) {
+                restart(selectNodes(node -> true));
+                awaitHealthy();
+            }
+        }
+    }
+
+    private String[] selectNodes(Predicate<String> condition) {
+        return nodes().stream().filter(condition).toArray(String[]::new);
+    }
+
+    // --- links ---
+
+    /**
+     * Cuts the network link between two nodes in both directions. The cut does not expire and also holds across
+     * restarts, until {@link #heal()} is called. The nodes may be down or paused.
+     *
+     * @throws IllegalArgumentException if one of the nodes does not exist, or both are the same
+     */
+    public void cut(String one, String other) {
+        if (requireNodes(one, other).size() == 1) {
+            throw new IllegalArgumentException("Cannot cut " + one + " from itself; " + describeNodes());
+        }
+        synchronized (faultLock) {
+            cuts.cut(List.of(one), List.of(other));
+        }
+    }
+
+    /**
+     * Isolates each of the given nodes by cutting its links to all other nodes, as {@link #cut} does.
+     *
+     * @throws IllegalArgumentException if one of the nodes does not exist
+     */
+    public void isolate(String... nodes) {
+        List<String> names = requireNodes(nodes);
+        synchronized (faultLock) {
+            cuts.cut(names, nodes());
+        }
+    }
+
+    /**
+     * Restores all links that were cut by {@link #cut} or {@link #isolate}, including those of nodes that are down or
+     * paused. Does nothing if the cluster is closed.
+     */
+    public void heal() {
+        synchronized (faultLock) {
+            if (!localNodes.isClosed()) {
+                cuts.heal();
+            }
+        }
+    }
+
+    // --- groups and shards ---
+
+    /**
+     * Adds a replica group on existing nodes, and waits until it has taken over its share of the shards.
+     *
+     * @param group the name of the new group, such as {@code g2}
+     * @param nodes the nodes that host the group's replicas
+     * @throws IllegalArgumentException if the name is invalid or in use, or if {@code nodes} is empty or contains an
+     *     unknown node
+     */
+    public void join(String group, String... nodes) {
+        List<Integer> nodeIds = requireNodes(nodes).stream().map(localNodes::id).toList();
+        reconfigure(new Change.Join(List.of(new Change.NewGroup(requireGroupName(group), nodeIds, 1))));
+    }
+
+    /**
+     * Removes a replica group, and waits until the remaining groups have taken over its shards. Its nodes keep running.
+     *
+     * @throws IllegalArgumentException if the group does not exist or is the last one
+     */
+    public void leave(String group) {
+        reconfigure(new Change.Leave(List.of(requireGroupName(group))));
+    }
+
+    /**
+     * Moves a shard to a group, and waits until the migration is complete. Does nothing if the group already owns the
+     * shard. Use {@link #shardOf} to find the shard of a key.
+     *
+     * @throws IllegalArgumentException if the shard or the group does not exist
+     */
+    public void move(int shard, String group) {
+        reconfigure(new Change.Move(shard, requireGroupName(group)));
+    }
+
+    private void reconfigure(Change change) {
+        // The controller rejects a change while the migrations of an earlier one are in progress.
+        poller.awaitMap("earlier shard migrations", map -> map.moves() == 0);
+        long number;
+        try {
+            number = client.await(client.admin().reconfigureAsync(change, 0, false))
+                    .after()
+                    .number();
+        } catch (KvException e) {
+            if (e.code() == KvException.Code.BAD_REQUEST) {
+                throw new IllegalArgumentException(e.getMessage(), e);
+            }
+            throw new UserException(ExitCode.UNREACHABLE, e.getMessage(), null, e);
+        }
+        poller.awaitMap("the shard migrations", map -> map.number() >= number && map.moves() == 0);
+    }
+
+    // --- argument checks ---
+
+    private static String requireGroupName(String group) {
+        return Objects.requireNonNull(group, "The group must be a name such as g1, not null.");
+    }
+
+    private String requireNode(String node) {
+        Objects.requireNonNull(node, () -> "The node must not be null; " + describeNodes());
+        if (!nodes().contains(node)) {
+            throw new IllegalArgumentException("There is no node '" + node + "'; " + describeNodes());
+        }
+        return node;
+    }
+
+    /** Checks that the cluster is open and has the given nodes, and returns them without duplicates. */
+    private List<String> requireNodes(String... nodes) {
+        localNodes.requireOpen();
+        Objects.requireNonNull(nodes, () -> "The nodes must not be null; " + describeNodes());
+        return Arrays.stream(nodes).map(this::requireNode).distinct().toList();
+    }
+
     private List<String> requireNodesAlive(String verb, String... nodes) {
-        List<String> names = validateNodeNames(nodes);
+        List<String> names = requireNodes(nodes);
         for (String node : names) {
-            if (!processManager.state(node).alive()) {
+            if (!localNodes.isAlive(node)) {
                 throw new UserException(
                         ExitCode.CONFLICT, "Cannot " + verb + " " + node + ": it is down. Restart it first.", null);
             }
@@ -336,71 +361,22 @@ public final class LocalCluster implements AutoCloseable {
         return names;
     }
 
-    private List<String> validateNodeNames(String... nodes) {
-        if (closed) {
-            throw new IllegalStateException("The cluster is closed.");
-        }
-        // The lookup throws for an unknown node name, with a message that lists the valid names.
-        Arrays.stream(nodes).forEach(topology::node);
-        return Arrays.stream(nodes).distinct().toList();
-    }
-
-    // --- links ---
-
-    /** Cuts the network link between two nodes in both directions. */
-    public void cut(String one, String other) {
-        cutLinks(new FaultSpec.Links(validateNodeNames(one), validateNodeNames(other)));
-    }
-
-    /** Isolates each of the given nodes by cutting its links to all other nodes. */
-    public void isolate(String... nodes) {
-        cutLinks(new FaultSpec.Links(validateNodeNames(nodes), nodes()));
-    }
-
-    private void cutLinks(FaultSpec.Links links) {
-        faults.add(running.make(FaultSpec.of("cut", List.of(links), "", Fault.Cut::new, this::nodeId), 0));
-    }
-
-    /** Restores all links that were cut by {@link #cut(String, String)} or {@link #isolate}. */
-    public void heal() {
-        faults.forEach(Cluster.ActiveFault::heal);
-        faults.clear();
+    private String describeNodes() {
+        return "the nodes are " + String.join(", ", nodes()) + ".";
     }
 
     // --- shutdown ---
 
+    /**
+     * Kills the nodes and deletes their files. Clients that the caller created must be closed separately. This method is
+     * idempotent and may be called from a shutdown hook.
+     *
+     * <p>A cluster that is still open when the JVM shuts down is closed by its own shutdown hook. The JVM runs all hooks
+     * concurrently, so other hooks must not rely on the cluster being available.
+     */
     @Override
     public void close() {
-        closed = true;
-        running.close();
         client.close();
-        destroy();
-        Runtime.getRuntime().removeShutdownHook(shutdownHook);
-    }
-
-    private void destroy() {
-        killNodes(nodes());
-        runUninterruptibly(() -> ClusterDir.deleteTree(home));
-    }
-
-    private interface IoAction {
-        void run() throws IOException;
-    }
-
-    /**
-     * Runs an action to completion even on an interrupted thread, such as that of a test that timed out. The thread's
-     * interrupt status is preserved.
-     */
-    private static void runUninterruptibly(IoAction action) {
-        boolean wasInterrupted = Thread.interrupted();
-        try {
-            action.run();
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
-        } finally {
-            if (wasInterrupted) {
-                Thread.currentThread().interrupt();
-            }
-        }
+        localNodes.close();
     }
 }

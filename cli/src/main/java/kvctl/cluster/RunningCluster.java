@@ -10,7 +10,7 @@ import kvctl.cluster.view.Time;
 import kvctl.protocol.ShardMap;
 import org.jspecify.annotations.Nullable;
 
-/** A {@link Cluster} whose nodes are real processes, on this machine or on others. */
+/** A {@link Cluster} whose nodes are real processes, on this machine or on others. Not thread-safe. */
 public final class RunningCluster extends Time.Real implements Cluster, AutoCloseable {
     private static final long ADMIN_TIMEOUT_MS = 10_000;
 
@@ -33,11 +33,19 @@ public final class RunningCluster extends Time.Real implements Cluster, AutoClos
 
     /** Kills and starts the cluster's node processes on this machine. */
     public interface Processes {
+        /** Kills the nodes with the given names, without a graceful shutdown. */
         void kill(Collection<String> nodes);
 
+        /** Starts the nodes with the given names, which must not be running. */
         void start(Collection<String> nodes);
     }
 
+    /**
+     * Creates a handle for a running cluster. The handle opens a client, so the caller must close it.
+     *
+     * @param map the cluster's nodes and groups
+     * @param credentials the credentials for polling the status of the nodes
+     */
     public RunningCluster(ShardMap map, Credentials credentials, Connector connector, Processes processes) {
         this.map = map;
         this.credentials = credentials;
@@ -81,6 +89,7 @@ public final class RunningCluster extends Time.Real implements Cluster, AutoClos
         processes.start(nodes);
     }
 
+    /** Closes the handle's own client. The nodes keep running. */
     @Override
     public void close() {
         adminClient.close();

@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Injects network, disk and clock faults into running nodes, removes them, and verifies with probe messages that cut
- * links deliver nothing.
+ * links deliver nothing. An instance is thread-safe if its {@link Asker} is.
  */
 public final class RunningFaults {
     /**
@@ -63,6 +63,7 @@ public final class RunningFaults {
             return problem != null && problem.code() == KvException.Code.TIMED_OUT;
         }
 
+        /** Returns true if the node did not respond, because it is unreachable or the request timed out. */
         public boolean isSilent() {
             return mayStillEnforce() || problem != null && problem.code() == KvException.Code.UNREACHABLE;
         }
@@ -70,6 +71,7 @@ public final class RunningFaults {
 
     /** Sends requests to nodes concurrently and returns the results in the order of the requests. */
     public interface Asker {
+        /** Sends each request to its node, and blocks until all have been answered or have failed. */
         List<Answer> ask(List<Question> questions);
     }
 

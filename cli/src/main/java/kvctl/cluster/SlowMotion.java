@@ -14,12 +14,13 @@ import kvctl.text.UserException;
 
 /**
  * Slows down a cluster so that users can watch an election. Slow motion is implemented as a harmless fault that reduces
- * the clock rate of all nodes and delays all messages between them.
+ * the clock rate of all nodes and delays all messages between them. This class is stateless and thread-safe.
  */
 public final class SlowMotion {
     /** The id of the slow-motion fault. A cluster has at most one such fault. */
     public static final String ID = "slow";
 
+    /** The largest slowdown factor. */
     public static final int FACTOR_MOST = 1000;
 
     private static final int MESSAGE_DELAY_MS = 150;

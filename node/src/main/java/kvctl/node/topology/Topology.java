@@ -174,6 +174,11 @@ public record Topology(
             return new Service(read, ack, storage, redis, answerMs, newTls, newTokens, names, program);
         }
 
+        /** Returns a copy with a different storage engine. */
+        public Service withStorage(StorageKind newStorage) {
+            return new Service(read, ack, newStorage, redis, answerMs, tls, tokens, names, program);
+        }
+
         Service withExternalProgram(@Nullable Program newProgram) {
             return new Service(read, ack, storage, redis, answerMs, tls, tokens, names, newProgram);
         }

@@ -1,0 +1,79 @@
+package kvctl.cluster;
+
+import java.util.Objects;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import kvctl.client.KvClient;
+import kvctl.cluster.view.ClusterView;
+import kvctl.cluster.view.Poll;
+import kvctl.cluster.view.Survey;
+import kvctl.protocol.ShardMap;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Polls the nodes of a {@link LocalCluster} until the cluster reaches a given state. It uses the newest shard map of
+ * any node, because a node that was isolated or paused may have missed a reconfiguration. This class is thread-safe.
+ */
+final class ClusterPoller {
+    private static final long POLL_INTERVAL_MS = 50;
+
+    private final LocalNodes nodes;
+    private final LinkCuts cuts;
+    private final KvClient client;
+
+    ClusterPoller(LocalNodes nodes, LinkCuts cuts, KvClient client) {
+        this.nodes = nodes;
+        this.cuts = cuts;
+        this.client = client;
+    }
+
+    /**
+     * Waits until the shard's group has a leader that is not cut off from a majority, and returns its name.
+     *
+     * @param excluded a node that is not accepted as the leader, or null
+     */
+    String awaitLeader(int shard, @Nullable String excluded, String description) {
+        return await(description, () -> {
+            Survey survey = survey();
+            ShardMap.Group group = survey.mapOr(nodes.topology()).owner(shard);
+            String leader = group == null ? null : survey.leader(group.name());
+            return leader != null && !leader.equals(excluded) && cuts.canReachMajority(nodes.id(leader), group)
+                    ? leader
+                    : null;
+        });
+    }
+
+    /** Waits until the newest shard map satisfies the condition, and returns it. */
+    ShardMap awaitMap(String description, Predicate<ShardMap> condition) {
+        return await(description, () -> {
+            ShardMap map = survey().map();
+            return map != null && condition.test(map) ? map : null;
+        });
+    }
+
+    /** Waits until the status of the cluster satisfies the condition, and returns that status. */
+    ClusterView awaitView(String description, Predicate<ClusterView> condition) {
+        return await(description, () -> {
+            long newestRevision = survey().mapOr(nodes.topology()).revision();
+            ClusterView view =
+                    client.await(ClusterView.fetch(client, nodes.topology().shardMap()));
+            return view.map().revision() >= newestRevision && condition.test(view) ? view : null;
+        });
+    }
+
+    private Survey survey() {
+        return nodes.survey(ClusterView.NODE_TIMEOUT_MS);
+    }
+
+    /** Polls until the result is not null. */
+    private static <T> T await(String description, Supplier<@Nullable T> poll) {
+        T result = Poll.until(LocalNodes.WAIT_TIMEOUT_MS, POLL_INTERVAL_MS, poll::get, Objects::nonNull);
+        if (result == null) {
+            String reason = Thread.currentThread().isInterrupted() ? "Interrupted while" : "Timed out";
+            throw new UserException(ExitCode.UNREACHABLE, reason + " waiting for " + description + ".", null);
+        }
+        return result;
+    }
+}

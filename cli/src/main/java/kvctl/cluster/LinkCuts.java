@@ -1,0 +1,100 @@
+package kvctl.cluster;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import kvctl.client.KvClient;
+import kvctl.client.KvException;
+import kvctl.cluster.view.Poll;
+import kvctl.protocol.Fault;
+import kvctl.protocol.Request;
+import kvctl.protocol.ShardMap;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The network links of a {@link LocalCluster} that are cut. This class holds the desired state, because a node forgets
+ * its faults when it exits and cannot receive changes while it is paused. Each node enforces the cuts of its own links
+ * as a single fault without a TTL. One endpoint is enough to block a link in both directions.
+ *
+ * <p>The caller must serialize changes. Queries are safe on any thread.
+ */
+final class LinkCuts {
+    private static final String FAULT_ID = "test-cuts";
+    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(10);
+    private static final long RETRY_INTERVAL_MS = 20;
+
+    private final LocalNodes nodes;
+    private final KvClient client;
+    private final Set<Fault> rules = ConcurrentHashMap.newKeySet();
+
+    LinkCuts(LocalNodes nodes, KvClient client) {
+        this.nodes = nodes;
+        this.client = client;
+    }
+
+    /** Cuts all links between a node in {@code some} and a node in {@code others}, in both directions. */
+    void cut(List<String> some, List<String> others) {
+        List<FaultSpec.Links> links = List.of(new FaultSpec.Links(some, others));
+        rules.addAll(FaultSpec.of("cut", links, "", Fault.Cut::new, nodes::id).rules());
+        nodes.names().forEach(this::applyTo);
+    }
+
+    void heal() {
+        rules.clear();
+        nodes.names().forEach(this::applyTo);
+    }
+
+    boolean isEmpty() {
+        return rules.isEmpty();
+    }
+
+    /** Returns true if the node's links to a majority of the group, counting the node itself, are intact. */
+    boolean canReachMajority(int nodeId, ShardMap.Group group) {
+        long reachable = group.nodeIds().stream()
+                .filter(other -> other == nodeId || !rules.contains(new Fault.Cut(nodeId, other)))
+                .count();
+        return reachable >= group.majority();
+    }
+
+    /**
+     * Makes a node enforce exactly the current cuts of its links. A node that is down or paused is skipped, so this
+     * method must be called again when the node restarts or resumes.
+     */
+    void applyTo(String node) {
+        int nodeId = nodes.id(node);
+        List<Fault> nodeRules =
+                rules.stream().filter(rule -> rule.concerns(nodeId)).toList();
+        Request.OfFaults request = nodeRules.isEmpty()
+                ? new Request.HealFaults(FAULT_ID)
+                : new Request.InjectFault(FAULT_ID, "links cut by a test", nodeRules, 0, 0);
+        LocalNodes.runUninterruptibly(() -> {
+            // The request is retried, because the client may not have reconnected to a restarted node yet.
+            KvException error = Poll.until(
+                    LocalNodes.WAIT_TIMEOUT_MS,
+                    RETRY_INTERVAL_MS,
+                    () -> sendIfRunning(node, request),
+                    e -> e == null || !e.code().retryable());
+            if (error != null) {
+                throw new UserException(
+                        ExitCode.UNREACHABLE,
+                        "Cannot change the links of " + node + ": " + error.getMessage(),
+                        null,
+                        error);
+            }
+        });
+    }
+
+    /** Returns the failure of the request, or null if it succeeded or the node is not running. */
+    private @Nullable KvException sendIfRunning(String node, Request.OfFaults request) {
+        if (!nodes.isAlive(node) || nodes.isPaused(node)) {
+            return null;
+        }
+        return client.admin()
+                .faultsAsync(nodes.id(node), request, REQUEST_TIMEOUT)
+                .handle((response, error) -> error == null ? null : KvClient.failure(error))
+                .join();
+    }
+}

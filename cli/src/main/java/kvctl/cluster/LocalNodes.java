@@ -1,0 +1,267 @@
+package kvctl.cluster;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+import kvctl.client.Credentials;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.Launch;
+import kvctl.cluster.local.ProcessRef;
+import kvctl.cluster.local.StoredTopology;
+import kvctl.cluster.process.NodeLauncher;
+import kvctl.cluster.process.NodeProcessManager;
+import kvctl.cluster.process.NodeStartupCoordinator;
+import kvctl.cluster.process.ProcessFreezer;
+import kvctl.cluster.view.Survey;
+import kvctl.node.topology.Topology;
+
+/**
+ * The node processes and the temporary directory of a {@link LocalCluster}. Both are removed by {@link #close}, which
+ * also runs as a shutdown hook.
+ *
+ * <p>This class is thread-safe. Its lock is held while processes are launched or signaled, but not while waiting for
+ * nodes to become ready, so that {@link #close} is never delayed for long.
+ */
+final class LocalNodes implements AutoCloseable {
+    static final String CLUSTER_NAME = "test";
+
+    /** The timeout of every wait for the cluster, which is long enough for an overloaded build machine. */
+    static final long WAIT_TIMEOUT_MS = 120_000;
+
+    private static final String TEMP_DIR_PREFIX = "kvctl-test-";
+
+    /** JVM options that limit JIT compilation, because test nodes exit before most of it would pay off. */
+    private static final List<String> SHORT_LIVED_JVM_ARGS =
+            List.of("-XX:TieredStopAtLevel=1", "-XX:CompileThresholdScaling=10");
+
+    private final Path home;
+    private final ClusterDir dir;
+    private final Topology topology;
+    private final NodeProcessManager processManager;
+    private final Thread shutdownHook = new Thread(this::close, "kvctl-test-shutdown");
+
+    /**
+     * The paused nodes. If this JVM is killed, each node is resumed, so that it can notice the JVM's exit and exit too.
+     */
+    private final Map<String, ProcessFreezer> paused = new ConcurrentHashMap<>();
+
+    private volatile boolean closed;
+
+    private LocalNodes(Path home, Topology topology) {
+        this.home = home;
+        this.topology = topology;
+        this.dir = ClusterDir.of(home, CLUSTER_NAME);
+        this.processManager = new NodeProcessManager(dir);
+    }
+
+    /** Starts all nodes of the topology in a new directory and waits until they follow their leaders. */
+    static LocalNodes start(Topology topology) throws IOException {
+        deleteStaleDirectories();
+        LocalNodes nodes = new LocalNodes(Files.createTempDirectory(TEMP_DIR_PREFIX), topology);
+        try {
+            nodes.initialize();
+            nodes.start(nodes.names());
+            return nodes;
+        } catch (IOException | RuntimeException e) {
+            nodes.close();
+            throw e;
+        }
+    }
+
+    /** Starts nodes that are down and waits until they follow their leaders, or cannot because of a fault. */
+    void start(List<String> nodes) {
+        runUninterruptibly(() -> {
+            NodeStartupCoordinator startup = prepareStartup();
+            launch(startup, nodes);
+            startup.awaitReady(WAIT_TIMEOUT_MS, () -> false);
+        });
+    }
+
+    /**
+     * Starts nodes like {@link #start(List)}, but one at a time.
+     *
+     * @param onResponding called for each node once it responds, and before the next node is launched
+     */
+    void startSequentially(List<String> nodes, Consumer<String> onResponding) {
+        runUninterruptibly(() -> {
+            NodeStartupCoordinator startup = prepareStartup();
+            for (String node : nodes) {
+                launch(startup, List.of(node));
+                startup.awaitAllNodesResponding(WAIT_TIMEOUT_MS, () -> false);
+                onResponding.accept(node);
+            }
+            startup.awaitReady(WAIT_TIMEOUT_MS, () -> false);
+        });
+    }
+
+    private synchronized void initialize() throws IOException {
+        Runtime.getRuntime().addShutdownHook(shutdownHook);
+        StoredTopology.write(dir, topology);
+        dir.makeToken();
+        dir.write(StoredTopology.toEndpoints(topology, System.currentTimeMillis()));
+        dir.write(new Launch(Optional.of(ProcessRef.self()), SHORT_LIVED_JVM_ARGS, false));
+    }
+
+    private synchronized NodeStartupCoordinator prepareStartup() throws IOException {
+        requireOpen();
+        processManager.clearInMemoryClusterData(topology);
+        NodeLauncher launcher = new NodeLauncher(dir, dir.launch().orElseThrow(), System.getenv());
+        return new NodeStartupCoordinator(dir, topology, launcher, new NoOpProgressListener());
+    }
+
+    private synchronized void launch(NodeStartupCoordinator startup, List<String> nodes) throws IOException {
+        requireOpen();
+        startup.start(nodes.stream().map(topology::node).toList());
+    }
+
+    /** Deletes the directories of test clusters whose JVM was killed before it could clean up. */
+    private static void deleteStaleDirectories() {
+        try (Stream<Path> paths = Files.list(Path.of(System.getProperty("java.io.tmpdir")))) {
+            paths.filter(home -> home.getFileName().toString().startsWith(TEMP_DIR_PREFIX))
+                    .filter(home -> ClusterDir.of(home, CLUSTER_NAME)
+                            .launch()
+                            .flatMap(Launch::launcher)
+                            .filter(launcher -> launcher.life() == ProcessRef.Life.GONE)
+                            .isPresent())
+                    .forEach(home -> runUninterruptibly(() -> ClusterDir.deleteTree(home)));
+        } catch (IOException | UncheckedIOException e) {
+            return; // The directory belongs to another user or is being deleted concurrently.
+        }
+    }
+
+    /** Returns the topology that the cluster was started with. Its groups may have changed since then. */
+    Topology topology() {
+        return topology;
+    }
+
+    List<String> names() {
+        return topology.nodes().stream().map(Topology.Node::name).toList();
+    }
+
+    int id(String node) {
+        return topology.node(node).id();
+    }
+
+    synchronized Credentials credentials() {
+        requireOpen();
+        return dir.credentials(dir.endpoints());
+    }
+
+    List<Path> logFiles(String node) {
+        return List.of(NodeLauncher.logFile(dir, node), NodeLauncher.jvmOutputFile(dir, node));
+    }
+
+    /** Returns true if the node has a process, which may be paused. */
+    boolean isAlive(String node) {
+        return processManager.state(node).alive();
+    }
+
+    boolean isPaused(String node) {
+        return paused.containsKey(node);
+    }
+
+    /** Polls the status of all nodes except the paused ones, which would only delay the result until the timeout. */
+    Survey survey(long timeoutMs) {
+        return Survey.of(
+                credentials(),
+                CLUSTER_NAME,
+                StoredTopology.toEndpoints(topology, 0).nodes().stream()
+                        .filter(node -> !isPaused(node.name()))
+                        .toList(),
+                timeoutMs);
+    }
+
+    synchronized void kill(List<String> nodes) {
+        runUninterruptibly(() -> processManager.kill(nodes));
+        nodes.forEach(this::resume);
+    }
+
+    synchronized void pause(String node) {
+        requireOpen();
+        if (!isPaused(node)) {
+            ProcessRef process = dir.run(node).orElseThrow().process();
+            runUninterruptibly(() -> paused.put(node, new ProcessFreezer(List.of(process))));
+        }
+    }
+
+    synchronized void resume(String node) {
+        ProcessFreezer freezer = paused.remove(node);
+        if (freezer != null) {
+            runUninterruptibly(freezer::close);
+        }
+    }
+
+    boolean isClosed() {
+        return closed;
+    }
+
+    void requireOpen() {
+        if (closed) {
+            throw new IllegalStateException("The cluster is closed.");
+        }
+    }
+
+    /** Kills all nodes and deletes their files. A concurrent call blocks until the first one has finished. */
+    @Override
+    public synchronized void close() {
+        if (closed) {
+            return;
+        }
+        closed = true;
+        kill(names());
+        runUninterruptibly(() -> ClusterDir.deleteTree(home));
+        try {
+            Runtime.getRuntime().removeShutdownHook(shutdownHook);
+        } catch (IllegalStateException e) {
+            return; // The JVM is shutting down, so the hook has already been started.
+        }
+    }
+
+    /** An action that may throw an {@link IOException}. */
+    interface IoAction {
+        void run() throws IOException;
+    }
+
+    /**
+     * Runs an action to completion even on an interrupted thread, such as that of a test that timed out. The thread's
+     * interrupt status is preserved.
+     */
+    static void runUninterruptibly(IoAction action) {
+        boolean wasInterrupted = Thread.interrupted();
+        try {
+            action.run();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        } finally {
+            if (wasInterrupted) {
+                Thread.currentThread().interrupt();
+            }
+        }
+    }
+
+    private static final class NoOpProgressListener implements NodeStartupCoordinator.ProgressListener {
+        private final long startNs = System.nanoTime();
+
+        @Override
+        public long elapsedMs() {
+            return (System.nanoTime() - startNs) / 1_000_000;
+        }
+
+        @Override
+        public void onStartupStep(String subject, String step) {
+            // Startup progress is not displayed.
+        }
+
+        @Override
+        public void onMessage(String text) {
+            // Startup messages are ignored, because a failed startup is reported by an exception.
+        }
+    }
+}
