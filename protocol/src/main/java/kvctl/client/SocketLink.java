@@ -2,6 +2,7 @@ package kvctl.client;
 
 import java.io.IOException;
 import java.net.ConnectException;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.NoRouteToHostException;
 import java.net.StandardSocketOptions;
@@ -43,6 +44,9 @@ final class SocketLink implements Transport.Link {
     /** The TLS layer on top of the socket channel, through which all frames pass; null if TLS is not used. */
     private @Nullable TlsChannel tlsChannel;
 
+    /** Detaches this link from the lookup of its host name; null if the host is an IP address. */
+    private @Nullable Runnable cancelLookup;
+
     private SelectionKey key;
     private BytesWriter out = new BytesWriter(8 << 10);
     private int written;
@@ -62,20 +66,70 @@ final class SocketLink implements Transport.Link {
             channel = SocketChannel.open();
             channel.configureBlocking(false);
             channel.setOption(StandardSocketOptions.TCP_NODELAY, true);
-            key = channel.register(transport.selector(), SelectionKey.OP_CONNECT, this);
+            // Registering before the lookup lets a transport that stops find this link and close it.
+            key = channel.register(transport.selector(), 0, this);
             int port = Integer.parseInt(address.substring(colon + 1));
             String host = address.substring(0, colon);
-            if (transport.tlsContext() != null) {
-                long startNs = System.nanoTime();
-                tlsChannel = new TlsChannel(channel, transport.tlsContext().dialling(host, port));
-                transport.excludeHandshakeTimeFromClock(startNs);
-            }
-            if (channel.connect(new InetSocketAddress(host, port))) {
-                transport.execute(this::onConnected);
+            if (isIpLiteral(host)) {
+                connect(host, new InetSocketAddress(host, port));
+            } else {
+                cancelLookup =
+                        transport.resolver().resolve(host, ip -> transport.execute(() -> onResolved(host, ip, port)));
             }
         } catch (IOException | IllegalArgumentException e) {
-            // Report the failure later, because the listener must not be called from within connect().
+            // Report the failure later, because the listener must not be called from within Transport.connect().
             transport.execute(() -> onFailure(e));
+        }
+    }
+
+    /** Returns whether the JDK parses the host as an IPv4 or IPv6 address, or rejects it, without a DNS lookup. */
+    static boolean isIpLiteral(String host) {
+        if (host.indexOf(':') >= 0) {
+            return "[:0123456789abcdefABCDEF".indexOf(host.charAt(0)) >= 0;
+        }
+        int dots = 0;
+        int octet = -1;
+        for (char c : host.toCharArray()) {
+            if (c == '.' && octet >= 0) {
+                dots++;
+                octet = -1;
+            } else if (c >= '0' && c <= '9') {
+                octet = Math.max(0, octet) * 10 + (c - '0');
+                if (octet > 255) {
+                    return false;
+                }
+            } else {
+                return false;
+            }
+        }
+        return dots == 3 && octet >= 0 && host.length() <= "255.255.255.255".length();
+    }
+
+    private void onResolved(String host, @Nullable InetAddress ip, int port) {
+        if (closed) {
+            return;
+        }
+        if (ip == null) {
+            onFailure(new UnresolvedAddressException());
+            return;
+        }
+        try {
+            connect(host, new InetSocketAddress(ip, port));
+        } catch (IOException | IllegalArgumentException e) {
+            onFailure(e);
+        }
+    }
+
+    /** Starts connecting to a resolved address. With TLS, the node's certificate must match {@code host}. */
+    private void connect(String host, InetSocketAddress address) throws IOException {
+        if (transport.tlsContext() != null) {
+            long startNs = System.nanoTime();
+            tlsChannel = new TlsChannel(channel, transport.tlsContext().dialling(host, address.getPort()));
+            transport.excludeHandshakeTimeFromClock(startNs);
+        }
+        key.interestOps(SelectionKey.OP_CONNECT);
+        if (channel.connect(address)) {
+            transport.execute(this::onConnected);
         }
     }
 
@@ -101,6 +155,9 @@ final class SocketLink implements Transport.Link {
             return;
         }
         closed = true;
+        if (cancelLookup != null) {
+            cancelLookup.run();
+        }
         if (channel == null) {
             return;
         }

@@ -38,6 +38,7 @@ final class SocketTransport implements Transport {
     private final List<SocketLink> linksToFlush = new ArrayList<>();
     private final Thread thread = new Thread(this::runEventLoop, "kvctl-client");
     private final @Nullable Tls tls;
+    private final @Nullable HostResolver resolver;
     private ByteBuffer buffer;
     private Selector selector;
     private Runnable timerCallback;
@@ -52,7 +53,17 @@ final class SocketTransport implements Transport {
      * @param tls the TLS context, or null for unencrypted connections
      */
     SocketTransport(@Nullable Tls tls) {
+        this(tls, null);
+    }
+
+    /**
+     * Creates a socket transport with its own resolver.
+     *
+     * @param resolver resolves host names; null selects the system's resolver, which is loaded only if it is needed
+     */
+    SocketTransport(@Nullable Tls tls, @Nullable HostResolver resolver) {
         this.tls = tls;
+        this.resolver = resolver;
     }
 
     /**
@@ -146,6 +157,10 @@ final class SocketTransport implements Transport {
 
     Selector selector() {
         return selector;
+    }
+
+    HostResolver resolver() {
+        return resolver == null ? HostResolver.SYSTEM : resolver;
     }
 
     @Nullable
