@@ -6,6 +6,8 @@ import java.util.function.BooleanSupplier;
  * Resource limits for a linearizability check. A check that exceeds them has the verdict {@link Verdict.Kind#UNKNOWN}.
  * The checker never reads a clock, so a time limit is supplied through {@code expired}.
  *
+ * <p>A budget is immutable, and thread-safe if {@code expired} is.
+ *
  * @param stepsMax the maximum number of search steps per key; a few million steps take about a second
  * @param bytesMax the approximate memory limit for the visited states cached while searching one key. Each state takes
  *     about 200 bytes, plus its value, plus one bit per concurrent operation

@@ -9,7 +9,7 @@ import java.util.Set;
 /**
  * Infers the initial value of the registers in a history from another tool. Many tests start their registers at 0
  * rather than as missing keys, and their histories do not record that. Such a history may be non-linearizable when keys
- * start out missing, but linearizable with the right initial value. Stateless.
+ * start out missing, but linearizable with the right initial value. This class is thread-safe.
  */
 public final class FirstValue {
     /**
@@ -27,6 +27,9 @@ public final class FirstValue {
      * value is found, or if the initial state is known because the history has an initial value or versions. A value
      * that some operation tried to write is assumed to come from that write and is not tried, unless it is {@code "0"}
      * or the empty string.
+     *
+     * @param violated the result of checking {@code history}; the result is empty unless it is a violation
+     * @param budget the limits for checking the history again with each of up to three candidate values
      */
     public static Optional<String> explaining(History history, Verdict violated, Budget budget) {
         List<Operation> all = history.operations();

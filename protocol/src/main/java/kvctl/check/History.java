@@ -10,6 +10,9 @@ import org.jspecify.annotations.Nullable;
  * A history: the operations that clients invoked and the responses they received, timed by a single monotonic clock.
  * Time intervals are closed, so two operations whose intervals touch are concurrent.
  *
+ * <p>The list is not copied. A history is thread-safe as long as the list is not modified.
+ *
+ * @param operations the operations of all processes, which need not be sorted by time
  * @param first the initial value of every key, or null if keys did not exist initially
  */
 public record History(List<Operation> operations, @Nullable String first) {

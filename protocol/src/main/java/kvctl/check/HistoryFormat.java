@@ -9,9 +9,10 @@ import kvctl.text.SourceReader;
 import kvctl.text.TextDecoder;
 import org.jspecify.annotations.Nullable;
 
+// cli/docs/history-formats.md describes the formats.
 /**
- * The file formats in which a history can be written, and the entry point for reading history files.
- * {@code cli/docs/history-formats.md} describes both formats. Stateless.
+ * The file formats in which a history can be written, and the entry point for reading history files. All methods are
+ * thread-safe.
  */
 public enum HistoryFormat {
     /** Jepsen's EDN format, with one map for each invocation or completion event. */
@@ -40,12 +41,15 @@ public enum HistoryFormat {
     /**
      * Writes a history in this format. Only {@link #JSON} is lossless: EDN omits log indexes, and renumbers a process
      * that continues after an unknown outcome.
+     *
+     * @throws IOException if {@code out} cannot be written
      */
     public abstract void write(History history, Appendable out) throws IOException;
 
     /**
      * The result of parsing history files: the history and an optional warning.
      *
+     * @param history the operations of all files
      * @param remark a sentence that tells the user which event order was chosen when lines and timestamps disagree;
      *     null if they agree
      */
@@ -56,12 +60,19 @@ public enum HistoryFormat {
      * Porcupine operations or a table with one event per line. The caller closes the reader.
      *
      * @throws HistoryFormatException if the input is not a valid history; the message gives the line and column
+     * @throws IOException if the input cannot be read
      */
     public static History read(Reader reader) throws IOException {
         return read(List.of(new HistoryLexer(reader))).history();
     }
 
-    /** Reads a history like {@link #read(Reader)}, from bytes in UTF-8 or in UTF-16 as saved by Windows. */
+    /**
+     * Reads a complete history from bytes in UTF-8, or in UTF-16 as saved by Windows. The format is detected as in
+     * {@link #read(Reader)}. The caller closes the stream.
+     *
+     * @throws HistoryFormatException if the input is not a valid history; the message gives the line and column
+     * @throws IOException if the input cannot be read
+     */
     public static History read(InputStream bytes) throws IOException {
         return readAll(List.of(bytes)).history();
     }
@@ -69,6 +80,11 @@ public enum HistoryFormat {
     /**
      * Reads a single history from several files of the same format, for example one file per client. Each file is
      * decoded as in {@link #read(InputStream)}.
+     *
+     * @param files at least one stream; the caller closes them
+     * @throws HistoryFormatException if the input is not a valid history; {@link HistoryFormatException#source}
+     *     identifies the file
+     * @throws IOException if the input cannot be read
      */
     public static Reading readAll(List<? extends InputStream> files) throws IOException {
         List<HistoryLexer> sources = new ArrayList<>();

@@ -10,7 +10,7 @@ import java.util.Map;
  *
  * <p>Keys are independent, so each is checked separately: by Raft log order or by version order where these are
  * conclusive, and otherwise by search. The store gives no guarantees across keys, and none are checked. The class is
- * stateless and uses no threads, clocks or randomness, so equal histories get equal verdicts.
+ * stateless and thread-safe. It uses no threads, clocks or randomness, so equal histories get equal verdicts.
  */
 public final class Linearizability {
     private Linearizability() {}

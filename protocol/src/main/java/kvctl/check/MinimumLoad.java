@@ -7,6 +7,8 @@ import java.util.Optional;
  * The minimum coverage that a history needs for an {@code OK} verdict to be meaningful. A cluster that served almost no
  * requests, or received none during a fault, has not really been tested.
  *
+ * <p>The list is not copied. An instance is thread-safe as long as the list is not modified.
+ *
  * @param readsMin the minimum number of completed reads
  * @param writesMin the minimum number of writes that took effect
  * @param troubledMin the minimum number of operations that failed or have an unknown outcome; if there are none, the

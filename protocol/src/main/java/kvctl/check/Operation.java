@@ -7,7 +7,11 @@ import org.jspecify.annotations.Nullable;
  * One operation in a history: a client's invocation and its outcome, as the client observed them. Keys and values are
  * bytes represented as ISO-8859-1 strings.
  *
+ * <p>Instances are immutable. The methods of {@link Call} create them.
+ *
+ * @param call the request and the time at which the client sent it
  * @param endNs the time at which the response arrived, or {@link #OPEN} if it never did
+ * @param outcome whether the operation returned a result, definitely failed, or may still take effect
  * @param value the value that a get returned, or null if the key did not exist
  * @param version the version in the response: that of the value read, the one assigned to a write, or the one found by
  *     a CAS or delete that changed nothing (0 if the key did not exist); {@link #NOT_TOLD} if the history has no
@@ -25,14 +29,17 @@ public record Operation(
         boolean effective,
         int groupId,
         long index) {
+    // See HAZARDS E11.
     /**
-     * The end time of an operation that never received a response and may therefore take effect at any later time
-     * (HAZARDS E11).
+     * The end time of an operation that never received a response and may therefore take effect at any later time.
      */
     public static final long OPEN = Long.MAX_VALUE;
 
+    /** The version of an operation that has none, for example because the tested system does not report versions. */
     public static final long NOT_TOLD = -1;
+    /** The group id of an operation whose Raft group is unknown. */
     public static final int NO_GROUP = -1;
+    /** The log index of an operation whose position in the Raft log is unknown. */
     public static final long NO_INDEX = 0;
 
     /** The type of a register operation. */
@@ -59,6 +66,11 @@ public record Operation(
         UNKNOWN
     }
 
+    /**
+     * Creates an operation from its invocation and its outcome.
+     *
+     * @throws IllegalArgumentException if the outcome is {@code DONE} and {@code endNs} is before the invocation time
+     */
     public Operation {
         if (outcome == Outcome.DONE && endNs < call.startNs()) {
             throw new IllegalArgumentException("ends at " + endNs + " ns, before it starts: " + call);
@@ -70,22 +82,27 @@ public record Operation(
         return new Operation(call, endNs, outcome, value, version, effective, newGroupId, newIndex);
     }
 
+    /** Returns the id of the logical client that invoked the operation. A process runs one operation at a time. */
     public int process() {
         return call.process();
     }
 
+    /** Returns whether the client invoked a get, put, append, delete or compare-and-set. */
     public Kind kind() {
         return call.kind();
     }
 
+    /** Returns the key as an ISO-8859-1 string, which has one character per byte. */
     public String key() {
         return call.key();
     }
 
+    /** Returns the value to write or append as an ISO-8859-1 string, or null for a get or delete. */
     public @Nullable String argument() {
         return call.argument();
     }
 
+    /** Returns the time at which the client invoked the operation, in nanoseconds on the history's clock. */
     public long startNs() {
         return call.startNs();
     }

@@ -37,28 +37,66 @@ public final class Recorder {
         this.clockNs = clockNs;
     }
 
+    /**
+     * Reads a key through the client, and records the invocation and its outcome.
+     *
+     * @param process the id of the logical client, which must have no other operation in flight
+     * @return a future that completes once the outcome has been recorded, with the client's result or its {@link
+     *     KvException}
+     */
     public CompletableFuture<Result> get(KvClient client, int process, byte[] key) {
         PendingInvocation invocation = recordInvocation(Call.get(process, toLatin1String(key), clockNs.getAsLong()));
         return recordWhenComplete(invocation, client.getAsync(key));
     }
 
+    /**
+     * Writes a key through the client, and records the invocation and its outcome. A write that only the leader has
+     * acknowledged is recorded with an unknown outcome, because it may still be lost.
+     *
+     * @param process the id of the logical client, which must have no other operation in flight
+     * @return a future that completes once the outcome has been recorded, with the client's result or its {@link
+     *     KvException}
+     */
     public CompletableFuture<Result> put(KvClient client, int process, byte[] key, byte[] value) {
         PendingInvocation invocation =
                 recordInvocation(Call.put(process, toLatin1String(key), toLatin1String(value), clockNs.getAsLong()));
         return recordWhenComplete(invocation, client.putAsync(key, value));
     }
 
+    /**
+     * Appends to a key through the client, and records the invocation and its outcome. A write that only the leader has
+     * acknowledged is recorded with an unknown outcome, because it may still be lost.
+     *
+     * @param process the id of the logical client, which must have no other operation in flight
+     * @return a future that completes once the outcome has been recorded, with the client's result or its {@link
+     *     KvException}
+     */
     public CompletableFuture<Result> append(KvClient client, int process, byte[] key, byte[] value) {
         PendingInvocation invocation =
                 recordInvocation(Call.append(process, toLatin1String(key), toLatin1String(value), clockNs.getAsLong()));
         return recordWhenComplete(invocation, client.appendAsync(key, value));
     }
 
+    /**
+     * Deletes a key unconditionally through the client, and records the invocation and its outcome.
+     *
+     * @param process the id of the logical client, which must have no other operation in flight
+     * @return a future that completes once the outcome has been recorded, with the client's result or its {@link
+     *     KvException}
+     */
     public CompletableFuture<Result> delete(KvClient client, int process, byte[] key) {
         PendingInvocation invocation = recordInvocation(Call.delete(process, toLatin1String(key), clockNs.getAsLong()));
         return recordWhenComplete(invocation, client.deleteAsync(key));
     }
 
+    /**
+     * Performs a compare-and-set through the client, and records the invocation and its outcome.
+     *
+     * @param process the id of the logical client, which must have no other operation in flight
+     * @param expected the version that the key must have, or 0 if the key must not exist
+     * @return a future that completes once the outcome has been recorded, with the client's result or its {@link
+     *     KvException}
+     */
     public CompletableFuture<Result> cas(KvClient client, int process, byte[] key, long expected, byte[] value) {
         PendingInvocation invocation = recordInvocation(
                 Call.cas(process, toLatin1String(key), expected, toLatin1String(value), clockNs.getAsLong()));
@@ -68,6 +106,11 @@ public final class Recorder {
     /**
      * Sends and records a CAS that expects a value rather than a version, for clusters whose nodes run a user's
      * external program.
+     *
+     * @param process the id of the logical client, which must have no other operation in flight
+     * @param expected the value that the key must have
+     * @return a future that completes once the outcome has been recorded, with the client's result or its {@link
+     *     KvException}
      */
     public CompletableFuture<Result> casValue(KvClient client, int process, byte[] key, byte[] expected, byte[] value) {
         PendingInvocation invocation = recordInvocation(Call.casValue(

@@ -7,14 +7,15 @@ import java.util.Map;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
+// See HAZARDS C10.
 /**
- * Checks the guarantees of stale reads (HAZARDS C10): every value read was held by the key at some time; no client
- * reads an older version than it has already read or written (monotonic reads and read-your-writes); and, with bounded
- * staleness, a read reflects every write that was acknowledged more than the bound before it. The writes must still be
- * linearizable among themselves.
+ * Checks the guarantees of stale reads: every value read was held by the key at some time; no client reads an older
+ * version than it has already read or written (monotonic reads and read-your-writes); and, with bounded staleness, a
+ * read reflects every write that was acknowledged more than the bound before it. The writes must still be linearizable
+ * among themselves.
  *
- * <p>Versions determine which of two responses is older, so checking the reads takes O(n log n) time. Stateless, like
- * {@link Linearizability}.
+ * <p>Versions determine which of two responses is older, so checking the reads takes O(n log n) time. This class is
+ * thread-safe.
  */
 public final class Staleness {
     private static final Comparator<Operation> BY_START = Comparator.comparingLong(Operation::startNs);
@@ -44,6 +45,7 @@ public final class Staleness {
      *
      * @param maxAgeMs the staleness bound that the reads requested, or 0 for no bound
      * @param budget the budget for checking the writes; see {@link Linearizability#check(History, Budget, MinimumLoad)}
+     * @param load the operation counts below which the verdict is {@code UNKNOWN} instead of {@code OK}
      */
     public static Verdict check(History history, long maxAgeMs, Budget budget, MinimumLoad load) {
         Verdict verdict = Verdict.OK;

@@ -8,8 +8,8 @@ import java.util.stream.Collectors;
 /**
  * Checks a history of transactions for linearizability. Each transaction must take effect atomically and at most once,
  * at some point between its invocation and its response. A key may expire once its TTL has elapsed, but not earlier and
- * not twice. Hash tags are independent, so each is searched separately. Stateless and deterministic, like
- * {@link Linearizability}.
+ * not twice. Hash tags are independent, so each is searched separately. This class is thread-safe, and equal histories
+ * get equal verdicts.
  */
 public final class TxnCheck {
     private TxnCheck() {}

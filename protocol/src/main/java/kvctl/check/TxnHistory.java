@@ -8,6 +8,11 @@ import java.util.List;
 /**
  * A history of gets and transactions, timed by a single monotonic clock, on keys that did not exist initially. All keys
  * of a transaction share one hash tag (<code>{tag}</code>).
+ *
+ * <p>The lists are not copied. A history is thread-safe as long as they are not modified.
+ *
+ * @param operations the gets and transactions of all processes
+ * @param clocks how far the nodes' clocks may have run ahead, which determines the earliest valid expiry of a key
  */
 public record TxnHistory(List<TxnOperation> operations, Clocks clocks) {
     /**
@@ -16,6 +21,7 @@ public record TxnHistory(List<TxnOperation> operations, Clocks clocks) {
      *
      * @param fastPercent the maximum percentage by which a node's clock runs fast
      * @param slackMs a tolerance for rounding and similar errors, applied once per key
+     * @param jumps the forward jumps of the nodes' clocks during the history
      */
     public record Clocks(long fastPercent, long slackMs, List<Jump> jumps) {
         private static final long NS_PER_MS = 1_000_000;
@@ -66,9 +72,11 @@ public record TxnHistory(List<TxnOperation> operations, Clocks clocks) {
                 operations.stream().map(TxnOperation::toRegisterOperation).toList());
     }
 
+    // cli/docs/history-formats.md describes the format.
     /**
-     * Writes the history as JSON: one object for the clock bounds, then one per operation. {@code cli/docs/history-formats.md}
-     * describes the format.
+     * Writes the history as JSON: one object for the clock bounds, then one per operation. {@link #read} parses it.
+     *
+     * @throws IOException if {@code out} cannot be written
      */
     public void write(Appendable out) throws IOException {
         TxnHistoryJsonCodec.write(this, out);
@@ -77,6 +85,8 @@ public record TxnHistory(List<TxnOperation> operations, Clocks clocks) {
     /**
      * Returns whether the stream starts with the transaction history header that {@link #write} produces, without
      * consuming any bytes.
+     *
+     * @throws IOException if the input cannot be read
      */
     public static boolean isNext(BufferedInputStream in) throws IOException {
         in.mark(TxnHistoryJsonCodec.HEADER_PREFIX.length());
@@ -90,6 +100,7 @@ public record TxnHistory(List<TxnOperation> operations, Clocks clocks) {
      * Reads a complete transaction history in the format of {@link #write}. The caller closes the stream.
      *
      * @throws HistoryFormatException if the input is not in that format; the message gives the line and column
+     * @throws IOException if the input cannot be read
      */
     public static TxnHistory read(InputStream in) throws IOException {
         return TxnHistoryJsonCodec.read(in);

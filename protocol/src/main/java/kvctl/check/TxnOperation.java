@@ -11,9 +11,14 @@ import org.jspecify.annotations.Nullable;
  * One get or transaction in a history, with its outcome as the client observed it. Keys and values are bytes
  * represented as ISO-8859-1 strings.
  *
+ * <p>An instance is thread-safe as long as its transaction's arrays are not modified.
+ *
+ * @param process the id of the logical client that invoked the operation
  * @param key the key of a get, or null for a transaction
  * @param txn the transaction, or null for a get
+ * @param startNs the invocation time, in nanoseconds on the history's clock
  * @param endNs the time of the response, or {@link Operation#OPEN} if the outcome is unknown
+ * @param answer the outcome and the data of the response
  */
 public record TxnOperation(
         int process, @Nullable String key, @Nullable Txn txn, long startNs, long endNs, Answer answer) {
@@ -21,6 +26,7 @@ public record TxnOperation(
     public enum Outcome {
         /** A get completed and returned a result. */
         READ,
+        /** All conditions of the transaction held, and its writes took effect. */
         COMMITTED,
         /** A condition of the transaction did not hold. */
         UNMET,
@@ -51,6 +57,7 @@ public record TxnOperation(
         }
     }
 
+    /** Returns how the operation ended, which is {@link Outcome#UNKNOWN} if no response arrived. */
     public Outcome outcome() {
         return answer.outcome();
     }

@@ -88,6 +88,7 @@ public final class TxnWorkload {
      * Sends and records one random transaction or single-key write.
      *
      * @param client a client that waits for writes to be acknowledged by a majority
+     * @param process the id of the logical client, which is recorded with the operation
      * @return a future that fails with a {@link KvException} if the request failed or received no response
      */
     public CompletableFuture<TxnOperation> write(KvClient client, int process, RandomGenerator random) {

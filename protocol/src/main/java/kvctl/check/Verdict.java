@@ -7,11 +7,13 @@ import org.jspecify.annotations.Nullable;
 /**
  * The result of checking a history, with a counterexample if it is not linearizable.
  *
+ * <p>Nothing modifies a verdict after a checker has returned it, so it can be shared between threads.
+ *
  * @param kind the overall result
  * @param key the key that the verdict refers to; null if the verdict is {@code OK} or the load was insufficient
  * @param reason a one-line explanation; null if the verdict is {@code OK}
- * @param operations for a violation, a partial linearization of the window, followed by the operation whose response
- *     is impossible
+ * @param operations for a violation, a partial linearization of the window, followed by the operation whose response is
+ *     impossible
  * @param window for a violation, the smallest set of the key's operations found that has no linearization, together
  *     with the writes that its reads saw, sorted by invocation time. The responses of operations that cross the edges
  *     of the window are not needed for the violation, and {@code operations} shows their outcome as unknown
@@ -48,6 +50,7 @@ public record Verdict(
     /**
      * Statistics about a check: how much was checked, and which algorithm decided each key.
      *
+     * @param keys the number of keys that were checked, or of hash tags for a transaction history
      * @param operations the number of operations in the history
      * @param unknown the number of operations with an unknown outcome
      * @param byWitness the number of keys decided by Raft log order

@@ -2,10 +2,18 @@ package kvctl.protocol;
 
 import java.util.List;
 
-/** A change to the cluster configuration that an administrator requests. Groups are identified by name. */
+/**
+ * A change to the cluster configuration that an administrator requests. Groups are identified by name. Changes are
+ * immutable, and are validated by the controller when they are submitted, not when they are created.
+ */
 public sealed interface Change {
     /** Adds new replica groups, which take over their share of the shards. */
     record Join(List<NewGroup> groups) implements Change {
+        /**
+         * Creates the change with a copy of the list.
+         *
+         * @throws NullPointerException if the list or one of its elements is null
+         */
         public Join {
             groups = List.copyOf(groups);
         }
@@ -14,17 +22,32 @@ public sealed interface Change {
     /**
      * A replica group to be added by a {@link Join}.
      *
+     * @param name the name of the group, which no existing group may have
      * @param nodeIds the ids of the group's 1 to 9 voters
      * @param weight the group's relative share of the shards, at least 1
      */
     record NewGroup(String name, List<Integer> nodeIds, int weight) {
+        /**
+         * Creates the group with a copy of the list.
+         *
+         * @throws NullPointerException if the list or one of its elements is null
+         */
         public NewGroup {
             nodeIds = List.copyOf(nodeIds);
         }
     }
 
-    /** Removes replica groups after migrating their shards to the remaining groups. */
+    /**
+     * Removes replica groups after migrating their shards to the remaining groups.
+     *
+     * @param groups the names of the groups to remove
+     */
     record Leave(List<String> groups) implements Change {
+        /**
+         * Creates the change with a copy of the list.
+         *
+         * @throws NullPointerException if the list or one of its elements is null
+         */
         public Leave {
             groups = List.copyOf(groups);
         }
@@ -33,6 +56,9 @@ public sealed interface Change {
     /**
      * Migrates one shard to the given group. With the balanced placement, a later join or leave may move it again. On a
      * ring, the shard is pinned to the group; see {@link Configuration#pinnedShards}.
+     *
+     * @param shardId the zero-based id of the shard
+     * @param group the name of the target group
      */
     record Move(int shardId, String group) implements Change {}
 
@@ -41,6 +67,11 @@ public sealed interface Change {
      * name.
      */
     record Place(List<Placed> groups) implements Change {
+        /**
+         * Creates the change with a copy of the list.
+         *
+         * @throws NullPointerException if the list or one of its elements is null
+         */
         public Place {
             groups = List.copyOf(groups);
         }
@@ -49,9 +80,15 @@ public sealed interface Change {
     /**
      * The desired membership of one group in a {@link Place} change.
      *
+     * @param group the name of the group
      * @param nodeIds the complete list of the group's 1 to 9 voters after the change
      */
     record Placed(String group, List<Integer> nodeIds) {
+        /**
+         * Creates the membership with a copy of the list.
+         *
+         * @throws NullPointerException if the list or one of its elements is null
+         */
         public Placed {
             nodeIds = List.copyOf(nodeIds);
         }
@@ -63,12 +100,23 @@ public sealed interface Change {
      * @param without the ids of the nodes that must not host any replicas
      */
     record Spread(List<Integer> without) implements Change {
+        /**
+         * Creates the change with a copy of the list.
+         *
+         * @throws NullPointerException if the list or one of its elements is null
+         */
         public Spread {
             without = List.copyOf(without);
         }
     }
 
-    /** Adds a node to the cluster. The node initially hosts no replicas. */
+    /**
+     * Adds a node to the cluster. The node initially hosts no replicas.
+     *
+     * @param name the name of the node, such as {@code n4}
+     * @param host the host name or IP address at which other nodes and clients reach the node
+     * @param port the TCP port on which the node listens
+     */
     record AddNode(String name, String host, int port) implements Change {}
 
     /** Permanently removes a node from the cluster. The node must not host any replicas. */

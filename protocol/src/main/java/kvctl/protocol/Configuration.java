@@ -5,9 +5,13 @@ import java.util.List;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
+// See HAZARDS G1.
 /**
  * An assignment of shards to replica groups. Configurations are numbered and immutable, and each one can be read by its
- * number forever (HAZARDS G1).
+ * number forever.
+ *
+ * <p>The array and the lists are not copied, and {@code equals} compares the array by identity. An instance is
+ * thread-safe as long as they are not modified.
  *
  * @param number the configuration number, which starts at 1 and is incremented by each change
  * @param shardGroups the id of the group that each shard is assigned to, or {@link ShardMap#NO_GROUP} if it is
@@ -25,12 +29,19 @@ public record Configuration(long number, int[] shardGroups, List<Group> groups, 
      * A replica group in a configuration.
      *
      * @param groupId the id of the group, which is never reused for another group
+     * @param name the name by which commands and a {@link Change} refer to the group
      * @param nodeIds the ids of the group's voters
      * @param weight the group's share of the shards, relative to the weights of the other groups; at least 1
      */
     public record Group(int groupId, String name, List<Integer> nodeIds, int weight) {}
 
-    /** The migration of one shard from one group to another. */
+    /**
+     * The migration of one shard from one group to another.
+     *
+     * @param shardId the zero-based id of the shard
+     * @param fromGroupId the id of the source group, or {@link ShardMap#NO_GROUP} if the shard was unassigned
+     * @param toGroupId the id of the target group, or {@link ShardMap#NO_GROUP} if the shard becomes unassigned
+     */
     public record Move(int shardId, int fromGroupId, int toGroupId) {}
 
     /** Returns the group with the given name, or null if there is none. */

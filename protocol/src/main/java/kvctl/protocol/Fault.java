@@ -3,11 +3,12 @@ package kvctl.protocol;
 import java.util.function.IntFunction;
 import java.util.function.ToIntFunction;
 
+// See HAZARDS A10.
 /**
- * One rule of an injected fault, which affects either a directed link between two nodes or a single node (HAZARDS A10).
- * A partition in both directions, or between sets of nodes, consists of several rules with the same fault id.
- * {@link #parse} and {@link #text} implement the only text format, which identifies nodes by name, whereas the records
- * use node ids. Immutable.
+ * One rule of an injected fault, which affects either a directed link between two nodes or a single node. A partition
+ * in both directions, or between sets of nodes, consists of several rules with the same fault id. {@link #parse} and
+ * {@link #text} implement the only text format, which identifies nodes by name, whereas the records use node ids.
+ * Immutable.
  *
  * <p>Constructors throw {@link IllegalArgumentException}, with a one-line message for the user, if a number is out of
  * range.
@@ -25,6 +26,7 @@ public sealed interface Fault {
     /** The minimum clock rate, in thousandths of normal speed. {@link #RATE_MAX} is the maximum, in the same unit. */
     int RATE_MIN = 10;
 
+    /** The maximum clock rate, in thousandths of normal speed. */
     int RATE_MAX = 100_000;
 
     /** The highest bandwidth limit that a {@link Throttle} can have, in bytes per second. */
@@ -35,13 +37,16 @@ public sealed interface Fault {
      * direction.
      */
     sealed interface OfLink extends Fault {
+        /** Returns the id of the node that sends the affected traffic. */
         int from();
 
+        /** Returns the id of the node that receives the affected traffic. */
         int to();
     }
 
     /** A fault inside a single node, which affects its disk or its clock. */
     sealed interface OfNode extends Fault {
+        /** Returns the id of the node whose disk or clock is affected. */
         int node();
     }
 
@@ -50,6 +55,11 @@ public sealed interface Fault {
      * because the fault cannot block them.
      */
     record Cut(int from, int to) implements OfLink {
+        /**
+         * Creates a rule that cuts one direction of a link.
+         *
+         * @throws IllegalArgumentException if the node ids are equal or not positive
+         */
         public Cut {
             FaultRuleFormat.checkLinkEndpoints(from, to);
         }
@@ -57,6 +67,12 @@ public sealed interface Fault {
 
     /** Delays each message by {@code delayMs}, plus or minus up to {@code jitterMs}. Message order is preserved. */
     record Delay(int from, int to, int delayMs, int jitterMs) implements OfLink {
+        /**
+         * Creates a rule that delays messages.
+         *
+         * @throws IllegalArgumentException if the node ids are equal or not positive, {@code delayMs} is not 1 to
+         *     {@link Fault#MS_MAX}, or {@code jitterMs} is not 0 to {@code delayMs}
+         */
         public Delay {
             FaultRuleFormat.checkLinkEndpoints(from, to);
             FaultRuleFormat.checkRange("A delay in ms", delayMs, 1, MS_MAX);
@@ -66,6 +82,12 @@ public sealed interface Fault {
 
     /** Drops each message with the probability {@code chance}, in hundredths of a percent. */
     record Drop(int from, int to, int chance) implements OfLink {
+        /**
+         * Creates a rule that drops messages.
+         *
+         * @throws IllegalArgumentException if the node ids are equal or not positive, or {@code chance} is not 1 to
+         *     {@link Fault#CERTAIN}
+         */
         public Drop {
             FaultRuleFormat.checkLinkEndpoints(from, to);
             FaultRuleFormat.checkProbability(chance);
@@ -74,6 +96,12 @@ public sealed interface Fault {
 
     /** Delivers each message twice with the probability {@code chance}, in hundredths of a percent. */
     record Duplicate(int from, int to, int chance) implements OfLink {
+        /**
+         * Creates a rule that duplicates messages.
+         *
+         * @throws IllegalArgumentException if the node ids are equal or not positive, or {@code chance} is not 1 to
+         *     {@link Fault#CERTAIN}
+         */
         public Duplicate {
             FaultRuleFormat.checkLinkEndpoints(from, to);
             FaultRuleFormat.checkProbability(chance);
@@ -85,6 +113,12 @@ public sealed interface Fault {
      * later messages overtake it.
      */
     record Reorder(int from, int to, int chance, int withinMs) implements OfLink {
+        /**
+         * Creates a rule that reorders messages.
+         *
+         * @throws IllegalArgumentException if the node ids are equal or not positive, {@code chance} is not 1 to {@link
+         *     Fault#CERTAIN}, or {@code withinMs} is not 1 to {@link Fault#MS_MAX}
+         */
         public Reorder {
             FaultRuleFormat.checkLinkEndpoints(from, to);
             FaultRuleFormat.checkProbability(chance);
@@ -94,6 +128,11 @@ public sealed interface Fault {
 
     /** Buffers all messages on the link, up to the buffer's capacity, and delivers them when the fault is healed. */
     record Clog(int from, int to) implements OfLink {
+        /**
+         * Creates a rule that buffers messages until it is healed.
+         *
+         * @throws IllegalArgumentException if the node ids are equal or not positive
+         */
         public Clog {
             FaultRuleFormat.checkLinkEndpoints(from, to);
         }
@@ -104,6 +143,12 @@ public sealed interface Fault {
      * applies only to a user's external program that listens on its own port.
      */
     record Throttle(int from, int to, int bytesPerS) implements OfLink {
+        /**
+         * Creates a rule that limits bandwidth.
+         *
+         * @throws IllegalArgumentException if the node ids are equal or not positive, or {@code bytesPerS} is not 1 to
+         *     {@link Fault#BYTES_PER_S_MAX}
+         */
         public Throttle {
             FaultRuleFormat.checkLinkEndpoints(from, to);
             FaultRuleFormat.checkRange("A rate in bytes per second", bytesPerS, 1, BYTES_PER_S_MAX);
@@ -112,6 +157,12 @@ public sealed interface Fault {
 
     /** Simulates a slow disk by adding {@code syncMs} milliseconds to each sync. */
     record SlowDisk(int node, int syncMs) implements OfNode {
+        /**
+         * Creates a rule that delays disk syncs.
+         *
+         * @throws IllegalArgumentException if the node id is not positive, or {@code syncMs} is not 1 to {@link
+         *     Fault#SYNC_MS_MAX}
+         */
         public SlowDisk {
             FaultRuleFormat.checkNodeId(node);
             FaultRuleFormat.checkRange("A sync delay in ms", syncMs, 1, SYNC_MS_MAX);
@@ -120,13 +171,24 @@ public sealed interface Fault {
 
     /** Simulates a full disk: writes fail because no space is left. */
     record FullDisk(int node) implements OfNode {
+        /**
+         * Creates a rule that fills a disk.
+         *
+         * @throws IllegalArgumentException if the node id is not positive
+         */
         public FullDisk {
             FaultRuleFormat.checkNodeId(node);
         }
     }
 
-    /** Simulates a disk failure: the next sync fails, which stops the node (HAZARDS D8). */
+    // See HAZARDS D8.
+    /** Simulates a disk failure: the next sync fails, which stops the node. */
     record FailingDisk(int node) implements OfNode {
+        /**
+         * Creates a rule that fails the next disk sync.
+         *
+         * @throws IllegalArgumentException if the node id is not positive
+         */
         public FailingDisk {
             FaultRuleFormat.checkNodeId(node);
         }
@@ -137,6 +199,12 @@ public sealed interface Fault {
      * when the fault is healed.
      */
     record ClockJump(int node, int offsetMs) implements OfNode {
+        /**
+         * Creates a rule that shifts a clock.
+         *
+         * @throws IllegalArgumentException if the node id is not positive, or the magnitude of {@code offsetMs} exceeds
+         *     {@link Fault#MS_MAX}
+         */
         public ClockJump {
             FaultRuleFormat.checkNodeId(node);
             FaultRuleFormat.checkRange("A clock jump in ms", offsetMs, -MS_MAX, MS_MAX);
@@ -148,6 +216,12 @@ public sealed interface Fault {
      * jump when the fault is healed.
      */
     record ClockRate(int node, int permille) implements OfNode {
+        /**
+         * Creates a rule that changes the speed of a clock.
+         *
+         * @throws IllegalArgumentException if the node id is not positive, or {@code permille} is not {@link
+         *     Fault#RATE_MIN} to {@link Fault#RATE_MAX}
+         */
         public ClockRate {
             FaultRuleFormat.checkNodeId(node);
             FaultRuleFormat.checkRange("A clock rate in thousandths", permille, RATE_MIN, RATE_MAX);

@@ -2,13 +2,14 @@ package kvctl.protocol;
 
 /** The decoded content of one frame of the wire protocol. {@link FrameCodec} defines the binary encoding. */
 public sealed interface Frame permits Hello, HelloReply, Frame.Ask, Frame.Answer, Frame.Peer, Frame.Failure {
+    // See HAZARDS A4.
     /**
      * A request frame, sent by a client.
      *
      * @param correlationId an id chosen by the client and echoed in the response; unique among the requests in flight
      *     on the connection
      * @param timeLeftMs the client's remaining timeout when it sent the frame; if it elapses before the request is
-     *     proposed, the node drops the request (HAZARDS A4)
+     *     proposed, the node drops the request
      */
     record Ask(long correlationId, long timeLeftMs, Request request) implements Frame {}
 

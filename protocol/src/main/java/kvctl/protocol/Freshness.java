@@ -1,9 +1,12 @@
 package kvctl.protocol;
 
+// See HAZARDS C6, C10.
 /**
- * The consistency requirement of a read: how fresh the result must be, and which replica may serve it (HAZARDS C6,
- * C10).
+ * The consistency requirement of a read: how fresh the result must be, and which replica may serve it.
  *
+ * <p>Instances are immutable.
+ *
+ * @param level the guarantee that the result must meet
  * @param here whether the node that receives the request serves it itself, even as a follower; a linearizable read then
  *     costs the follower a round trip to the leader
  * @param maxAgeMs for stale reads only, the staleness bound: the result includes every write that was acknowledged at

@@ -39,10 +39,12 @@ public record HashRing(int vnodes, List<Member> members) {
         }
     }
 
+    /** Creates a ring with a copy of the member list. */
     public HashRing {
         members = List.copyOf(members);
     }
 
+    /** Returns the ring of a configuration's groups, with {@code vnodes} virtual nodes per unit of weight. */
     public static HashRing of(int vnodes, List<Configuration.Group> groups) {
         return new HashRing(
                 vnodes,

@@ -2,9 +2,10 @@ package kvctl.protocol;
 
 import java.util.Locale;
 
+// See HAZARDS A6, R19.
 /**
- * The handshake frame, which the connecting side sends first (HAZARDS A6, R19). Bytes after the last field are ignored,
- * so that a later version can add fields and still get a reply.
+ * The handshake frame, which the connecting side sends first. Bytes after the last field are ignored, so that a later
+ * version can add fields and still get a reply.
  *
  * @param clusterId the id of the cluster that the sender expects to reach; a client that does not know it leaves it
  *     empty

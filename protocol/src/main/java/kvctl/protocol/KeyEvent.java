@@ -7,6 +7,10 @@ import java.util.Locale;
 /**
  * An event that is delivered to watchers: either a change to a key or a message published on a channel.
  *
+ * <p>The arrays are not copied, and {@code equals} compares them by identity. An event is thread-safe as long as they
+ * are not modified.
+ *
+ * @param kind whether the key was written, deleted or expired, or a message was published
  * @param key the changed key, or the channel of a message
  * @param value the complete value after a put, or the body of a message; otherwise empty
  * @param version the shard version that was assigned to the change; all changes of one transaction have the same
@@ -22,9 +26,11 @@ public record KeyEvent(Kind kind, byte[] key, byte[] value, long version) {
     public enum Kind {
         /** The key was written, or its TTL was changed. */
         PUT,
+        /** The key was deleted by a client. */
         DELETE,
         /** The key's TTL expired. */
         EXPIRE,
+        /** A message was published on a channel. No key was changed. */
         MESSAGE;
 
         /** Returns the lower-case display name of this event type. */

@@ -2,10 +2,8 @@ package kvctl.protocol;
 
 import org.jspecify.annotations.Nullable;
 
-/**
- * The size and count limits that are enforced on the wire, in the client and in the node (HAZARDS A1). All sizes are in
- * bytes.
- */
+// See HAZARDS A1.
+/** The size and count limits that are enforced on the wire, in the client and in the node. All sizes are in bytes. */
 public final class Limits {
     /** The maximum length of a key. The minimum is one byte. */
     public static final int MAX_KEY_BYTES = 1024;
@@ -52,7 +50,8 @@ public final class Limits {
      */
     public static final long MAX_RESTORED_VERSION = 1L << 52;
 
-    /** The maximum number of writes that one client session may have in flight at a time (HAZARDS E3). */
+    // See HAZARDS E3.
+    /** The maximum number of writes that one client session may have in flight at a time. */
     public static final int MAX_SESSION_IN_FLIGHT = 1024;
 
     /** The maximum number of injected faults that can be active on one node. */

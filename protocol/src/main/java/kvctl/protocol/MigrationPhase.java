@@ -26,7 +26,12 @@ public enum MigrationPhase {
         return phase == null ? 0 : phase.ordinal() + 1;
     }
 
-    /** Decodes the result of {@link #toCode}. */
+    /**
+     * Decodes the result of {@link #toCode}.
+     *
+     * @return the phase, or null for code 0
+     * @throws ProtocolException if the code is not 0 to 5
+     */
     public static @Nullable MigrationPhase fromCode(int code) throws ProtocolException {
         if (code < 0 || code > values().length) {
             throw new ProtocolException("unknown migration phase: " + code);

@@ -9,7 +9,12 @@ import org.jspecify.annotations.Nullable;
  * The progress of one shard migration. A node knows only the side of the migration on which it has a replica, so the
  * reports of all nodes are combined with {@link #merge}.
  *
+ * <p>Instances are immutable.
+ *
+ * @param shardId the zero-based id of the shard
  * @param number the number of the configuration that moves the shard
+ * @param fromGroupId the id of the source group
+ * @param toGroupId the id of the target group
  * @param phase the current phase, or null if the migration has finished
  * @param unavailableMs how long no group has served the shard, or -1 if that has not been measured. The target group's
  *     leader measures it on its own clock, from its last request that the source group's leader answered before the

@@ -11,6 +11,7 @@ import org.jspecify.annotations.Nullable;
  * @param events the recent events, oldest first; a node retains the last {@value Limits#MAX_DIAGNOSTIC_EVENTS}
  */
 public record NodeSight(int nodeId, long nowMs, List<Replica> replicas, List<Event> events) {
+    /** Creates a snapshot with copies of the lists. */
     public NodeSight {
         replicas = List.copyOf(replicas);
         events = List.copyOf(events);
@@ -56,6 +57,7 @@ public record NodeSight(int nodeId, long nowMs, List<Replica> replicas, List<Eve
             long writes,
             List<Peer> peers)
             implements Voice {
+        /** Creates a replica's state with copies of the lists. */
         public Replica {
             stretches = List.copyOf(stretches);
             peers = List.copyOf(peers);

@@ -5,8 +5,17 @@ import java.util.List;
 /**
  * The status that a node reports about its process, its storage and its replicas.
  *
+ * <p>A status is a snapshot, and is thread-safe as long as its lists are not modified.
+ *
+ * @param nodeId the node's id in the {@link ShardMap}
+ * @param name the name of the node, such as {@code n1}
+ * @param pid the process id on the node's host
+ * @param uptimeMs the time since the process started, in milliseconds
+ * @param incarnation the identity of the node's data directory, which changes if the directory is wiped
  * @param dataBytes the total size of the node's data directory
  * @param rssBytes the resident memory of the process, or 0 if it cannot be determined
+ * @param store the space that the logs and tables use, and the space that is left
+ * @param replicas one entry for each group of which the node hosts a replica
  * @param faults the ids of the injected faults that are active on the node; empty on a healthy node
  */
 public record NodeStatus(
@@ -43,9 +52,17 @@ public record NodeStatus(
     /**
      * The status of one replica on the node.
      *
+     * @param groupId the id of the group, which is {@link ShardMap#CONTROLLER} for the controller
+     * @param group the name of the group
      * @param role the replica's role, as returned by {@link Role#word}
+     * @param term the replica's current Raft term
      * @param leaderId the id of the current term's leader, or 0 if unknown
      * @param commitIndex the group's commit index, as far as this node knows it
+     * @param lastApplied the index of the last log entry that the replica has applied to its state machine
+     * @param lastLogIndex the index of the last entry in the replica's log
+     * @param firstLogIndex the first index in the log; earlier entries have been compacted
+     * @param logBytes the size of the replica's log
+     * @param keys the number of keys that the replica stores
      * @param peers the match index of each peer as tracked by the leader; empty on followers
      */
     public record Replica(
@@ -72,6 +89,12 @@ public record NodeStatus(
         }
     }
 
-    /** The replication progress and liveness of one follower, as tracked by the leader. */
+    /**
+     * The replication progress and liveness of one follower, as tracked by the leader.
+     *
+     * @param nodeId the id of the follower's node
+     * @param matchIndex the highest index up to which the follower's log is known to match the leader's
+     * @param alive whether the follower has responded recently
+     */
     public record Peer(int nodeId, long matchIndex, boolean alive) {}
 }

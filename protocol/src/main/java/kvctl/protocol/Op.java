@@ -9,11 +9,17 @@ import org.jspecify.annotations.Nullable;
  * never change or reuse one.
  */
 public enum Op {
+    /** Reads the value and version of one key. */
     GET(1, 0, false, false),
+    /** Reads a page of one shard's keys in key order. */
     SCAN(6, 0, false, false),
+    /** Creates a key or replaces its value. */
     PUT(2, 1, false, true),
+    /** Appends to the value of a key. A missing key is treated as empty. */
     APPEND(3, 2, false, true),
+    /** Removes a key, optionally only if it has an expected version. */
     DELETE(4, 3, true, false),
+    /** Compare-and-set: writes a key only if it has an expected version, where 0 means that it must not exist. */
     CAS(5, 4, true, true);
 
     private static final Op[] VALUES = values();

@@ -6,8 +6,8 @@ import java.util.Map;
 
 /**
  * The quorum health of a replica group: whether it can commit writes and how many more failures it tolerates, based on
- * what its nodes report at one point in time. {@code kvctl.cli.command.node.NodeRemovalSafetyCheck} applies a stricter test
- * before a specific node is removed permanently: the other nodes must have all of its data.
+ * what its nodes report at one point in time. Removing a node permanently needs a stricter test: the other nodes
+ * must have all of its data. Instances are immutable.
  *
  * @param leaderId the id of the leader, or 0 if the group has none
  * @param connectedVoters the number of voters that follow the leader and can reach it, including the leader; without a

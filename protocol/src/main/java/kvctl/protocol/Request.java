@@ -3,9 +3,10 @@ package kvctl.protocol;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
+// See HAZARDS A4.
 /**
  * A request from a client to a node. Keys and values are byte arrays. Each request is sent in one frame, together with
- * its correlation id and the client's remaining timeout (HAZARDS A4).
+ * its correlation id and the client's remaining timeout.
  */
 public sealed interface Request {
     /** Returns the operation that this request performs on keys, or null if it is another kind of request. */
@@ -66,8 +67,9 @@ public sealed interface Request {
         }
     }
 
+    // See HAZARDS E1-E8.
     /**
-     * A request id, which identifies one write so that retries of it are deduplicated (HAZARDS E1-E8).
+     * A request id, which identifies one write so that retries of it are deduplicated.
      *
      * @param sessionMs the time at which the client opened the session for this shard, in epoch milliseconds on the
      *     client's clock. The shard uses it to distinguish new sessions from those evicted from a full session table,
@@ -92,6 +94,7 @@ public sealed interface Request {
             return new Tag(0, idempotencyKeyHash, sentMs << CONTENT_HASH_BITS | contentHash & CONTENT_HASH_MASK, 1);
         }
 
+        /** Returns whether this is a client-chosen idempotency key, and not a sequence number in a session. */
         public boolean isNamed() {
             return sessionMs == 0;
         }
@@ -149,6 +152,7 @@ public sealed interface Request {
     record Delete(Tag tag, byte[] key, long expectedVersion) implements Write {
         private static final byte[] EMPTY_VALUE = new byte[0];
 
+        /** Creates an unconditional delete. */
         public Delete(Tag tag, byte[] key) {
             this(tag, key, 0);
         }
@@ -332,14 +336,15 @@ public sealed interface Request {
      */
     record TransferLeadership(int groupId, int toNodeId) implements Request {}
 
+    // See HAZARDS G3.
     /**
      * Requests a configuration change from the controller's leader. A retry with the same id receives the original
      * response.
      *
      * @param idMs the first part of the request id: the creation time in epoch milliseconds
      * @param idRandom the second, random part of the request id
-     * @param expectedNumber the change is applied only if the latest configuration has this number (HAZARDS G3); 0
-     *     applies it unconditionally
+     * @param expectedNumber the change is applied only if the latest configuration has this number; 0 applies it
+     *     unconditionally
      * @param planOnly whether this is a dry run, which returns the plan and changes nothing
      */
     record Reconfigure(long idMs, long idRandom, long expectedNumber, boolean planOnly, Change change)
@@ -364,6 +369,7 @@ public sealed interface Request {
             long bytesPerS,
             @Nullable MigrationPhase pauseAt,
             int phaseDelayMs) implements Request {
+        /** Creates a request that sets no pause phase and keeps the current phase delay. */
         public SteerMoves(@Nullable Boolean paused, long bytesPerS) {
             this(paused, bytesPerS, null, -1);
         }

@@ -139,9 +139,15 @@ public sealed interface Response {
     record Counted(long rows, byte[] next, long shardVersion, int groupId, long index) implements Response {}
 
     /**
-     * A key with its value and version.
+     * A key with its value and version, as returned by a scan.
      *
-     * @param ttlMs the remaining time until the key expires, or 0 if it has no TTL
+     * <p>The arrays are not copied, and {@code equals} compares them by identity. A row is thread-safe as long as they
+     * are not modified.
+     *
+     * @param key the complete key, including any prefix that the scan selected
+     * @param value the value, which may be empty but is never null
+     * @param version the version of the last write to the key, which a compare-and-set can expect
+     * @param ttlMs the time in milliseconds that was left until the key expires when it was read, or 0 if it has no TTL
      */
     record Row(byte[] key, byte[] value, long version, long ttlMs) {
         /** Creates the row of a key that has no TTL. */
@@ -273,9 +279,10 @@ public sealed interface Response {
         }
     }
 
+    // See HAZARDS E10.
     /**
-     * The error codes of rejected requests. Only a definite error proves that a write was not applied and never will be
-     * (HAZARDS E10).
+     * The error codes of rejected requests. Only a definite error proves that a write was not applied and never will
+     * be.
      */
     enum Code {
         /** Another node leads the shard's group; {@code leaderId} identifies it. */
@@ -317,10 +324,12 @@ public sealed interface Response {
             this.definite = definite;
         }
 
+        /** Returns the number that represents this error on the wire. */
         public int code() {
             return code;
         }
 
+        /** Returns whether this error proves that the rejected attempt was not applied and never will be. */
         public boolean definite() {
             return definite;
         }

@@ -4,8 +4,11 @@ import java.util.Locale;
 
 /** The role of a replica in its Raft group, as reported by the replica's node. */
 public enum Role {
+    /** The replica accepts the group's writes and replicates them. After a partition, this may be out of date. */
     LEADER(true),
+    /** The replica is a voter that copies the leader's log, or waits for a leader. */
     FOLLOWER(true),
+    /** The replica has started an election and is requesting votes. */
     CANDIDATE(true),
     /**
      * The replica is in the pre-vote phase: it is checking whether it could win an election, and has not started one
@@ -41,6 +44,7 @@ public enum Role {
         this.word = name().toLowerCase(Locale.ROOT).replace('_', '-');
     }
 
+    /** Returns the role whose {@link #word} is the given text, or {@link #OTHER} if there is none. */
     public static Role of(String word) {
         for (Role role : values()) {
             if (role.word.equals(word)) {

@@ -9,6 +9,9 @@ import org.jspecify.annotations.Nullable;
  * The cluster's routing table: which group currently owns each shard, which shards are being migrated, and which nodes
  * host each group's replicas. It is the part of the controller's state that nodes and clients need.
  *
+ * <p>A map is a snapshot and is never updated. Its arrays and lists are shared with the client that returned it and
+ * must not be modified, which makes it thread-safe. {@code equals} compares the arrays by identity.
+ *
  * @param revision a counter that is incremented by every change to the map, including each completed migration; of two
  *     maps, the one with the higher revision is used
  * @param number the number of the latest configuration; the entry of a shard that is being migrated still reflects an
@@ -42,15 +45,19 @@ public record ShardMap(
     /**
      * A replica group and its member nodes.
      *
-     * @param leaderId a hint, which is 0 if the leader is unknown
-     * @param ring the hash ring by which this group assigns shards, which only the controller of a cluster with
-     *     {@code placement: ring} has
+     * @param groupId the id of the group, which is {@link ShardMap#CONTROLLER} for the controller
+     * @param name the name by which commands and a {@link Change} refer to the group
+     * @param nodeIds the ids of the nodes that host the group's replicas
+     * @param leaderId the node id of the last known leader, which may be out of date, or 0 if it is unknown
+     * @param ring the hash ring by which this group assigns shards, which only the controller of a cluster with {@code
+     *     placement: ring} has
      */
     public record Group(
             int groupId,
             String name,
             List<Integer> nodeIds,
             int leaderId,
+            /** Creates a group that has no hash ring. */
             @Nullable HashRing ring) {
         public Group(int groupId, String name, List<Integer> nodeIds, int leaderId) {
             this(groupId, name, nodeIds, leaderId, null);
@@ -65,7 +72,14 @@ public record ShardMap(
         }
     }
 
-    /** A node of the cluster and its network address. */
+    /**
+     * A node of the cluster and its network address.
+     *
+     * @param nodeId the positive id by which groups and requests refer to the node
+     * @param name the name of the node, such as {@code n1}
+     * @param host the host name or IP address at which the node is reached
+     * @param port the TCP port on which the node listens
+     */
     public record Node(int nodeId, String name, String host, int port) {}
 
     /**
@@ -78,9 +92,12 @@ public record ShardMap(
      */
     public record Steering(
             boolean paused, long bytesPerS, @Nullable MigrationPhase pauseAt, int phaseDelayMs) {
+        /** The default settings, with which migrations are neither paused nor throttled. */
         public static final Steering FREE = new Steering(false, 0);
+        /** The longest delay, in milliseconds, that can be added to each phase of a migration. */
         public static final int MAX_PHASE_DELAY_MS = 60_000;
 
+        /** Creates settings without a pause phase or a phase delay. A {@code bytesPerS} of 0 means no limit. */
         public Steering(boolean paused, long bytesPerS) {
             this(paused, bytesPerS, null, 0);
         }
@@ -160,12 +177,18 @@ public record ShardMap(
 
     /**
      * Returns the group that owns the shard, or null if the shard is unassigned or its group is no longer in this map.
+     *
+     * @throws IndexOutOfBoundsException if there is no such shard
      */
     public @Nullable Group owner(int shardId) {
         return shardGroups[shardId] == NO_GROUP ? null : group(shardGroups[shardId]);
     }
 
-    /** Returns the target group of the shard's migration, or null if the shard is not being migrated. */
+    /**
+     * Returns the target group of the shard's migration, or null if the shard is not being migrated.
+     *
+     * @throws IndexOutOfBoundsException if there is no such shard
+     */
     public @Nullable Group taker(int shardId) {
         return movingTo[shardId] == NO_GROUP ? null : group(movingTo[shardId]);
     }

@@ -70,6 +70,10 @@ public final class Tls {
             return Math.min(certificateMs, authorityMs);
         }
 
+        /**
+         * Returns whether a certificate has expired at {@code nowMs}, in epoch milliseconds, or will do so soon enough
+         * to warrant a warning.
+         */
         public boolean isSoon(long nowMs) {
             return firstMs() - nowMs < SOON_DAYS * DAY_MS;
         }

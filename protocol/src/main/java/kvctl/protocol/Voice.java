@@ -11,11 +11,13 @@ public interface Voice {
     /** Returns the name of the replica's role, as returned by {@link Role#word}. */
     String role();
 
+    /** Returns the replica's current Raft term. */
     long term();
 
     /** Returns the id of the current term's leader, or 0 if the replica knows of none. */
     int leaderId();
 
+    /** Returns whether the replica reports the given role. */
     default boolean is(Role role) {
         return role.word().equals(role());
     }

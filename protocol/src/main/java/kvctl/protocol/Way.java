@@ -13,6 +13,7 @@ public record Way(int groupId, long index, long term, List<Step> steps) {
     /** The empty request trace, which is returned for a request that the node never saw or no longer remembers. */
     public static final Way UNKNOWN = new Way(0, 0, 0, List.of());
 
+    /** Creates a trace with a copy of the list of steps. */
     public Way {
         steps = List.copyOf(steps);
     }

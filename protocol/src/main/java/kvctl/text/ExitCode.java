@@ -58,6 +58,7 @@ public enum ExitCode {
         this.meaning = meaning;
     }
 
+    /** Returns the constant for a numeric exit status, or {@link #INTERNAL} if no constant has that status. */
     public static ExitCode of(int code) {
         for (ExitCode each : values()) {
             if (each.code == code) {
@@ -77,7 +78,10 @@ public enum ExitCode {
         return meaning;
     }
 
-    /** Returns whether the same command may succeed if it is retried later. */
+    /**
+     * Returns whether the same command may succeed if it is retried later, which is true only for {@link #UNREACHABLE}
+     * and {@link #NO_QUORUM}.
+     */
     public boolean retryable() {
         return this == UNREACHABLE || this == NO_QUORUM;
     }

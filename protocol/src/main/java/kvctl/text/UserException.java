@@ -3,8 +3,9 @@ package kvctl.text;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Thrown when a command fails for a reason that the user can understand. It carries an exit code, a one-line message
- * and a hint about what to do next.
+ * Thrown when a command, or an operation on a test cluster, fails for a reason that the user can understand. It carries
+ * an {@link ExitCode} that classifies the failure, a one-line message, and optionally a hint about what to do next.
+ * This class is not thread-safe.
  */
 public final class UserException extends RuntimeException {
     private final ExitCode code;
@@ -28,6 +29,11 @@ public final class UserException extends RuntimeException {
         this.hint = hint;
     }
 
+    /**
+     * Creates an exception for an invalid command or argument, with the code {@link ExitCode#USAGE}.
+     *
+     * @param hint what the user should do next, or null if there is no advice
+     */
     public static UserException usage(String message, @Nullable String hint) {
         return new UserException(ExitCode.USAGE, message, hint);
     }
@@ -38,10 +44,12 @@ public final class UserException extends RuntimeException {
         return this;
     }
 
+    /** Returns whether the command completed part of its work before it failed. The default is false. */
     public boolean isPartlyDone() {
         return isPartlyDone;
     }
 
+    /** Returns the category of the failure, which is also the exit status of a command that fails with it. */
     public ExitCode code() {
         return code;
     }
