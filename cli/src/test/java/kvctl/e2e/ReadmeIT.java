@@ -323,7 +323,7 @@ final class ReadmeIT {
                 String adapted = replacePorts(sample.text())
                         .replaceAll(
                                 "KvClient\\.connect\\((\"[^\"]+\")\\)",
-                                "KvClient.builder().endpoints(java.util.List.of($1)).requestTimeoutMs(30_000).build()");
+                                "KvClient.builder().endpoints($1).requestTimeout(java.time.Duration.ofSeconds(30)).build()");
                 Files.writeString(directory.resolve(sample.name()), adapted);
             }
         }

@@ -98,6 +98,9 @@ final class Call implements Runnable {
 
     private final CallDispatcher dispatcher;
 
+    /** Keeps the client reachable, so that its cleaner cannot close it while this call is pending. */
+    final @Nullable CallSubmitter submitter;
+
     State state = State.QUEUED;
     long startedMs;
     long deadlineMs;
@@ -173,6 +176,7 @@ final class Call implements Runnable {
 
     Call(CallDispatcher dispatcher, Builder builder) {
         this.dispatcher = dispatcher;
+        this.submitter = builder.submitter;
         this.operationName = builder.operationName;
         this.key = builder.key;
         this.pinnedShardId = builder.shardId;
@@ -283,6 +287,9 @@ final class Call implements Runnable {
         long timeoutMs = Long.MAX_VALUE;
 
         SharedDeadline sharedDeadline = SharedDeadline.NONE;
+
+        @Nullable
+        CallSubmitter submitter;
 
         Builder(String operationName, Function<Request.Tag, Request> requestFactory) {
             this.operationName = operationName;

@@ -656,4 +656,9 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener {
             }
         }
     }
+
+    void onTransportFailure(Throwable cause) {
+        close((call, failure) -> ClientErrors.internalError(
+                cause, failure.outcome(), failure.requestId().orElse(null)));
+    }
 }

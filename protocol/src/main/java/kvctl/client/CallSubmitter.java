@@ -1,5 +1,6 @@
 package kvctl.client;
 
+import java.lang.ref.Cleaner;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -16,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Validates requests, applies the options of one client view to them, and submits them to the {@link CallDispatcher}.
  * Each view of a {@link KvClient} has its own submitter, and all of them share the dispatcher. This class is
- * thread-safe.
+ * thread-safe. A write keeps its request id across retries, so it takes effect at most once (HAZARDS E1, E9).
  */
 final class CallSubmitter {
     final Transport transport;
@@ -30,6 +31,11 @@ final class CallSubmitter {
     private final AtomicInteger pendingCalls;
     private final boolean zeroCopy;
 
+    /** The submitter of the original client, which stays reachable as long as any view or pending call is. */
+    private final CallSubmitter original;
+
+    private boolean isCleanerRegistered;
+
     /** Creates the submitter of a new client and starts its transport. */
     CallSubmitter(ClientConfig config, Transport transport, boolean zeroCopy) {
         this.transport = transport;
@@ -41,7 +47,8 @@ final class CallSubmitter {
         this.pendingCalls = new AtomicInteger();
         this.zeroCopy = zeroCopy;
         this.dispatcher = new CallDispatcher(transport, config, pendingCalls::decrementAndGet);
-        transport.start(dispatcher::onTimer, this::onTransportFailure);
+        this.original = this;
+        transport.start(dispatcher::onTimer, dispatcher::onTransportFailure);
     }
 
     /** Creates the submitter of a view. */
@@ -55,6 +62,7 @@ final class CallSubmitter {
         this.pendingCalls = parent.pendingCalls;
         this.zeroCopy = parent.zeroCopy;
         this.dispatcher = parent.dispatcher;
+        this.original = parent.original;
     }
 
     CompletableFuture<Result> startRead(Op op, byte[] key) {
@@ -114,6 +122,7 @@ final class CallSubmitter {
     CompletableFuture<Result> startCall(Call.Builder builder) {
         builder.timeoutMs = Math.min(builder.timeoutMs, requestTimeoutMs);
         builder.sharedDeadline = sharedDeadline;
+        builder.submitter = this;
         Call call = new Call(dispatcher, builder);
         if (pendingCalls.incrementAndGet() > config.maxWaiting()) {
             pendingCalls.decrementAndGet();
@@ -133,7 +142,7 @@ final class CallSubmitter {
         try {
             return future.get();
         } catch (ExecutionException e) {
-            throw ClientErrors.unwrapKvException(e.getCause());
+            throw ClientErrors.unwrapKvException(e.getCause()).withCurrentStackTrace();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw ClientErrors.interruptedError();
@@ -144,12 +153,36 @@ final class CallSubmitter {
         return pendingCalls.get();
     }
 
-    /** Fails the pending calls of all views and stops the transport. */
+    /** Closes the client if this is the original. Closing a view closes it only once nothing can use it any more. */
     void close() {
-        transport.execute(() -> {
+        if (this == original) {
+            closeAction(transport, dispatcher).run();
+        } else if (transport instanceof SocketTransport) {
+            original.closeWhenUnreachable();
+        }
+    }
+
+    /**
+     * Keeps a program that closes only a view, as in {@code try (KvClient c = KvClient.connect(..).with(..))}, from
+     * leaking a thread and its sockets. Nothing that the transport holds may refer to a submitter, except pending calls.
+     */
+    private synchronized void closeWhenUnreachable() {
+        if (!isCleanerRegistered) {
+            isCleanerRegistered = true;
+            CleanerHolder.CLEANER.register(this, closeAction(transport, dispatcher));
+        }
+    }
+
+    private static Runnable closeAction(Transport transport, CallDispatcher dispatcher) {
+        return () -> transport.execute(() -> {
             dispatcher.close((call, failure) -> failure);
             transport.stop();
         });
+    }
+
+    /** Starts the cleaner's thread on first use. */
+    private static final class CleanerHolder {
+        static final Cleaner CLEANER = Cleaner.create();
     }
 
     /**
@@ -179,10 +212,5 @@ final class CallSubmitter {
                     each.action(), defensiveCopy(each.key()), defensiveCopy(each.value()), each.number()));
         }
         return new Txn(conditions, writes);
-    }
-
-    private void onTransportFailure(Throwable cause) {
-        dispatcher.close((call, failure) -> ClientErrors.internalError(
-                cause, failure.outcome(), failure.requestId().orElse(null)));
     }
 }

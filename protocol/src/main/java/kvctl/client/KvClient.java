@@ -1,6 +1,5 @@
 package kvctl.client;
 
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -8,222 +7,87 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import kvctl.protocol.Ack;
 import kvctl.protocol.KeyEvent;
-import kvctl.protocol.Op;
-import kvctl.protocol.Txn;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A client for a kvctl cluster. It routes each request to the leader of the key's shard and retries until the request
- * times out. Retries carry the same request id, so each write takes effect at most once (HAZARDS E1, E9). If the client
- * cannot tell whether a write was applied, it reports the outcome as unknown.
+ * A client for a kvctl cluster. It is thread-safe, so an application creates one, shares it, and closes it on shutdown.
  *
- * <p>Every future completes exactly once, either with a {@link Result} or with a {@link KvException} whose outcome is
- * definite or unknown. Futures complete on the client's I/O thread, so callbacks must not block, and the blocking
- * methods throw if they are called on that thread. Requests run concurrently, with no ordering guarantee: wait for a
- * request to complete before sending one that depends on it. All methods are thread-safe.
+ * <pre>{@code
+ * try (KvClient client = KvClient.connect("127.0.0.1:7101,127.0.0.1:7102")) {
+ *     client.put("city", "Delhi");
+ *     String city = client.get("city");
+ * }
+ * }</pre>
  *
- * <p>Keys, values and transactions are copied before a method returns, so the caller may reuse its arrays immediately.
+ * <p>The reads, writes and transactions are declared in {@link KeyValueOperations}, and {@link #admin} gives access to
+ * cluster administration. The client routes each request to the leader of the key's shard and retries until the request
+ * times out. Retries carry the same request id, so each write takes effect at most once. A request that fails does so
+ * with a {@link KvException}, whose outcome says whether a write may have been applied.
+ *
+ * <p>Futures complete on the client's I/O thread, so callbacks must not block, and the blocking methods throw an
+ * {@link IllegalStateException} on that thread. Requests run concurrently, with no ordering guarantee: wait for a
+ * request to complete before sending one that depends on it. Keys, values and transactions are copied before a method
+ * returns, so the caller may reuse its arrays immediately.
+ *
+ * <p>The {@code with} and {@code during} methods return <em>views</em>: clients with other options that share the
+ * connections of the original. A view is cheap, does not need to be closed, and works until the original is closed.
  */
-public final class KvClient implements LegacyAdminMethods, AutoCloseable {
-    final CallSubmitter calls;
-
+public final class KvClient extends KeyValueOperations implements LegacyAdminMethods, AutoCloseable {
     private KvClient(CallSubmitter calls) {
-        this.calls = calls;
-    }
-
-    private KvClient view(@Nullable Reads reads, @Nullable Ack ack, SharedDeadline sharedDeadline) {
-        return new KvClient(new CallSubmitter(calls, reads, ack, sharedDeadline));
+        super(calls);
     }
 
     /**
-     * Creates a client with default settings for the given {@code host:port} endpoints. The client connects on first
-     * use.
+     * Creates a client with default settings, which connects on first use. The caller must close it.
+     *
+     * @param endpoints the {@code host:port} addresses of some or all nodes; each string may be a comma-separated list
+     * @throws KvException with {@code BAD_REQUEST} if there is no endpoint, or one is not {@code host:port}
      */
     public static KvClient connect(String... endpoints) {
-        return builder().endpoints(List.of(endpoints)).build();
+        return builder().endpoints(endpoints).build();
     }
 
+    /** Returns a builder for a client with credentials, timeouts or limits other than the defaults. */
     public static Builder builder() {
         return new Builder();
     }
 
+    /** Returns the client for cluster administration and diagnostics, which uses this client's connections. */
     @Override
     public AdminClient admin() {
         return new AdminClient(this);
     }
 
-    /** Sets the timeout for subsequent requests. */
-    public void setRequestTimeout(Duration timeout) {
-        calls.requestTimeoutMs = Timeouts.toMillis(timeout);
-    }
-
-    /** @deprecated Use {@link #setRequestTimeout}. */
-    @Deprecated
-    public void setRequestTimeoutMs(long timeoutMs) {
-        setRequestTimeout(Duration.ofMillis(timeoutMs));
-    }
-
     /**
-     * Returns a view of this client with different read consistency. The view shares this client's connections and its
-     * record of the newest data it has seen, and is closed together with it. Even a stale read never returns data older
-     * than what this client has already read or written.
-     *
-     * @param newReads the read options, or null for the default in the cluster's topology, which is linearizable unless
-     *     configured otherwise
+     * Returns a cursor over the keys that start with {@code prefix}, in key order across all shards. Rows are fetched
+     * in pages as the cursor is read. The scan as a whole is not a snapshot.
      */
-    public KvClient with(@Nullable Reads newReads) {
-        return view(newReads, calls.ack, calls.sharedDeadline);
-    }
-
-    /**
-     * Returns a view of this client with a different write acknowledgement level. A compare-and-set always waits for a
-     * majority. The view shares this client's connections and its record of the newest data it has seen, and is closed
-     * together with it.
-     *
-     * @param newAck the acknowledgement level, or null for the default in the cluster's topology, which is a majority
-     *     unless configured otherwise
-     */
-    public KvClient with(@Nullable Ack newAck) {
-        return view(calls.reads, newAck, calls.sharedDeadline);
-    }
-
-    /**
-     * Returns a view of this client whose requests all share one deadline, {@code timeMs} from now. No further request
-     * is sent once {@code cancelled} returns true. The view shares this client's connections and its record of the
-     * newest data it has seen, and is closed together with it.
-     */
-    public KvClient during(Duration timeout, BooleanSupplier cancelled) {
-        long deadlineMs = calls.transport.nowMs() + Timeouts.toMillis(timeout);
-        return view(calls.reads, calls.ack, new SharedDeadline(deadlineMs, cancelled));
-    }
-
-    /** @deprecated Use {@link #during(Duration, BooleanSupplier)}. */
-    @Deprecated
-    public KvClient during(long timeMs, BooleanSupplier cancelled) {
-        return during(Duration.ofMillis(timeMs), cancelled);
-    }
-
-    /**
-     * Reads the value of a key. The read is linearizable unless {@link #with(Reads)} or the cluster's topology selects
-     * weaker consistency.
-     */
-    public CompletableFuture<Result> getAsync(byte[] key) {
-        return readAsync(Op.GET, key);
-    }
-
-    /**
-     * Performs any single-key read operation, with the same consistency as {@link #getAsync}. The result holds the
-     * operation's output in place of the key's value.
-     */
-    public CompletableFuture<Result> readAsync(Op op, byte[] key) {
-        return calls.startRead(op, calls.defensiveCopy(key));
-    }
-
-    /**
-     * Performs any single-key write operation. The put, append, delete and compare-and-set methods are shorthands for
-     * this one.
-     *
-     * @param expectedVersion the version condition of a delete or compare-and-set, as described for those methods;
-     *     ignored by put and append
-     * @param value the value to write, or null for a delete
-     * @param id the request id of the write to retry, or null for a new write
-     */
-    public CompletableFuture<Result> writeAsync(
-            Op op, byte[] key, long expectedVersion, byte @Nullable [] value, @Nullable RequestId id) {
-        return calls.startWrite(op, calls.defensiveCopy(key), expectedVersion, calls.defensiveCopy(value), id);
-    }
-
-    public CompletableFuture<Result> putAsync(byte[] key, byte[] value) {
-        return putAsync(key, value, null);
-    }
-
-    public CompletableFuture<Result> putAsync(byte[] key, byte[] value, @Nullable RequestId id) {
-        return writeAsync(Op.PUT, key, 0, value, id);
-    }
-
-    public CompletableFuture<Result> appendAsync(byte[] key, byte[] value) {
-        return appendAsync(key, value, null);
-    }
-
-    public CompletableFuture<Result> appendAsync(byte[] key, byte[] value, @Nullable RequestId id) {
-        return writeAsync(Op.APPEND, key, 0, value, id);
-    }
-
-    public CompletableFuture<Result> deleteAsync(byte[] key) {
-        return deleteAsync(key, null);
-    }
-
-    public CompletableFuture<Result> deleteAsync(byte[] key, @Nullable RequestId id) {
-        return deleteAsync(key, 0, id);
-    }
-
-    /**
-     * Deletes a key if its version equals {@code expectedVersion}. An expected version of 0 deletes the key
-     * unconditionally.
-     */
-    public CompletableFuture<Result> deleteAsync(byte[] key, long expectedVersion, @Nullable RequestId id) {
-        return writeAsync(Op.DELETE, key, expectedVersion, null, id);
-    }
-
-    /**
-     * Performs a compare-and-set: writes the value if the key's version equals {@code expectedVersion}. An expected
-     * version of 0 means that the key must not exist.
-     */
-    public CompletableFuture<Result> casAsync(byte[] key, long expectedVersion, byte[] value) {
-        return casAsync(key, expectedVersion, value, null);
-    }
-
-    public CompletableFuture<Result> casAsync(byte[] key, long expectedVersion, byte[] value, @Nullable RequestId id) {
-        return writeAsync(Op.CAS, key, expectedVersion, value, id);
-    }
-
-    /**
-     * Executes a transaction. {@link Result#done} is true if its conditions held. A transaction always waits for a
-     * majority, whatever the acknowledgement level.
-     *
-     * @param id the request id of the transaction to retry, or null for a new transaction
-     */
-    public CompletableFuture<Result> txnAsync(Txn txn, @Nullable RequestId id) {
-        return calls.startTxn(calls.defensiveCopy(txn), id);
-    }
-
-    public Result txn(Txn txn) {
-        return await(txnAsync(txn, null));
-    }
-
-    /** Writes a key with a TTL. The key expires once {@code ttl} has elapsed, and never earlier. */
-    public Result put(String key, String value, Duration ttl) {
-        if (ttl.toMillis() < 1) {
-            throw KvException.notAppliedError(KvException.Code.BAD_REQUEST, "The TTL must be at least 1 ms.");
-        }
-        return await(calls.startTxn(Txn.of(Txn.Write.put(utf8(key), utf8(value), ttl.toMillis())), null));
-    }
-
-    /**
-     * Atomically adds {@code delta} to the integer stored at a key and returns the new value. A missing key counts as
-     * 0.
-     */
-    public long incr(String key, long delta) {
-        return await(calls.startTxn(Txn.of(Txn.Write.incr(utf8(key), delta)), null))
-                .sum();
-    }
-
-    /**
-     * Starts watching the changes to a key or prefix, or the messages on pub/sub channels, until the watch is closed.
-     *
-     * @param after the {@linkplain Watch#position position} to resume after, such as a version of the key, or null to
-     *     start from now
-     */
-    public Watch watch(KeyEvent.Scope scope, byte[] watched, @Nullable String after) {
-        KvClient withoutDeadline = view(null, null, SharedDeadline.NONE);
-        return new Watch(withoutDeadline, calls.transport::nowMs, calls.config.failoverTimeoutMs() / 2, scope, watched)
-                .start(after);
+    public Scan scan(String prefix) {
+        return scan(prefix, "", Long.MAX_VALUE);
     }
 
     /**
      * Returns a cursor over the keys that start with {@code prefix}, in key order across all shards. Rows are fetched
-     * in pages. Each page is linearizable within its shard, unless {@link #with(Reads)} selects weaker consistency, but
-     * the scan as a whole is not a snapshot.
+     * in pages as the cursor is read. The scan as a whole is not a snapshot.
+     *
+     * @param from the first key (inclusive), or empty to start at the beginning
+     * @param limit the maximum total number of rows
+     */
+    public Scan scan(String prefix, String from, long limit) {
+        return new Scan(this, utf8(prefix), utf8(from), limit);
+    }
+
+    /**
+     * Returns a cursor over the keys that start with {@code prefix}, in key order across all shards. Rows are fetched
+     * in pages as the cursor is read. The scan as a whole is not a snapshot.
+     */
+    public Scan scan(byte[] prefix) {
+        return scan(prefix, new byte[0], Long.MAX_VALUE);
+    }
+
+    /**
+     * Returns a cursor over the keys that start with {@code prefix}, in key order across all shards. Rows are fetched
+     * in pages as the cursor is read. The scan as a whole is not a snapshot.
      *
      * @param from the first key (inclusive), or empty to start at the beginning
      * @param limit the maximum total number of rows
@@ -232,73 +96,195 @@ public final class KvClient implements LegacyAdminMethods, AutoCloseable {
         return new Scan(this, calls.defensiveCopy(prefix), calls.defensiveCopy(from), limit);
     }
 
-    public Result get(byte[] key) {
-        return await(getAsync(key));
+    /**
+     * Watches the changes to a key. Blocks until the watch is established, so it reports every write made after this
+     * method returns. The caller must close the watch.
+     *
+     * @throws KvException if the watch cannot be established
+     */
+    public Watch watch(String key) {
+        return awaitEstablished(watch(KeyEvent.Scope.KEY, key, null));
     }
 
-    public Result put(byte[] key, byte[] value) {
-        return await(putAsync(key, value));
+    /**
+     * Watches the changes to a key. Blocks until the watch is established, so it reports every write made after this
+     * method returns. The caller must close the watch.
+     *
+     * @throws KvException if the watch cannot be established
+     */
+    public Watch watch(byte[] key) {
+        return awaitEstablished(watch(KeyEvent.Scope.KEY, key, null));
     }
 
-    public Result append(byte[] key, byte[] value) {
-        return await(appendAsync(key, value));
+    /**
+     * Watches the changes to all keys that start with {@code prefix}. Blocks until the watch is established, so it
+     * reports every write made after this method returns. The caller must close the watch.
+     *
+     * @throws KvException if the watch cannot be established
+     */
+    public Watch watchPrefix(String prefix) {
+        return awaitEstablished(watch(KeyEvent.Scope.PREFIX, prefix, null));
     }
 
-    public Result delete(byte[] key) {
-        return await(deleteAsync(key));
+    /**
+     * Watches the changes to all keys that start with {@code prefix}. Blocks until the watch is established, so it
+     * reports every write made after this method returns. The caller must close the watch.
+     *
+     * @throws KvException if the watch cannot be established
+     */
+    public Watch watchPrefix(byte[] prefix) {
+        return awaitEstablished(watch(KeyEvent.Scope.PREFIX, prefix, null));
     }
 
-    public Result cas(byte[] key, long expectedVersion, byte[] value) {
-        return await(casAsync(key, expectedVersion, value));
+    /**
+     * Starts watching a key, a prefix or pub/sub channels, without blocking. {@link Watch#begun} reports when the watch
+     * is established or has failed. The caller must close the watch.
+     *
+     * @param position the {@linkplain Watch#position position} to resume after, such as a version of the key, or null
+     *     to start when the watch is established
+     */
+    public Watch watch(KeyEvent.Scope scope, String watched, @Nullable String position) {
+        return watch(scope, utf8(watched), position);
     }
 
-    /** Returns the value of a key decoded as UTF-8, or null if the key does not exist. */
-    public @Nullable String get(String key) {
-        byte[] value = await(calls.startRead(Op.GET, utf8(key))).value();
-        return value == null ? null : new String(value, StandardCharsets.UTF_8);
+    /**
+     * Starts watching a key, a prefix or pub/sub channels, without blocking. {@link Watch#begun} reports when the watch
+     * is established or has failed. The caller must close the watch.
+     *
+     * @param position the {@linkplain Watch#position position} to resume after, such as a version of the key, or null
+     *     to start when the watch is established
+     */
+    public Watch watch(KeyEvent.Scope scope, byte[] watched, @Nullable String position) {
+        KvClient withoutDeadline = view(null, null, SharedDeadline.NONE);
+        return new Watch(withoutDeadline, calls.transport::nowMs, calls.config.failoverTimeoutMs() / 2, scope, watched)
+                .start(position);
     }
 
-    public Result put(String key, String value) {
-        return await(calls.startWrite(Op.PUT, utf8(key), 0, utf8(value), null));
+    private Watch awaitEstablished(Watch watch) {
+        try {
+            await(watch.begun());
+            return watch;
+        } catch (RuntimeException e) {
+            watch.close();
+            throw e;
+        }
+    }
+
+    /**
+     * Returns a view of this client with a different read consistency level. The view shares this client's connections,
+     * and closing the view does not close them. Even a stale read never returns data older than what this client or its
+     * views have already read or written.
+     *
+     * @param reads the read options, or null for the default in the cluster's topology, which is linearizable unless
+     *     configured otherwise
+     */
+    public KvClient with(@Nullable Reads reads) {
+        return view(reads, calls.ack, calls.sharedDeadline);
+    }
+
+    /**
+     * Returns a view of this client with a different acknowledgement level for plain puts, appends and deletes. The view
+     * shares this client's connections, and closing the view does not close them.
+     *
+     * @param ack the acknowledgement level, or null for the default in the cluster's topology, which is a majority
+     *     unless configured otherwise
+     */
+    public KvClient with(@Nullable Ack ack) {
+        return view(calls.reads, ack, calls.sharedDeadline);
+    }
+
+    /**
+     * Returns a view of this client whose requests share one deadline, in addition to the timeout of each request. The
+     * view shares this client's connections, and closing the view does not close them.
+     *
+     * @param timeout the time from now until the deadline; if it is zero or negative, every request fails
+     */
+    public KvClient during(Duration timeout) {
+        return during(timeout, SharedDeadline.NONE.cancelled());
+    }
+
+    /**
+     * Returns a view of this client whose requests share one deadline, in addition to the timeout of each request, and
+     * can be cancelled. The view shares this client's connections, and closing the view does not close them.
+     *
+     * @param timeout the time from now until the deadline; if it is zero or negative, every request fails
+     * @param cancelled returns true once no further request should be sent; it runs on the client's I/O thread
+     */
+    public KvClient during(Duration timeout, BooleanSupplier cancelled) {
+        long deadlineMs = calls.transport.nowMs() + Timeouts.toMillis(timeout);
+        return view(calls.reads, calls.ack, new SharedDeadline(deadlineMs, cancelled));
+    }
+
+    /**
+     * Returns a view of this client whose requests share one deadline, {@code timeMs} from now.
+     *
+     * @deprecated Use {@link #during(Duration, BooleanSupplier)}.
+     */
+    @Deprecated
+    public KvClient during(long timeMs, BooleanSupplier cancelled) {
+        return during(Duration.ofMillis(timeMs), cancelled);
+    }
+
+    private KvClient view(@Nullable Reads reads, @Nullable Ack ack, SharedDeadline sharedDeadline) {
+        return new KvClient(new CallSubmitter(calls, reads, ack, sharedDeadline));
+    }
+
+    /**
+     * Sets the timeout of subsequent requests, including their retries. Existing views keep their own timeout.
+     *
+     * @throws IllegalArgumentException if the timeout is zero or negative
+     */
+    public void setRequestTimeout(Duration timeout) {
+        calls.requestTimeoutMs = Timeouts.toPositiveMillis("request timeout", timeout);
+    }
+
+    /**
+     * Sets the timeout of subsequent requests in milliseconds.
+     *
+     * @deprecated Use {@link #setRequestTimeout}.
+     */
+    @Deprecated
+    public void setRequestTimeoutMs(long timeoutMs) {
+        calls.requestTimeoutMs = Timeouts.toMillis(Duration.ofMillis(timeoutMs));
     }
 
     /**
      * Blocks until a future returned by this client completes, and returns its result.
      *
-     * @throws KvException if the future fails, or with an unknown outcome if the waiting thread is interrupted
+     * @throws KvException with the caller's stack trace if the future fails, or with an unknown outcome if the waiting
+     *     thread is interrupted
+     * @throws IllegalStateException if called on the client's I/O thread
      */
     public <T> T await(CompletableFuture<T> future) {
         return calls.await(future);
     }
 
-    /** Unwraps the {@link KvException} from a failure that a future or callback reported. */
+    /**
+     * Returns the {@link KvException} in a failure that a future passed to a callback, which may be wrapped in a
+     * {@link java.util.concurrent.CompletionException}. Any other failure becomes an {@code INTERNAL} error.
+     */
     public static KvException failure(Throwable thrown) {
         return ClientErrors.unwrapKvException(thrown);
     }
 
-    /** Returns the number of requests that have not completed yet, including those queued in the client. */
+    /** Returns the number of requests of this client and its views that are queued or in flight. */
     public int inFlight() {
         return calls.pendingCallCount();
     }
 
     /**
-     * Closes the client and its connections without blocking. Pending requests fail, with an unknown outcome if they
-     * may have been applied.
+     * Closes the client, its views and its connections, without blocking. Pending requests fail, with an unknown outcome
+     * if they may have been applied. Closing a client again has no effect.
+     *
+     * <p>Closing a view leaves the original and all views usable. A program that closes only a view keeps the
+     * connections open until the original and its views have been garbage collected, so close the original.
      */
     @Override
     public void close() {
         calls.close();
     }
 
-    CompletableFuture<Result> startCall(Call.Builder builder) {
-        return calls.startCall(builder);
-    }
-
-    private static byte[] utf8(String text) {
-        return text.getBytes(StandardCharsets.UTF_8);
-    }
-
-    /** Builds a {@link KvClient}. Every setting except the endpoints has a default. */
+    /** Builds a {@link KvClient}. Every setting except the endpoints has a default. A builder is not thread-safe. */
     public static final class Builder {
         private List<String> endpoints = List.of();
         private String clusterId = "";
@@ -306,7 +292,7 @@ public final class KvClient implements LegacyAdminMethods, AutoCloseable {
         private Credentials credentials = Credentials.NONE;
         private int colocatedNodeId;
         private long requestTimeoutMs = 2000;
-        private long silentMs;
+        private long failoverTimeoutMs;
         private int maxInFlight = 1024;
         private int maxWaiting = 65_536;
         private boolean giveUpWhenAllRefuse;
@@ -314,9 +300,25 @@ public final class KvClient implements LegacyAdminMethods, AutoCloseable {
 
         private Builder() {}
 
-        /** Sets the {@code host:port} addresses of some or all nodes. The client discovers the other nodes. */
+        /**
+         * Sets the {@code host:port} addresses of some or all nodes. Each string may be a comma-separated list. The
+         * client discovers the other nodes.
+         */
+        public Builder endpoints(String... value) {
+            return endpoints(List.of(value));
+        }
+
+        /**
+         * Sets the {@code host:port} addresses of some or all nodes. Each string may be a comma-separated list. The
+         * client discovers the other nodes.
+         */
         public Builder endpoints(List<String> value) {
-            endpoints = new ArrayList<>(value);
+            endpoints = new ArrayList<>();
+            for (String list : value) {
+                for (String endpoint : list.split(",")) {
+                    endpoints.add(endpoint.strip());
+                }
+            }
             return this;
         }
 
@@ -354,52 +356,76 @@ public final class KvClient implements LegacyAdminMethods, AutoCloseable {
         }
 
         /**
-         * Sets how long the client waits for a response, including retries, before a request fails. The default is 2000
-         * ms.
+         * Sets how long the client waits for a response, including retries, before a request fails. The default is 2
+         * seconds.
+         *
+         * @throws IllegalArgumentException if the timeout is zero or negative
          */
         public Builder requestTimeout(Duration value) {
-            requestTimeoutMs = Timeouts.toMillis(value);
+            requestTimeoutMs = Timeouts.toPositiveMillis("request timeout", value);
             return this;
         }
 
-        /** @deprecated Use {@link #requestTimeout}. */
+        /**
+         * Sets the request timeout in milliseconds.
+         *
+         * @throws IllegalArgumentException if the timeout is zero or negative
+         * @deprecated Use {@link #requestTimeout}.
+         */
         @Deprecated
         public Builder requestTimeoutMs(long value) {
             return requestTimeout(Duration.ofMillis(value));
         }
 
         /**
-         * Sets the failover timeout: how long the client waits for an unresponsive replica before it tries another one.
-         * The default is a quarter of the request timeout, but at most 500 ms.
+         * Sets how long the client waits for an unresponsive replica before it tries another one. The default is a
+         * quarter of the request timeout, but at most 500 ms.
+         *
+         * @throws IllegalArgumentException if the timeout is zero or negative
          */
         public Builder failoverTimeout(Duration value) {
-            silentMs = Timeouts.toMillis(value);
+            failoverTimeoutMs = Timeouts.toPositiveMillis("failover timeout", value);
             return this;
         }
 
-        /** @deprecated Use {@link #failoverTimeout}. */
+        /**
+         * Sets the failover timeout in milliseconds. Zero or a negative number selects the default.
+         *
+         * @deprecated Use {@link #failoverTimeout}.
+         */
         @Deprecated
         public Builder silentMs(long value) {
-            silentMs = value;
+            failoverTimeoutMs = Timeouts.toMillis(Duration.ofMillis(value));
             return this;
         }
 
         /**
          * Sets the maximum number of requests in flight. Further requests are queued in the client. The default is
-         * 1024.
+         * 1,024.
+         *
+         * @throws IllegalArgumentException if the limit is zero or negative
          */
         public Builder maxInFlight(int value) {
-            maxInFlight = value;
+            maxInFlight = requirePositive("maxInFlight", value);
             return this;
         }
 
         /**
-         * Sets the maximum number of requests that are in flight or queued. Further requests fail with BUSY. The
-         * default is 65,536.
+         * Sets the maximum number of requests that are in flight or queued. Further requests fail with {@code BUSY}.
+         * The default is 65,536.
+         *
+         * @throws IllegalArgumentException if the limit is zero or negative
          */
         public Builder maxWaiting(int value) {
-            maxWaiting = value;
+            maxWaiting = requirePositive("maxWaiting", value);
             return this;
+        }
+
+        private static int requirePositive(String setting, int value) {
+            if (value < 1) {
+                throw new IllegalArgumentException(setting + " must be positive, not " + value + ".");
+            }
+            return value;
         }
 
         /**
@@ -420,14 +446,23 @@ public final class KvClient implements LegacyAdminMethods, AutoCloseable {
             return this;
         }
 
-        /** Creates a client that connects over TCP sockets. */
+        /**
+         * Creates a client that connects over TCP on first use. The caller must close it.
+         *
+         * @throws KvException if there is no endpoint, an endpoint is not {@code host:port}, or the certificates are
+         *     unusable
+         */
         public KvClient build() {
             return build(new SocketTransport(credentials.open()));
         }
 
-        /** Creates a client that uses the given transport, such as a simulated network. */
+        /**
+         * Creates a client that uses the given transport, such as a simulated network.
+         *
+         * @throws KvException if there is no endpoint, or an endpoint is not {@code host:port}
+         */
         public KvClient build(Transport transport) {
-            long failoverTimeoutMs = silentMs > 0 ? silentMs : Math.max(1, Math.min(500, requestTimeoutMs / 4));
+            long defaultFailoverTimeoutMs = Math.max(1, Math.min(500, requestTimeoutMs / 4));
             return new KvClient(new CallSubmitter(
                     new ClientConfig(
                             endpoints,
@@ -436,7 +471,7 @@ public final class KvClient implements LegacyAdminMethods, AutoCloseable {
                             credentials,
                             colocatedNodeId,
                             requestTimeoutMs,
-                            failoverTimeoutMs,
+                            failoverTimeoutMs > 0 ? failoverTimeoutMs : defaultFailoverTimeoutMs,
                             maxInFlight,
                             maxWaiting,
                             giveUpWhenAllRefuse),

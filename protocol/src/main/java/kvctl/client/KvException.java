@@ -5,7 +5,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Signals that a request failed. The message is a single human-readable line, and {@link #outcome} indicates whether a
- * write may nevertheless have been applied (HAZARDS E10, E11).
+ * write may nevertheless have been applied. Instances can be shared between threads.
  */
 public final class KvException extends RuntimeException {
     /** The error code that classifies a failure. */
@@ -62,6 +62,7 @@ public final class KvException extends RuntimeException {
         }
     }
 
+    // HAZARDS E10 and E11 define when each outcome is reported.
     /** Indicates whether a failed request may have taken effect. */
     public enum Outcome {
         /** The request did not take effect and never will. */
@@ -95,10 +96,24 @@ public final class KvException extends RuntimeException {
         return copy;
     }
 
+    /**
+     * Returns a copy of this exception with the stack trace of the current thread. The original is created on the I/O
+     * thread, whose stack does not show which call failed.
+     */
+    KvException withCurrentStackTrace() {
+        KvException copy = new KvException(code, outcome, getMessage(), hint, requestId);
+        if (getCause() != null) {
+            copy.initCause(getCause());
+        }
+        return copy;
+    }
+
+    /** Returns the error code, which says why the request failed and whether a retry may succeed. */
     public Code code() {
         return code;
     }
 
+    /** Returns whether the request definitely had no effect, or may have been or may still be applied. */
     public Outcome outcome() {
         return outcome;
     }

@@ -8,7 +8,8 @@ import kvctl.protocol.Response;
 
 /**
  * Requests that are supported only by clusters whose nodes run an external, user-supplied program; see
- * {@link kvctl.protocol.ShardMap#isOfPrograms}.
+ * {@link kvctl.protocol.ShardMap#isOfPrograms}. All methods are thread-safe, and their futures fail with a
+ * {@link KvException}.
  */
 public final class Programs {
     private Programs() {}

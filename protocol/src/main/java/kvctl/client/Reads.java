@@ -1,5 +1,6 @@
 package kvctl.client;
 
+import java.time.Duration;
 import java.util.Locale;
 import kvctl.protocol.DurationFormat;
 import kvctl.protocol.Freshness;
@@ -7,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Read consistency options for {@link KvClient#with(Reads)}: the guarantee that a read gives, and which node serves it.
- * Instances are immutable.
+ * Instances are immutable and thread-safe.
  *
  * @param level the consistency level of every read
  * @param maxAgeMs the staleness bound, for stale reads only: a read either reflects every write acknowledged at least
@@ -31,6 +32,7 @@ public record Reads(Freshness.Level level, long maxAgeMs, int from) {
     private static final String STALE_PREFIX = "stale:";
     private static final long MAX_STALENESS_MS = 24 * 3_600_000;
 
+    /** Linearizable reads, which reflect every write that completed before the read began. */
     public static final Reads LINEARIZABLE = new Reads(Freshness.Level.LINEARIZABLE, 0, BEST);
 
     /** Leader lease reads, which are linearizable as long as the clock rates of any two nodes differ by at most 10%. */
@@ -42,7 +44,23 @@ public record Reads(Freshness.Level level, long maxAgeMs, int from) {
      */
     public static final Reads STALE = new Reads(Freshness.Level.STALE, 0, BEST);
 
-    /** Returns options for stale reads whose data is at most {@code maxAgeMs} out of date. */
+    /**
+     * Returns options for stale reads whose data is at most {@code maxAge} out of date. An age of more than one day is
+     * reduced to one day.
+     *
+     * @throws IllegalArgumentException if the age is zero or negative
+     */
+    public static Reads stale(Duration maxAge) {
+        long maxAgeMs = Math.min(Timeouts.toPositiveMillis("maximum age", maxAge), MAX_STALENESS_MS);
+        return new Reads(Freshness.Level.STALE, maxAgeMs, BEST);
+    }
+
+    /**
+     * Returns options for stale reads whose data is at most {@code maxAgeMs} out of date.
+     *
+     * @deprecated Use {@link #stale(Duration)}.
+     */
+    @Deprecated
     public static Reads stale(long maxAgeMs) {
         return new Reads(Freshness.Level.STALE, maxAgeMs, BEST);
     }
@@ -57,7 +75,9 @@ public record Reads(Freshness.Level level, long maxAgeMs, int from) {
         if (lower.startsWith(STALE_PREFIX)) {
             long maxAgeMs = DurationFormat.parseMsDefaultingToSeconds(lower.substring(STALE_PREFIX.length()));
             // Reject a maximum age of 0, which would mean unbounded staleness.
-            return maxAgeMs < 1 || maxAgeMs > MAX_STALENESS_MS ? null : stale(maxAgeMs);
+            return maxAgeMs < 1 || maxAgeMs > MAX_STALENESS_MS
+                    ? null
+                    : new Reads(Freshness.Level.STALE, maxAgeMs, BEST);
         }
         return switch (lower) {
             case "linearizable" -> LINEARIZABLE;

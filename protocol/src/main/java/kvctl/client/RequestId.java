@@ -2,10 +2,15 @@ package kvctl.client;
 
 import kvctl.protocol.Request;
 
+// HAZARDS E1 describes the duplicate write that a request id prevents.
 /**
- * The idempotency key of one write, which lets even another process retry the write without applying it twice (HAZARDS
- * E1). Its text form is three hexadecimal numbers, as in {@code 19a2b3c4d5e-7c1e9a0b12345678-1}. An id is valid only
- * for the key of the original write.
+ * The idempotency key of one write, which lets even another process retry the write without applying it twice. Its text
+ * form is three hexadecimal numbers, as in {@code 19a2b3c4d5e-7c1e9a0b12345678-1}. An id is valid only for the key of
+ * the original write. Instances are immutable and thread-safe.
+ *
+ * @param sessionMs the time at which the write's session began, in milliseconds since the Unix epoch
+ * @param sessionRandom the random number that distinguishes sessions that began at the same time
+ * @param seq the write's sequence number within its session
  */
 public record RequestId(long sessionMs, long sessionRandom, long seq) {
     static RequestId fromProtocolTag(Request.Tag tag) {
@@ -58,6 +63,7 @@ public record RequestId(long sessionMs, long sessionRandom, long seq) {
         return new Request.Tag(sessionMs, sessionRandom, seq, 1);
     }
 
+    /** Returns the text form of this id, which {@link #parse} accepts. */
     @Override
     public String toString() {
         return Long.toHexString(sessionMs) + "-" + Long.toHexString(sessionRandom) + "-" + Long.toHexString(seq);

@@ -1,12 +1,16 @@
 package kvctl.client;
 
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.Optional;
 import kvctl.protocol.Freshness;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The result of a request: the response, and details of the node that served it.
+ * The result of a request: the response, and details of the node that served it. A result can be shared between
+ * threads as long as none of them modifies the array that {@link #value} returns.
  *
  * @param response the node's response, which is never a rejection and excludes the consistency metadata in
  *     {@code relaxed}
@@ -45,6 +49,15 @@ public record Result(
     /** Returns the value that was read, or null if the key does not exist. */
     public byte @Nullable [] value() {
         return response instanceof Response.Value value ? value.value() : null;
+    }
+
+    /**
+     * Returns the value that was read, decoded as UTF-8, or null if the key does not exist. Malformed bytes are replaced
+     * with U+FFFD.
+     */
+    public @Nullable String valueAsString() {
+        byte[] value = value();
+        return value == null ? null : new String(value, StandardCharsets.UTF_8);
     }
 
     /**
@@ -93,6 +106,11 @@ public record Result(
      */
     public long ttlMs() {
         return response instanceof Response.Value value ? value.ttlMs() : 0;
+    }
+
+    /** Returns the remaining TTL of the key that was read, or nothing if the key has no TTL or does not exist. */
+    public Optional<Duration> ttl() {
+        return ttlMs() == 0 ? Optional.empty() : Optional.of(Duration.ofMillis(ttlMs()));
     }
 
     /** Returns the new value after an increment. For a transaction, this is the result of its last increment. */

@@ -5,7 +5,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A session watermark: the newest state of a shard that a client has observed through its own reads and writes. A stale
- * read must not return older data, which gives monotonic reads and read-your-writes consistency (HAZARDS C10).
+ * read must not return older data, which gives monotonic reads and read-your-writes consistency. Instances are
+ * immutable and thread-safe.
  *
  * @param version the shard version that includes everything observed; it remains valid when the shard migrates
  * @param accepted the client's latest write that was acknowledged by the leader alone, or null if there is none
@@ -23,6 +24,7 @@ public record Seen(long version, Response.@Nullable Accepted accepted) {
                 : new Seen(Math.max(version, result.shardVersion()), accepted);
     }
 
+    /** Returns whether a stale read is older than this watermark and must be rejected (HAZARDS C10). */
     boolean isWatermarkNewerThanRead(Result stale) {
         return stale.shardVersion() < version
                 || isPositionBeforeLeaderAckedWrite(

@@ -18,4 +18,17 @@ final class Timeouts {
                 ? MAX_TIMEOUT_MS
                 : timeout.getSeconds() * 1000 + (timeout.getNano() + 999_999) / 1_000_000;
     }
+
+    /**
+     * Returns a timeout in milliseconds, rounded up and capped at one year.
+     *
+     * @throws IllegalArgumentException if the timeout is zero or negative
+     */
+    static long toPositiveMillis(String name, Duration timeout) {
+        long timeoutMs = toMillis(timeout);
+        if (timeoutMs == 0) {
+            throw new IllegalArgumentException("The " + name + " must be positive, not " + timeout + ".");
+        }
+        return timeoutMs;
+    }
 }

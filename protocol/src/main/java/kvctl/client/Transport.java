@@ -23,6 +23,7 @@ public interface Transport {
      */
     long epochMs();
 
+    /** Returns the random source for session ids and retry jitter. */
     RandomGenerator random();
 
     /**
@@ -80,8 +81,10 @@ public interface Transport {
      * finally {@code closed} at most once.
      */
     interface Listener {
+        /** Called when the node has accepted the connection. */
         void opened(HelloReply.Accepted hello);
 
+        /** Called with the response to the request that has this correlation id. */
         void answered(long correlationId, Response response);
 
         /**

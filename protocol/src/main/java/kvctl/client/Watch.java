@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  * events, so a watch that falls too far behind fails with {@link KvException.Code#CONFLICT} instead of skipping events.
  *
  * <pre>{@code
- * try (Watch watch = client.watch(KeyEvent.Scope.PREFIX, prefix, null)) {
+ * try (Watch watch = client.watchPrefix("user:")) {
  *     for (KeyEvent event : watch) {
  *         System.out.println(event.kind() + " " + event.keyAsString());
  *     }
@@ -361,7 +361,7 @@ public final class Watch implements Iterable<KeyEvent>, AutoCloseable {
         Call.Builder builder = new Call.Builder("watch", tag -> request);
         builder.shardId = firstShard + shardIndex;
         long sentMs = nowMs.getAsLong();
-        client.startCall(builder).whenComplete((result, thrown) -> {
+        client.calls.startCall(builder).whenComplete((result, thrown) -> {
             if (thrown == null) {
                 onPollResponse(shardIndex, (Response.Events) result.response());
             } else {

@@ -8,7 +8,10 @@ import kvctl.protocol.Response;
 import kvctl.protocol.Way;
 import org.jspecify.annotations.Nullable;
 
-/** Request tracing: sends requests that nodes record a trace of, and fetches those traces afterwards. */
+/**
+ * Request tracing: sends requests that nodes record a trace of, and fetches those traces afterwards. All methods are
+ * thread-safe, and their futures fail with a {@link KvException}.
+ */
 public final class Ways {
     private Ways() {}
 

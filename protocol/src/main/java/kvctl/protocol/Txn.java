@@ -1,10 +1,12 @@
 package kvctl.protocol;
 
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -13,8 +15,14 @@ import org.jspecify.annotations.Nullable;
  * the same shard.
  *
  * <pre>{@code
- * Txn.when(Condition.absent(lock)).then(Write.put(lock, holder, 30_000))
+ * Txn.when(Condition.absent("lock")).then(Write.put("lock", "ann", Duration.ofSeconds(30)))
  * }</pre>
+ *
+ * <p>Strings are encoded as UTF-8. Arrays are not copied; as long as they are not modified, a transaction, a condition
+ * and a write are immutable and thread-safe.
+ *
+ * @param conditions the conditions that must all hold
+ * @param writes the writes, in the order in which they are applied
  */
 public record Txn(List<Condition> conditions, List<Write> writes) {
     /** A special TTL for a put that leaves the key's current TTL unchanged. */
@@ -37,6 +45,7 @@ public record Txn(List<Condition> conditions, List<Write> writes) {
     private static final Test[] TESTS = Test.values();
     private static final Action[] ACTIONS = Action.values();
 
+    /** Creates a transaction from copies of the two lists. */
     public Txn {
         conditions = List.copyOf(conditions);
         writes = List.copyOf(writes);
@@ -49,6 +58,7 @@ public record Txn(List<Condition> conditions, List<Write> writes) {
     public enum Test {
         /** The condition holds if the key has the given version, where version 0 means that the key does not exist. */
         VERSION_IS,
+        /** The condition holds if the key does not have the given version. */
         VERSION_IS_NOT,
         /** The condition holds if the key exists and has the given value. */
         VALUE_IS,
@@ -68,49 +78,110 @@ public record Txn(List<Condition> conditions, List<Write> writes) {
     /**
      * A precondition on one key, which is evaluated before any write of the transaction.
      *
+     * @param test the comparison
+     * @param key the key to examine
      * @param number the version or the TTL in milliseconds to compare with; 0 for other comparisons
      * @param value the value to compare with; empty for other comparisons
      */
     public record Condition(Test test, byte[] key, long number, byte[] value) {
-        /**
-         * Creates a condition that holds if the key has the given version.
-         *
-         * @param version the expected version, or 0 if the key must not exist
-         */
+        /** Creates a condition that holds if the key has the given version, where 0 means that it does not exist. */
         public static Condition version(byte[] key, long version) {
             return new Condition(Test.VERSION_IS, key, version, EMPTY_BYTES);
         }
 
+        /** Creates a condition that holds if the key has the given version, where 0 means that it does not exist. */
+        public static Condition version(String key, long version) {
+            return version(utf8(key), version);
+        }
+
+        /** Creates a condition that holds if the key does not exist. */
         public static Condition absent(byte[] key) {
             return version(key, 0);
         }
 
+        /** Creates a condition that holds if the key does not exist. */
+        public static Condition absent(String key) {
+            return absent(utf8(key));
+        }
+
+        /** Creates a condition that holds if the key exists. */
         public static Condition exists(byte[] key) {
             return new Condition(Test.VERSION_IS_NOT, key, 0, EMPTY_BYTES);
         }
 
+        /** Creates a condition that holds if the key exists. */
+        public static Condition exists(String key) {
+            return exists(utf8(key));
+        }
+
+        /** Creates a condition that holds if the key exists and has the given value. */
         public static Condition value(byte[] key, byte[] value) {
             return new Condition(Test.VALUE_IS, key, 0, value);
         }
 
+        /** Creates a condition that holds if the key exists and has the given value. */
+        public static Condition value(String key, String value) {
+            return value(utf8(key), utf8(value));
+        }
+
+        /** Creates a condition that holds if the key has a different value or does not exist. */
         public static Condition valueIsNot(byte[] key, byte[] value) {
             return new Condition(Test.VALUE_IS_NOT, key, 0, value);
         }
 
+        /** Creates a condition that holds if the key has a different value or does not exist. */
+        public static Condition valueIsNot(String key, String value) {
+            return valueIsNot(utf8(key), utf8(value));
+        }
+
+        /** Creates a condition that holds if the key exists and expires in less than {@code ms} milliseconds. */
         public static Condition ttlBelow(byte[] key, long ms) {
             return new Condition(Test.TTL_BELOW, key, ms, EMPTY_BYTES);
         }
 
+        /** Creates a condition that holds if the key exists and expires in less than {@code ttl}. */
+        public static Condition ttlBelow(byte[] key, Duration ttl) {
+            return ttlBelow(key, toMillis(ttl));
+        }
+
+        /** Creates a condition that holds if the key exists and expires in less than {@code ttl}. */
+        public static Condition ttlBelow(String key, Duration ttl) {
+            return ttlBelow(utf8(key), ttl);
+        }
+
+        /** Creates a condition that holds if the key exists and has no TTL or more than {@code ms} ms left. */
         public static Condition ttlAbove(byte[] key, long ms) {
             return new Condition(Test.TTL_ABOVE, key, ms, EMPTY_BYTES);
         }
 
+        /** Creates a condition that holds if the key exists and has no TTL or more than {@code ttl} left. */
+        public static Condition ttlAbove(byte[] key, Duration ttl) {
+            return ttlAbove(key, toMillis(ttl));
+        }
+
+        /** Creates a condition that holds if the key exists and has no TTL or more than {@code ttl} left. */
+        public static Condition ttlAbove(String key, Duration ttl) {
+            return ttlAbove(utf8(key), ttl);
+        }
+
+        /** Creates a condition that holds if the key exists and has a TTL. */
         public static Condition hasTtl(byte[] key) {
             return ttlBelow(key, Long.MAX_VALUE);
         }
 
+        /** Creates a condition that holds if the key exists and has a TTL. */
+        public static Condition hasTtl(String key) {
+            return hasTtl(utf8(key));
+        }
+
+        /** Creates a condition that holds if the key exists and has no TTL. */
         public static Condition hasNoTtl(byte[] key) {
             return ttlAbove(key, Long.MAX_VALUE - 1);
+        }
+
+        /** Creates a condition that holds if the key exists and has no TTL. */
+        public static Condition hasNoTtl(String key) {
+            return hasNoTtl(utf8(key));
         }
     }
 
@@ -126,6 +197,7 @@ public record Txn(List<Condition> conditions, List<Write> writes) {
         PUT,
         /** Appends to the key's value. The TTL is unchanged. */
         APPEND,
+        /** Deletes the key if it exists. */
         DELETE,
         /**
          * Increments the key's value, which must be a decimal 64-bit integer, by the write's number. A missing key
@@ -141,46 +213,139 @@ public record Txn(List<Condition> conditions, List<Write> writes) {
     /**
      * A write to one key, which sees the effects of the earlier writes in the transaction.
      *
+     * @param action the type of the write
+     * @param key the key, or the channel of a message
      * @param value the value, or empty if the action takes none
      * @param number the TTL or the increment, depending on the action; otherwise 0
      */
     public record Write(Action action, byte[] key, byte[] value, long number) {
+        /** Creates a write that sets the value of a key and removes any TTL. */
         public static Write put(byte[] key, byte[] value) {
             return put(key, value, 0);
+        }
+
+        /** Creates a write that sets the value of a key and removes any TTL. */
+        public static Write put(String key, String value) {
+            return put(utf8(key), utf8(value));
         }
 
         /**
          * Creates a write that sets the value and the TTL of a key.
          *
-         * @param ttlMs the TTL in milliseconds, 0 for no expiry, or {@link #KEEP_TTL}
+         * @param ttlMs the TTL in milliseconds, 0 for no expiry, or {@link Txn#KEEP_TTL}
          */
         public static Write put(byte[] key, byte[] value, long ttlMs) {
             return new Write(Action.PUT, key, value, ttlMs);
         }
 
+        /**
+         * Creates a write that sets the value and the TTL of a key.
+         *
+         * @throws IllegalArgumentException if the TTL is less than 1 ms
+         */
+        public static Write put(byte[] key, byte[] value, Duration ttl) {
+            return put(key, value, toPositiveMillis(ttl));
+        }
+
+        /**
+         * Creates a write that sets the value and the TTL of a key.
+         *
+         * @throws IllegalArgumentException if the TTL is less than 1 ms
+         */
+        public static Write put(String key, String value, Duration ttl) {
+            return put(utf8(key), utf8(value), ttl);
+        }
+
+        /** Creates a write that appends to the value of a key. A missing key is created, and a TTL is kept. */
         public static Write append(byte[] key, byte[] value) {
             return new Write(Action.APPEND, key, value, 0);
         }
 
+        /** Creates a write that appends to the value of a key. A missing key is created, and a TTL is kept. */
+        public static Write append(String key, String value) {
+            return append(utf8(key), utf8(value));
+        }
+
+        /** Creates a write that deletes a key if it exists. */
         public static Write delete(byte[] key) {
             return new Write(Action.DELETE, key, EMPTY_BYTES, 0);
         }
 
+        /** Creates a write that deletes a key if it exists. */
+        public static Write delete(String key) {
+            return delete(utf8(key));
+        }
+
+        /** Creates a write that adds to the decimal integer stored at a key. A missing key counts as 0. */
         public static Write incr(byte[] key, long delta) {
             return new Write(Action.INCR, key, EMPTY_BYTES, delta);
         }
 
+        /** Creates a write that adds to the decimal integer stored at a key. A missing key counts as 0. */
+        public static Write incr(String key, long delta) {
+            return incr(utf8(key), delta);
+        }
+
+        /** Creates a write that sets the TTL of a key in milliseconds, if it exists. Zero removes the TTL. */
         public static Write expire(byte[] key, long ttlMs) {
             return new Write(Action.EXPIRE, key, EMPTY_BYTES, ttlMs);
         }
 
+        /**
+         * Creates a write that sets the TTL of a key if it exists.
+         *
+         * @throws IllegalArgumentException if the TTL is less than 1 ms
+         */
+        public static Write expire(byte[] key, Duration ttl) {
+            return expire(key, toPositiveMillis(ttl));
+        }
+
+        /**
+         * Creates a write that sets the TTL of a key if it exists.
+         *
+         * @throws IllegalArgumentException if the TTL is less than 1 ms
+         */
+        public static Write expire(String key, Duration ttl) {
+            return expire(utf8(key), ttl);
+        }
+
+        /** Creates a write that removes the TTL of a key if it exists. */
         public static Write persist(byte[] key) {
             return expire(key, 0);
         }
 
+        /** Creates a write that removes the TTL of a key if it exists. */
+        public static Write persist(String key) {
+            return persist(utf8(key));
+        }
+
+        /** Creates a write that publishes a message on a pub/sub channel. Nothing is stored. */
         public static Write publish(byte[] channel, byte[] message) {
             return new Write(Action.PUBLISH, channel, message, 0);
         }
+
+        /** Creates a write that publishes a message on a pub/sub channel. Nothing is stored. */
+        public static Write publish(String channel, String message) {
+            return publish(utf8(channel), utf8(message));
+        }
+    }
+
+    private static byte[] utf8(String text) {
+        return text.getBytes(StandardCharsets.UTF_8);
+    }
+
+    /** Converts a TTL to milliseconds without overflowing. It rounds up, because a key must never expire early. */
+    private static long toMillis(Duration ttl) {
+        long ttlMs = TimeUnit.MILLISECONDS.convert(ttl);
+        return ttl.isNegative() || ttlMs == Long.MAX_VALUE || ttl.getNano() % 1_000_000 == 0 ? ttlMs : ttlMs + 1;
+    }
+
+    /** Converts the TTL of a write, in which 0 and -1 would mean "no expiry" and {@link #KEEP_TTL}. */
+    private static long toPositiveMillis(Duration ttl) {
+        if (TimeUnit.MILLISECONDS.convert(ttl) < 1) {
+            throw new IllegalArgumentException("The TTL must be at least 1 ms, not " + ttl + ".");
+        }
+        return toMillis(ttl);
     }
 
     /** Creates a transaction with the given writes and no conditions. */

@@ -3,6 +3,7 @@ package kvctl.client;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -21,6 +22,8 @@ import org.junit.jupiter.api.TestFactory;
 
 /** Checks that the caller may reuse its arrays and lists as soon as an asynchronous method has returned. */
 class ClientArgumentCopyTest {
+    private static final Duration TTL = Duration.ofSeconds(1);
+
     private final List<Runnable> overwrites = new ArrayList<>();
 
     @TestFactory
@@ -37,6 +40,14 @@ class ClientArgumentCopyTest {
                         testCase(
                                 "cas",
                                 client -> client.casAsync(newArrayMutatedAfterCall(), 1, newArrayMutatedAfterCall())),
+                        testCase(
+                                "put with TTL",
+                                client -> client.putAsync(newArrayMutatedAfterCall(), newArrayMutatedAfterCall(), TTL)),
+                        testCase(
+                                "cas with TTL",
+                                client -> client.casAsync(
+                                        newArrayMutatedAfterCall(), 1, newArrayMutatedAfterCall(), TTL)),
+                        testCase("incr", client -> client.incrAsync(newArrayMutatedAfterCall(), 1)),
                         testCase("txn", client -> client.txnAsync(createTxn(), null)),
                         testCase("watch", client -> client.watch(KeyEvent.Scope.KEY, newArrayMutatedAfterCall(), null)),
                         testCase(

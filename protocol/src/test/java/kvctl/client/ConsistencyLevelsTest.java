@@ -3,6 +3,7 @@ package kvctl.client;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeSet;
@@ -143,7 +144,7 @@ class ConsistencyLevelsTest {
         net.awaitResult(client.putAsync(utf8("k"), utf8("1")));
         cluster.leaderContactAgeMs.put(2, 600L);
         cluster.leaderContactAgeMs.put(3, 600L);
-        KvClient bounded = client.with(Reads.stale(500));
+        KvClient bounded = client.with(Reads.stale(Duration.ofMillis(500)));
         for (int i = 0; i < 5; i++) {
             Result read = net.awaitResult(bounded.getAsync(utf8("k")));
             assertThat(read.node()).isEqualTo("n1");

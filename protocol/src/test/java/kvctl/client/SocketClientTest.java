@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
+import static org.awaitility.Awaitility.await;
 
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -14,6 +15,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
@@ -74,6 +76,61 @@ class SocketClientTest {
         assertThat(client.await(client.admin().transferLeadershipAsync(1, 2)).response())
                 .isEqualTo(new Response.Ok());
         assertThat(client.inFlight()).isZero();
+    }
+
+    @Test
+    void blockingCallThrowsWithCallersStackTrace() {
+        cluster.interceptor = (nodeId, request) -> request instanceof Request.Write ? FakeCluster.NO_RESPONSE : null;
+        client.get("a");
+        CompletableFuture<Result> put = client.putAsync("a", "1");
+        client.close();
+        KvException original = KvClient.failure(put.handle((result, e) -> e).join());
+
+        KvException thrown = catchThrowableOfType(KvException.class, () -> client.await(put));
+        assertThat(thrown.getStackTrace())
+                .anyMatch(frame -> frame.getMethodName().equals("blockingCallThrowsWithCallersStackTrace"));
+        assertThat(thrown).hasMessage(original.getMessage()).hasNoCause();
+        assertThat(thrown.code()).isEqualTo(original.code());
+        assertThat(thrown.outcome()).isEqualTo(KvException.Outcome.UNKNOWN);
+        assertThat(thrown.hint()).isPresent().isEqualTo(original.hint());
+        assertThat(thrown.requestId()).isPresent().isEqualTo(original.requestId());
+    }
+
+    @Test
+    void closingViewLeavesOriginalOpen() {
+        client.with(Reads.STALE).close();
+        client.during(Duration.ofMinutes(1)).close();
+        assertThat(client.put("a", "1").done()).isTrue();
+
+        KvClient view = client.with(Reads.LINEARIZABLE);
+        client.close();
+        assertThat(catchThrowableOfType(KvException.class, () -> view.get("a")).code())
+                .isEqualTo(KvException.Code.CLOSED);
+    }
+
+    @Test
+    void clientWhoseViewWasClosedStopsOnceUnreachableAndIdle() {
+        SocketTransport transport = new SocketTransport(null);
+        AtomicBoolean isAvailable = new AtomicBoolean();
+        cluster.interceptor = (nodeId, request) -> request instanceof Request.Write && !isAvailable.get()
+                ? new Response.Refused(Response.Code.BUSY, "Not yet.", 0)
+                : null;
+        CompletableFuture<Result> put = putThroughViewAndCloseIt(transport);
+        System.gc();
+        isAvailable.set(true);
+        assertThat(put.join().done()).isTrue();
+
+        await().atMost(Duration.ofMinutes(1)).until(() -> {
+            System.gc();
+            return !transport.execute(() -> {});
+        });
+    }
+
+    private CompletableFuture<Result> putThroughViewAndCloseIt(SocketTransport transport) {
+        KvClient.Builder builder = KvClient.builder().endpoints(address(1)).requestTimeout(Duration.ofMinutes(1));
+        try (KvClient view = builder.build(transport).with(Reads.STALE)) {
+            return view.putAsync("a", "1");
+        }
     }
 
     @Test

@@ -2,6 +2,7 @@ package kvctl.protocol;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.time.Duration;
 import java.util.List;
 import kvctl.client.Reads;
 import org.junit.jupiter.api.Test;
@@ -34,10 +35,10 @@ class DurationFormatTest {
 
     @Test
     void staleReadBoundAcceptsAnyUnitUpToOneDay() {
-        assertThat(Reads.of("stale:500ms")).isEqualTo(Reads.stale(500));
-        assertThat(Reads.of("stale:1")).isEqualTo(Reads.stale(1_000));
-        assertThat(Reads.of("STALE:1min")).isEqualTo(Reads.stale(60_000));
-        assertThat(Reads.of("stale:24h")).isEqualTo(Reads.stale(86_400_000));
+        assertThat(Reads.of("stale:500ms")).isEqualTo(Reads.stale(Duration.ofMillis(500)));
+        assertThat(Reads.of("stale:1")).isEqualTo(Reads.stale(Duration.ofMillis(1_000)));
+        assertThat(Reads.of("STALE:1min")).isEqualTo(Reads.stale(Duration.ofMillis(60_000)));
+        assertThat(Reads.of("stale:24h")).isEqualTo(Reads.stale(Duration.ofMillis(86_400_000)));
         for (String text : List.of("stale:", "stale:0", "stale:0.1ms", "stale:25h", "stale:-1s", "stale:x")) {
             assertThat(Reads.of(text)).as(text).isNull();
         }

@@ -78,9 +78,9 @@ public record GlobalSettings(
         return output.debug();
     }
 
-    /** Returns the timeout for one request, in milliseconds. */
+    /** Returns the timeout for one request, in milliseconds. It is at least 1, because the client rejects 0. */
     public long requestTimeoutMs() {
-        return timeoutOrDefault(DEFAULT_REQUEST_TIMEOUT_MS);
+        return Math.max(1, timeoutOrDefault(DEFAULT_REQUEST_TIMEOUT_MS));
     }
 
     /** Returns the timeout that the user specified, or {@code defaultMs} if there is none. */

@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * A write to a single key, shared by all commands that write, together with the code that prints its result.
  *
- * @param version the expected version; see {@link kvctl.client.KvClient#writeAsync}
+ * @param version the expected version; see {@link kvctl.client.KeyValueOperations#writeAsync}
  * @param value the value, or null for a delete
  * @param id the request id of an earlier write to retry, or null for a new request
  * @param ack the acknowledgement mode, or null for the default of the cluster's topology

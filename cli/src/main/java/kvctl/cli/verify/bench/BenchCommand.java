@@ -105,16 +105,17 @@ public final class BenchCommand implements Callable<Integer> {
                 SystemUnderTest cluster = clusterFactory.get()) {
             KeySpace keys =
                     KeySpace.forDataset(plan.dataset(), cluster.shardMap().shardGroups().length);
+            List<KvClient> views = new ArrayList<>();
             for (int i = 0; i < plan.connections(); i++) {
-                connections.add(
-                        cluster.openClient().with(read.resolveReadMode(shell)).with(ack.resolveAckMode(shell)));
+                connections.add(cluster.openClient());
+                views.add(connections.get(i).with(read.resolveReadMode(shell)).with(ack.resolveAckMode(shell)));
             }
-            preloadKeysAndWarmUp(plan, keys, connections, stop);
+            preloadKeysAndWarmUp(plan, keys, views, stop);
             BenchTimeSeries timeSeries = options.report == null
                     ? null
                     : new BenchTimeSeries(shell.clock().nowNs());
             try (ClusterMonitor monitor = timeSeries == null ? null : new ClusterMonitor(cluster)) {
-                LoadGenerator load = LoadGenerator.start(plan, keys, connections, shell.clock(), timeSeries);
+                LoadGenerator load = LoadGenerator.start(plan, keys, views, shell.clock(), timeSeries);
                 // In an open-loop run, requests scheduled just before the end may still be waiting for a free client.
                 long waitMs = plan.isOpenLoop() && plan.durationMs() > 0 ? DRAIN_TIMEOUT_MS : 0;
                 runLoad(load, plan.durationMs() + waitMs, stop, true);

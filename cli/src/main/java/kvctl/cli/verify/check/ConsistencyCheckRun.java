@@ -81,8 +81,10 @@ final class ConsistencyCheckRun implements AutoCloseable {
         this.cluster = cluster;
         this.schedule = schedule;
         this.logger = logger;
+        List<KvClient> views = new ArrayList<>();
         for (int i = 0; i < Math.min(MAX_CONNECTIONS, options.clients()); i++) {
-            connections.add(configureClient.apply(cluster.openClient()));
+            connections.add(cluster.openClient());
+            views.add(configureClient.apply(connections.get(i)));
         }
         monitor = new ClusterMonitor(cluster);
         startNs = System.nanoTime();
@@ -91,10 +93,10 @@ final class ConsistencyCheckRun implements AutoCloseable {
                 ? new TxnWorkload(options.prefix(), tags, TxnHistoryChecker.MAX_TTL_MS, System::nanoTime)
                 : null;
         workload = transactional
-                ? LinearizabilityWorkload.start(txns, connections, options)
-                : LinearizabilityWorkload.start(recorder, connections, options);
+                ? LinearizabilityWorkload.start(txns, views, options)
+                : LinearizabilityWorkload.start(recorder, views, options);
         // The first connection is reserved for clients that only read.
-        KvClient probeClient = connections.get(connections.size() - 1);
+        KvClient probeClient = views.get(views.size() - 1);
         program = options.isLinKv()
                 ? new ProgramCheck(cluster, recorder, probeClient, workload, lastKeyOfRun(options))
                 : null;

@@ -1,0 +1,111 @@
+package kvctl.client;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.time.Duration;
+import java.time.temporal.ChronoUnit;
+import java.util.List;
+import kvctl.protocol.KeyEvent;
+import kvctl.protocol.Op;
+import kvctl.protocol.Txn;
+import org.junit.jupiter.api.Test;
+
+/** Tests how the client and its builder treat endpoint lists, extreme durations and null arguments. */
+class ClientArgumentsTest {
+    private static final Duration FOREVER = ChronoUnit.FOREVER.getDuration();
+    private static final List<Duration> NOT_POSITIVE =
+            List.of(Duration.ZERO, Duration.ofNanos(-1), Duration.ofMillis(-1), Duration.ofSeconds(Long.MIN_VALUE));
+    private static final byte[] KEY = {'k'};
+
+    private final VirtualTransport net = new VirtualTransport(new FakeCluster(4, 1, 2, 3), 1);
+    private final KvClient.Builder builder = KvClient.builder().endpoints("127.0.0.1:1001");
+    private final KvClient client = builder.build(net);
+
+    @Test
+    void endpointsMayBeCommaSeparated() {
+        builder.endpoints("a:1,b:2", " c:3 , [::1]:4,");
+        assertThat(builder.build(net.newClientTransport()).calls.config.endpoints())
+                .containsExactly("a:1", "b:2", "c:3", "[::1]:4");
+        assertThatThrownBy(() -> KvClient.connect("a:1, b"))
+                .isInstanceOf(KvException.class)
+                .hasMessage("Endpoint 'b' is not host:port.");
+    }
+
+    @Test
+    void timeoutsAndLimitsMustBePositive() {
+        for (Duration each : NOT_POSITIVE) {
+            assertThatIllegalArgumentException().isThrownBy(() -> builder.requestTimeout(each));
+            assertThatIllegalArgumentException().isThrownBy(() -> builder.failoverTimeout(each));
+            assertThatIllegalArgumentException().isThrownBy(() -> client.setRequestTimeout(each));
+            assertThatIllegalArgumentException().isThrownBy(() -> Reads.stale(each));
+        }
+        assertThatIllegalArgumentException().isThrownBy(() -> builder.maxInFlight(0));
+        assertThatIllegalArgumentException().isThrownBy(() -> builder.maxWaiting(-1));
+    }
+
+    @Test
+    void timeoutsAreRoundedUpAndDoNotOverflow() {
+        assertThat(Timeouts.toMillis(Duration.ofNanos(1))).isEqualTo(1);
+        assertThat(Timeouts.toMillis(Duration.ofNanos(1_001_000_001))).isEqualTo(1002);
+        KvClient patient =
+                builder.requestTimeout(FOREVER).failoverTimeout(FOREVER).build(net.newClientTransport());
+        assertThat(net.awaitResult(patient.putAsync("k", "1")).done()).isTrue();
+        assertThat(net.awaitResult(patient.during(FOREVER).getAsync("k"))).isEqualTo("1");
+        assertThat(net.awaitResult(patient.admin().statusAsync(1, FOREVER)).name())
+                .isEqualTo("n1");
+        for (Duration each : NOT_POSITIVE) {
+            assertThat(net.awaitFailure(patient.during(each).putAsync("k", "2")).outcome())
+                    .isEqualTo(KvException.Outcome.NOT_APPLIED);
+        }
+    }
+
+    /** A TTL of 0 or -1 ms must not reach a node, where it means "no expiry" or "keep the TTL". */
+    @Test
+    void ttlIsRoundedUpAndMustBeInRange() {
+        assertThat(Txn.Write.put("k", "1", Duration.ofNanos(1_000_001)).number())
+                .isEqualTo(2);
+        for (Duration each : List.of(Duration.ZERO, Duration.ofMillis(-1), Duration.ofNanos(999_999))) {
+            assertThatIllegalArgumentException().isThrownBy(() -> Txn.Write.put("k", "1", each));
+            assertThatIllegalArgumentException().isThrownBy(() -> Txn.Write.expire("k", each));
+            assertThat(net.awaitFailure(client.putAsync("k", "1", each))).hasMessage("The TTL must be at least 1 ms.");
+        }
+        assertThat(net.awaitFailure(client.casAsync("k", 0, "1", FOREVER)).code())
+                .isEqualTo(KvException.Code.BAD_REQUEST);
+    }
+
+    @Test
+    void writeAcceptsAtMostOneRequestId() {
+        RequestId id = new RequestId(1, 2, 3);
+        assertThatIllegalArgumentException().isThrownBy(() -> client.putAsync("k", "1", id, id));
+    }
+
+    /** This test stops compiling if a new overload makes one of these released calls ambiguous. */
+    @Test
+    void releasedCallsWithNullArgumentsStillCompile() {
+        assertThat(net.awaitResult(client.casAsync(KEY, 0, KEY, null)).done()).isTrue();
+        assertThat(net.awaitResult(client.putAsync(KEY, KEY, null)).done()).isTrue();
+        assertThat(net.awaitResult(client.appendAsync(KEY, KEY, null)).done()).isTrue();
+        assertThat(net.awaitResult(client.deleteAsync(KEY, null)).done()).isTrue();
+        assertThat(net.awaitResult(client.deleteAsync(KEY, 0, null)).done()).isFalse();
+        assertThat(net.awaitResult(client.writeAsync(Op.DELETE, KEY, 0, null, null))
+                        .done())
+                .isFalse();
+        assertThat(client.txnAsync(Txn.of(), null)).isCompletedExceptionally();
+        client.watch(KeyEvent.Scope.KEY, KEY, null).close();
+    }
+
+    @Test
+    @SuppressWarnings("deprecation")
+    void millisecondFormsKeepWorking() {
+        assertThatIllegalArgumentException().isThrownBy(() -> builder.requestTimeoutMs(0));
+        KvClient legacy = builder.requestTimeoutMs(1000).silentMs(0).build(net.newClientTransport());
+        assertThat(legacy.calls.config.failoverTimeoutMs()).isEqualTo(250);
+        legacy.setRequestTimeoutMs(Long.MAX_VALUE);
+        assertThat(net.awaitResult(legacy.statusAsync(2, Long.MAX_VALUE)).name())
+                .isEqualTo("n2");
+        assertThat(net.awaitResult(legacy.during(Long.MAX_VALUE, () -> false).getAsync("k")))
+                .isNull();
+    }
+}
