@@ -218,18 +218,23 @@ public final class LocalCluster implements AutoCloseable {
      */
     public void repair() {
         synchronized (faultLock) {
-            heal();
-            resume(selectNodes(localNodes::isAlive));
-            restart(selectNodes(node -> !localNodes.isAlive(node)));
-            boolean isInMemory = localNodes.topology().isInMemory();
-            ClusterView status = poller.awaitView(
-                    "a healthy cluster",
-                    view -> view.isHealthy()
-                            || (isInMemory && view.detectQuorumLoss().isPermanent()));
-            if (!status.isHealthy()) {
-                restart(selectNodes(node -> true));
-                awaitHealthy();
-            }
+            // A test that timed out may have left its thread interrupted.
+            LocalNodes.runUninterruptibly(this::revertFaults);
+        }
+    }
+
+    private void revertFaults() {
+        heal();
+        resume(selectNodes(localNodes::isAlive));
+        restart(selectNodes(node -> !localNodes.isAlive(node)));
+        boolean isInMemory = localNodes.topology().isInMemory();
+        ClusterView status = poller.awaitView(
+                "a healthy cluster",
+                view -> view.isHealthy()
+                        || (isInMemory && view.detectQuorumLoss().isPermanent()));
+        if (!status.isHealthy()) {
+            restart(selectNodes(node -> true));
+            awaitHealthy();
         }
     }
 
@@ -309,6 +314,11 @@ public final class LocalCluster implements AutoCloseable {
      * @throws IllegalArgumentException if the shard or the group does not exist
      */
     public void move(int shard, String group) {
+        int shards = localNodes.topology().shards();
+        if (shard < 0 || shard >= shards) {
+            throw new IllegalArgumentException(
+                    "There is no shard " + shard + "; the shards are 0 to " + (shards - 1) + ".");
+        }
         reconfigure(new Change.Move(shard, requireGroupName(group)));
     }
 

@@ -21,34 +21,83 @@ import javax.tools.ToolProvider;
 import kvctl.cli.BuildArtifacts;
 import kvctl.cluster.local.ProcessRef;
 import org.apiguardian.api.API;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.engine.JupiterTestEngine;
 import org.junit.platform.commons.annotation.Testable;
+import org.junit.platform.engine.TestEngine;
+import org.junit.platform.launcher.Launcher;
 import org.opentest4j.AssertionFailedError;
 
 /**
- * Checks that users can write their own tests with the embedded cluster API. The manual's example test must run
- * unmodified with only the packaged jar and JUnit on the class path.
+ * Checks that users can write their own tests with the test kit. Nodes start only from the packaged jar, so each
+ * scenario runs in a separate JVM or class loader that has this jar first on its class path.
  */
 final class ClusterApiIT {
     private static final Pattern EXAMPLE_TEST =
             Pattern.compile("(?s)```java\n([^`]*?class (\\w+) \\{[^`]*?@Test[^`]*)```");
 
+    private static final String TEST_CLASS_PATH = System.getProperty("java.class.path");
+
     /** The jars that any project using JUnit has on its class path. */
-    private static final List<Path> JUNIT_JARS = Stream.of(
-                    Test.class, Testable.class, API.class, AssertionFailedError.class)
-            .map(type -> Path.of(
-                    type.getProtectionDomain().getCodeSource().getLocation().getPath()))
-            .toList();
+    private static final String JUNIT_CLASS_PATH = Stream.of(
+                    Test.class,
+                    Testable.class,
+                    API.class,
+                    AssertionFailedError.class,
+                    JupiterTestEngine.class,
+                    TestEngine.class,
+                    Launcher.class)
+            .map(ClusterApiIT::locationOf)
+            .collect(Collectors.joining(":"));
 
     @TempDir
     Path temp;
 
+    /** The manual's example must run unmodified with only the packaged jar and JUnit on the class path. */
     @Test
     void documentedExampleTestPasses() throws Exception {
-        Matcher example = EXAMPLE_TEST.matcher(Files.readString(Path.of("docs/java.md")));
+        Matcher example = EXAMPLE_TEST.matcher(Files.readString(Path.of("docs/java-testing.md")));
         assertThat(example.find()).isTrue();
-        compileAndRun(example.group(2), example.group(1));
+        compile(example.group(2), example.group(1), JUNIT_CLASS_PATH);
+        String classPath = temp + ":" + JUNIT_CLASS_PATH + ":" + locationOf(JUnitLauncherProgram.class);
+        assertThat(run(classPath, JUnitLauncherProgram.class, example.group(2))).endsWith("1 passed, 0 failed\n");
+    }
+
+    @Test
+    void extensionManagesOneClusterForFaultsAndReconfigurations() throws Exception {
+        String output = runScenario(ClusterScenarios.SharedCluster.class);
+        assertThat(output)
+                .contains("FAILED failsWithBrokenCluster(")
+                .containsOnlyOnce("kvctl node logs for")
+                .containsPattern("kvctl node logs for failsWithBrokenCluster.*:\n--- n\\d node.log")
+                .endsWith("6 passed, 1 failed\n");
+    }
+
+    @Test
+    @Tag("long")
+    void cutsHoldAcrossRestartsAndPauses() throws Exception {
+        assertThat(runScenario(ClusterScenarios.DurableCuts.class)).endsWith("3 passed, 0 failed\n");
+    }
+
+    @Test
+    @Tag("long")
+    void inMemoryClusterSurvivesRestartAndIsResetAfterDataLoss() throws Exception {
+        assertThat(runScenario(ClusterScenarios.InMemory.class)).endsWith("3 passed, 0 failed\n");
+    }
+
+    @Test
+    @Tag("long")
+    void extensionInInstanceFieldStartsOneClusterPerTest() throws Exception {
+        assertThat(runScenario(ClusterScenarios.InstanceField.class)).endsWith("2 passed, 0 failed\n");
+    }
+
+    @Test
+    void closeWorksInConcurrentShutdownHooks() throws Exception {
+        assertThat(run(TEST_CLASS_PATH, ClusterScenarios.ShutdownHooks.class))
+                .contains("closed\nclosed\n")
+                .doesNotContain("Exception");
     }
 
     @Test
@@ -88,18 +137,8 @@ final class ClusterApiIT {
      */
     @Test
     void lifecycleMethodsWorkInEveryStateAndPausedNodeExitsWithJvm() throws Exception {
-        BuildArtifacts.cdsCacheDir();
         Path log = temp.resolve("program.log");
-        Process program = new ProcessBuilder(
-                        Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                        "-XX:TieredStopAtLevel=1",
-                        "-XX:+UseSerialGC",
-                        "-Duser.language=ar",
-                        "-Duser.country=EG",
-                        "-Djava.io.tmpdir=" + temp,
-                        "-cp",
-                        BuildArtifacts.COMMAND + ":" + System.getProperty("java.class.path"),
-                        NodeLifecycleTestProgram.class.getName())
+        Process program = javaProcess(TEST_CLASS_PATH, NodeLifecycleTestProgram.class)
                 .redirectError(log.toFile())
                 .start();
         List<ProcessRef> children = new ArrayList<>();
@@ -117,21 +156,66 @@ final class ClusterApiIT {
         }
     }
 
+    private String runScenario(Class<?> testClass) throws Exception {
+        return run(TEST_CLASS_PATH, JUnitLauncherProgram.class, testClass.getName());
+    }
+
+    /** Runs a program, asserts that it succeeds and leaves no cluster directory behind, and returns its output. */
+    private String run(String classPath, Class<?> mainClass, String... args) throws Exception {
+        Path log = temp.resolve("program.log");
+        Process program = javaProcess(classPath, mainClass, args)
+                .redirectErrorStream(true)
+                .redirectOutput(log.toFile())
+                .start();
+        try {
+            assertThat(program.waitFor()).as(Files.readString(log)).isZero();
+        } finally {
+            program.destroyForcibly();
+        }
+        assertThat(listTestClusterDirs(temp)).isEmpty();
+        return Files.readString(log);
+    }
+
+    /** Prepares a JVM that has the packaged jar first on its class path, and a locale that uses Arabic digits. */
+    private ProcessBuilder javaProcess(String classPath, Class<?> mainClass, String... args) {
+        BuildArtifacts.cdsCacheDir();
+        ProcessBuilder builder = new ProcessBuilder(
+                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+                "-XX:TieredStopAtLevel=1",
+                "-XX:+UseSerialGC",
+                "-Dfile.encoding=UTF-8",
+                "-Duser.language=ar",
+                "-Duser.country=EG",
+                "-Djava.io.tmpdir=" + temp,
+                "-cp",
+                BuildArtifacts.COMMAND + ":" + classPath,
+                mainClass.getName());
+        builder.command().addAll(List.of(args));
+        return builder;
+    }
+
+    private void compile(String name, String code, String classPath) throws IOException {
+        Path source = Files.writeString(temp.resolve(name + ".java"), code);
+        String[] args = {"-cp", BuildArtifacts.COMMAND + ":" + classPath, "-d", temp.toString(), source.toString()};
+        assertThat(ToolProvider.getSystemJavaCompiler().run(null, null, null, args))
+                .isZero();
+    }
+
+    private static String locationOf(Class<?> type) {
+        return type.getProtectionDomain().getCodeSource().getLocation().getPath();
+    }
+
     /**
-     * Compiles the given Java source, invokes each method of its class, and asserts that no cluster directory is left
-     * behind.
+     * Compiles the given Java source, invokes each method of its class without JUnit on the class path, and asserts that
+     * no cluster directory is left behind.
      */
     private void compileAndRun(String name, String code) throws Exception {
-        Path source = Files.writeString(temp.resolve(name + ".java"), code);
-        List<Path> jars = Stream.concat(Stream.of(BuildArtifacts.COMMAND, temp), JUNIT_JARS.stream())
-                .toList();
-        String path = jars.stream().map(Path::toString).collect(Collectors.joining(":"));
-        String[] compilerArgs = {"-cp", path, "-d", temp.toString(), source.toString()};
-        assertThat(ToolProvider.getSystemJavaCompiler().run(null, null, null, compilerArgs))
-                .isZero();
+        compile(name, code, temp.toString());
+        List<Path> jars = List.of(BuildArtifacts.COMMAND, temp);
+        Path systemTempDir = Path.of(System.getProperty("java.io.tmpdir"));
         // Create the class data sharing (CDS) cache directory that the build configured in this process's environment.
         BuildArtifacts.cdsCacheDir();
-        List<Path> before = listTestClusterDirs();
+        List<Path> before = listTestClusterDirs(systemTempDir);
         List<URL> urls = new ArrayList<>();
         for (Path each : jars) {
             urls.add(each.toUri().toURL());
@@ -147,7 +231,7 @@ final class ClusterApiIT {
                 }
             }
         }
-        assertThat(listTestClusterDirs()).isEqualTo(before);
+        assertThat(listTestClusterDirs(systemTempDir)).isEqualTo(before);
     }
 
     private static Object newInstanceByReflection(Class<?> type) throws ReflectiveOperationException {
@@ -157,8 +241,8 @@ final class ClusterApiIT {
     }
 
     /** Lists the temporary directories of test clusters. */
-    private static List<Path> listTestClusterDirs() throws IOException {
-        try (var all = Files.list(Path.of(System.getProperty("java.io.tmpdir")))) {
+    private static List<Path> listTestClusterDirs(Path parent) throws IOException {
+        try (var all = Files.list(parent)) {
             return all.filter(each -> each.getFileName().toString().startsWith("kvctl-test-"))
                     .sorted()
                     .toList();

@@ -12,8 +12,8 @@ import kvctl.cluster.process.LogTail;
 
 /** Collects the lines that are appended to log files after its creation, for a failure report. Not thread-safe. */
 final class NodeLogCapture {
-    static final int MAX_LINES_PER_FILE = 100;
-    static final int MAX_LINE_LENGTH = 500;
+    private static final int MAX_LINES_PER_FILE = 100;
+    private static final int MAX_LINE_LENGTH = 500;
 
     private final Map<String, LogTail> tails = new LinkedHashMap<>();
 

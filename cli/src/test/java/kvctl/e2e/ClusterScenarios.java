@@ -1,0 +1,281 @@
+package kvctl.e2e;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
+import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
+import static org.assertj.core.api.Assertions.assertThatNullPointerException;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import kvctl.client.KvClient;
+import kvctl.client.KvException;
+import kvctl.cluster.Cluster;
+import kvctl.cluster.LocalCluster;
+import kvctl.cluster.Storage;
+import kvctl.cluster.junit.ClusterExtension;
+import kvctl.protocol.FaultStatus;
+import kvctl.protocol.Request;
+import kvctl.protocol.Response;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Nested;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.RepeatedTest;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestMethodOrder;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.extension.RegisterExtension;
+
+/** Test classes and programs that use the test kit as an application would. Only {@link ClusterApiIT} runs them. */
+final class ClusterScenarios {
+    private ClusterScenarios() {}
+
+    private static void assertClosed(KvClient client) {
+        assertThatThrownBy(() -> client.get("a"))
+                .isInstanceOfSatisfying(
+                        KvException.class, e -> assertThat(e.code()).isEqualTo(KvException.Code.CLOSED));
+    }
+
+    /** Returns the faults that a node enforces. */
+    private static List<FaultStatus> faultsOf(LocalCluster cluster, String node) {
+        try (KvClient client = cluster.client()) {
+            int nodeId = cluster.nodes().indexOf(node) + 1;
+            client.await(client.admin().shardMapAsync());
+            Response reply =
+                    client.await(client.admin().faultsAsync(nodeId, new Request.ListFaults(), Duration.ofSeconds(60)));
+            return ((Response.FaultsReply) reply).faults();
+        }
+    }
+
+    @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+    static final class SharedCluster {
+        @RegisterExtension
+        static final ClusterExtension KVCTL =
+                new ClusterExtension(Cluster.builder().nodes(3).shards(4));
+
+        /** Obtained before any callback of the extension has run, as Spring's dynamic properties may be. */
+        private static final LocalCluster EARLY_CLUSTER = KVCTL.cluster();
+
+        private static final List<KvClient> CLIENTS_OF_FINISHED_TESTS = new ArrayList<>();
+
+        private final KvClient client;
+
+        SharedCluster(KvClient client) {
+            this.client = client;
+        }
+
+        @BeforeAll
+        static void writeKey(KvClient client) {
+            client.put("a", "initial");
+        }
+
+        @AfterAll
+        static void clusterOutlivesNestedClass(KvClient client) {
+            assertThat(client.get("a")).isEqualTo("initial");
+        }
+
+        @Test
+        @Order(1)
+        void failsWithBrokenCluster(LocalCluster cluster, KvClient ownClient) {
+            CLIENTS_OF_FINISHED_TESTS.add(ownClient);
+            String first = cluster.leaderOf("a");
+            cluster.kill(first);
+            String second = cluster.awaitNewLeader("a", first);
+            cluster.isolate(second);
+            cluster.pause(second);
+            Thread.currentThread().interrupt();
+            throw new AssertionError("This test fails on purpose.");
+        }
+
+        @Test
+        @Order(2)
+        void nextTestGetsRepairedClusterWithItsData(LocalCluster cluster) {
+            assertThat(cluster).isSameAs(EARLY_CLUSTER);
+            assertThat(cluster.nodes())
+                    .allSatisfy(node -> assertThat(faultsOf(cluster, node)).isEmpty());
+            assertThat(client.get("a")).isEqualTo("initial");
+            assertClosed(CLIENTS_OF_FINISHED_TESTS.get(0));
+        }
+
+        @Test
+        void abortedTestPrintsNoLogs() {
+            assumeTrue(false);
+        }
+
+        @Test
+        void isolatedNodeIsNotReportedAsLeaderAndCutHasNoTtl(LocalCluster cluster) {
+            String first = cluster.leaderOf("a");
+            cluster.isolate(first);
+            assertThat(cluster.leaderOf("a")).isNotEqualTo(first);
+            assertThat(faultsOf(cluster, first))
+                    .singleElement()
+                    .satisfies(fault -> assertThat(fault.leftMs()).isZero());
+        }
+
+        @Test
+        void leaderFollowsJoinMoveAndLeave(LocalCluster cluster) {
+            cluster.join("g2", "n3");
+            cluster.move(cluster.shardOf("a"), "g2");
+            assertThat(cluster.groupOf("a")).isEqualTo("g2");
+            assertThat(cluster.leaderOf("a")).isEqualTo("n3");
+            cluster.awaitHealthy();
+            assertThat(client.get("a")).isEqualTo("initial");
+
+            cluster.leave("g2");
+            assertThat(cluster.groupOf("a")).isEqualTo("g1");
+            assertThat(client.get("a")).isEqualTo("initial");
+        }
+
+        @Test
+        void invalidNodesAreRejected(LocalCluster cluster) {
+            String nodes = "the nodes are n1, n2, n3.";
+            assertThatIllegalArgumentException()
+                    .isThrownBy(() -> cluster.kill("n1", "n4"))
+                    .withMessage("There is no node 'n4'; " + nodes);
+            assertThatIllegalArgumentException()
+                    .isThrownBy(() -> cluster.cut("n1", "n1"))
+                    .withMessageEndingWith(nodes);
+            assertThatIllegalArgumentException().isThrownBy(() -> cluster.clientBeside("n4"));
+            assertThatIllegalArgumentException().isThrownBy(() -> cluster.awaitNewLeader("a", "n4"));
+            assertThatNullPointerException()
+                    .isThrownBy(() -> cluster.isolate("n1", null))
+                    .withMessageEndingWith(nodes);
+            assertThat(faultsOf(cluster, "n1")).isEmpty();
+        }
+
+        @Test
+        void invalidGroupsAndShardsAreRejected(LocalCluster cluster) {
+            assertThatIllegalArgumentException()
+                    .isThrownBy(() -> cluster.leave("g9"))
+                    .withMessageContaining("the groups are g1");
+            assertThatIllegalArgumentException()
+                    .isThrownBy(() -> cluster.move(4, "g1"))
+                    .withMessageContaining("0 to 3");
+            assertThatIllegalArgumentException()
+                    .isThrownBy(() -> cluster.move(-1, "g1"))
+                    .withMessageContaining("0 to 3");
+            assertThatIllegalArgumentException().isThrownBy(() -> cluster.leave("g1"));
+            assertThatIllegalArgumentException().isThrownBy(() -> cluster.join("g1", "n1"));
+            assertThatIllegalArgumentException().isThrownBy(() -> cluster.join("g2"));
+        }
+
+        @Nested
+        final class Inner {
+            @Test
+            void sharesTheCluster(LocalCluster cluster) {
+                assertThat(cluster).isSameAs(EARLY_CLUSTER);
+                assertThat(client.get("a")).isEqualTo("initial");
+            }
+        }
+    }
+
+    @ExtendWith(ClusterExtension.class)
+    static final class DurableCuts {
+        @Test
+        void cutHoldsAfterAllNodesRestart(LocalCluster cluster) {
+            cluster.isolate("n1");
+            cluster.restart("n1", "n2", "n3");
+            assertIsolatedUntilHealed(cluster);
+        }
+
+        @Test
+        void cutCanBeMadeWhileBothEndpointsAreUnavailable(LocalCluster cluster) {
+            cluster.kill("n1");
+            cluster.pause("n2");
+            cluster.isolate("n1");
+            cluster.resume("n2");
+            cluster.restart("n1");
+            assertIsolatedUntilHealed(cluster);
+        }
+
+        @Test
+        void healAppliesToPausedNode(LocalCluster cluster) {
+            cluster.isolate("n1");
+            cluster.pause("n1");
+            cluster.heal();
+            cluster.resume("n1");
+            assertThat(faultsOf(cluster, "n1")).isEmpty();
+            cluster.awaitHealthy();
+        }
+
+        private static void assertIsolatedUntilHealed(LocalCluster cluster) {
+            assertThat(cluster.leaderOf("a")).isNotEqualTo("n1");
+            assertThat(cluster.nodes())
+                    .allSatisfy(node -> assertThat(faultsOf(cluster, node)).hasSize(1));
+            try (KvClient client = cluster.clientBeside("n1")) {
+                client.setRequestTimeout(Duration.ofSeconds(1));
+                assertThatThrownBy(() -> client.put("a", "1")).isInstanceOf(KvException.class);
+            }
+            cluster.heal();
+            cluster.awaitHealthy();
+            try (KvClient client = cluster.clientBeside("n1")) {
+                client.put("a", "2");
+            }
+        }
+    }
+
+    @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+    static final class InMemory {
+        @RegisterExtension
+        static final ClusterExtension KVCTL =
+                new ClusterExtension(Cluster.builder().groups(2).storage(Storage.MEMORY));
+
+        @Test
+        @Order(1)
+        void restartedNodeRecoversFromOthers(LocalCluster cluster, KvClient client) {
+            client.put("a", "1");
+            cluster.restart(cluster.leaderOf("a"));
+            assertThat(client.get("a")).isEqualTo("1");
+        }
+
+        @Test
+        @Order(2)
+        void losesMajority(LocalCluster cluster, KvClient client) {
+            assertThat(client.get("a")).isEqualTo("1");
+            cluster.leave("g2");
+            cluster.kill("n1", "n2");
+        }
+
+        @Test
+        @Order(3)
+        void nextTestGetsEmptyClusterWithInitialGroups(LocalCluster cluster, KvClient client) {
+            assertThat(client.get("a")).isNull();
+            client.put("a", "2");
+            cluster.move(cluster.shardOf("a"), "g2");
+            assertThat(client.get("a")).isEqualTo("2");
+        }
+    }
+
+    static final class InstanceField {
+        @RegisterExtension
+        final ClusterExtension kvctl = new ClusterExtension(Cluster.builder().nodes(1));
+
+        @RepeatedTest(2)
+        void startsEmpty(LocalCluster cluster, KvClient client) {
+            assertThat(cluster).isSameAs(kvctl.cluster());
+            assertThat(client.get("a")).isNull();
+            client.put("a", "1");
+        }
+    }
+
+    /** Exits with an open cluster, which two application hooks close concurrently with the cluster's own hook. */
+    static final class ShutdownHooks {
+        private ShutdownHooks() {}
+
+        public static void main(String[] args) {
+            LocalCluster cluster = Cluster.start(1);
+            for (int i = 0; i < 2; i++) {
+                Runtime.getRuntime().addShutdownHook(new Thread(() -> {
+                    cluster.close();
+                    cluster.close();
+                    assertThatIllegalStateException().isThrownBy(() -> cluster.leaderOf("a"));
+                    System.out.println("closed");
+                }));
+            }
+        }
+    }
+}

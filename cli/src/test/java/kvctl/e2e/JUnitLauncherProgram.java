@@ -1,0 +1,36 @@
+package kvctl.e2e;
+
+import kvctl.cluster.local.ProcessRef;
+import org.junit.platform.engine.discovery.DiscoverySelectors;
+import org.junit.platform.launcher.core.LauncherDiscoveryRequestBuilder;
+import org.junit.platform.launcher.core.LauncherFactory;
+import org.junit.platform.launcher.listeners.SummaryGeneratingListener;
+import org.junit.platform.launcher.listeners.TestExecutionSummary;
+
+/** A test program that runs the JUnit test class named by its argument, and prints the failures and a summary. */
+final class JUnitLauncherProgram {
+    private JUnitLauncherProgram() {}
+
+    public static void main(String[] args) {
+        SummaryGeneratingListener listener = new SummaryGeneratingListener();
+        LauncherFactory.create()
+                .execute(
+                        LauncherDiscoveryRequestBuilder.request()
+                                .selectors(DiscoverySelectors.selectClass(args[0]))
+                                .build(),
+                        listener);
+        TestExecutionSummary summary = listener.getSummary();
+        for (TestExecutionSummary.Failure failure : summary.getFailures()) {
+            System.out.println("FAILED " + failure.getTestIdentifier().getDisplayName());
+            failure.getException().printStackTrace(System.out);
+        }
+        // The shutdown hook of a cluster would hide a leak, so check for one before the JVM exits.
+        if (ProcessHandle.current()
+                .children()
+                .flatMap(child -> ProcessRef.of(child.pid()).stream())
+                .anyMatch(child -> child.life() != ProcessRef.Life.GONE)) {
+            throw new AssertionError("Node processes are still running after the tests.");
+        }
+        System.out.println(summary.getTestsSucceededCount() + " passed, " + summary.getTotalFailureCount() + " failed");
+    }
+}
