@@ -298,8 +298,16 @@ final class ConnectionManager {
 
     private void openConnection(NodeLink node, String address) {
         node.dialedAddress = address;
+        node.resolvedIp = null;
         long generation = ++node.generation;
-        node.link = transport.connect(address, () -> createHello(address), new Transport.Listener() {
+        node.link = transport.connect(address, () -> createHello(address, node.resolvedIp), new Transport.Listener() {
+            @Override
+            public void resolved(String ipAddress) {
+                if (generation == node.generation) {
+                    node.resolvedIp = ipAddress;
+                }
+            }
+
             @Override
             public void opened(HelloReply.Accepted hello) {
                 if (generation == node.generation) {
@@ -323,12 +331,12 @@ final class ConnectionManager {
         });
     }
 
-    private Hello createHello(String address) {
+    private Hello createHello(String address, @Nullable String resolvedIp) {
         int colon = address.lastIndexOf(':');
+        String host = resolvedIp == null ? address.substring(0, colon) : resolvedIp;
         return Hello.ofClient(clusterId, config.name())
                 .placedAt(config.colocatedNodeId())
-                .withToken(config.credentials()
-                        .tokenFor(address.substring(0, colon), Integer.parseInt(address.substring(colon + 1))));
+                .withToken(config.credentials().tokenFor(host, Integer.parseInt(address.substring(colon + 1))));
     }
 
     /**

@@ -29,6 +29,10 @@ final class NodeLink {
     /** The address of the latest connection attempt: either {@link #forwardedAddress} or {@link #address}. */
     String dialedAddress;
 
+    /** The IP address to which the transport resolved {@link #dialedAddress}; null if it has made no lookup. */
+    @Nullable
+    String resolvedIp;
+
     int nodeId;
     String name;
 

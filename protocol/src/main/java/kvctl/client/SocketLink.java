@@ -113,6 +113,7 @@ final class SocketLink implements Transport.Link {
             onFailure(new UnresolvedAddressException());
             return;
         }
+        listener.resolved(ip.getHostAddress());
         try {
             connect(host, new InetSocketAddress(ip, port));
         } catch (IOException | IllegalArgumentException e) {

@@ -81,6 +81,14 @@ public interface Transport {
      * finally {@code closed} at most once.
      */
     interface Listener {
+        /**
+         * Called before the hello frame is requested, if the transport has looked up a host name. The listener can then
+         * check the peer without a second lookup, which could block or give a different answer.
+         *
+         * @param ipAddress the IP address to which the transport connects, as a literal
+         */
+        default void resolved(String ipAddress) {}
+
         /** Called when the node has accepted the connection. */
         void opened(HelloReply.Accepted hello);
 

@@ -21,6 +21,13 @@ import kvctl.protocol.ProtocolException;
 final class FakeSocketNode implements AutoCloseable {
     final int nodeId;
     final ServerSocket server;
+
+    /** The protocol version that the node reports in its handshake. */
+    volatile int protocolVersion = Hello.OLDEST_VERSION;
+
+    /** The access token in the latest hello frame. */
+    volatile String receivedToken = "";
+
     private final FakeCluster cluster;
     private final List<Socket> sockets = new CopyOnWriteArrayList<>();
     private final Thread acceptor;
@@ -82,8 +89,10 @@ final class FakeSocketNode implements AutoCloseable {
 
     private void handleFrame(BytesWriter responses, Frame frame) {
         if (frame instanceof Hello hello) {
+            receivedToken = hello.token();
             HelloReply reply = hello.clusterId().isEmpty() || hello.clusterId().equals("toy")
-                    ? new HelloReply.Accepted(1, "toy", nodeId, "n" + nodeId, 1, cluster.shardMapSeenBy(nodeId))
+                    ? new HelloReply.Accepted(
+                            protocolVersion, "toy", nodeId, "n" + nodeId, 1, cluster.shardMapSeenBy(nodeId))
                     : new HelloReply.Refused(
                             HelloReply.Code.WRONG_CLUSTER, "this is cluster toy, not " + hello.clusterId());
             FrameCodec.write(responses, reply);

@@ -58,6 +58,7 @@ class HostResolutionTest {
         return KvClient.builder()
                 .endpoints(List.of(address(host)))
                 .requestTimeout(Duration.ofMinutes(1))
+                .credentials(new Credentials("secret", null))
                 .giveUpWhenAllRefuse(true)
                 .build(new SocketTransport(null, resolver));
     }
@@ -100,6 +101,18 @@ class HostResolutionTest {
         slowLookupsMayFinish.complete(null);
         try (KvClient client = connect("slow.test")) {
             assertThat(client.get("a")).isNull();
+        }
+    }
+
+    /**
+     * A token goes only to a loopback port that this user owns. The fake lookup maps {@code 127.2} to the node, whereas a
+     * second lookup by the JDK would give 127.0.0.2, where nothing listens.
+     */
+    @Test
+    void tokenCheckUsesTheConnectedAddressAndNoSecondLookup() {
+        try (KvClient client = connect("127.2")) {
+            client.get("a");
+            assertThat(node.receivedToken).isEqualTo("secret");
         }
     }
 
