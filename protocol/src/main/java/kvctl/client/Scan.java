@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * include concurrent writes. It holds no resources on the nodes and need not be closed.
  *
  * <pre>{@code
- * for (Response.Row row : client.scan(prefix, from, limit)) {
+ * for (Response.Row row : client.scan("user:")) {
  *     System.out.println(row.keyAsString() + " = " + row.valueAsString());
  * }
  * }</pre>

@@ -36,8 +36,9 @@ import org.jspecify.annotations.Nullable;
  * }
  * }</pre>
  *
- * <p>A watch starts asynchronously; wait for {@link #begun} before making a write that it must report. A shard is
- * polled again only after its previous events have been consumed, so a slow reader uses a bounded amount of memory.
+ * <p>A watch that was created with a {@link KeyEvent.Scope} starts asynchronously: wait for {@link #begun} before making
+ * a write that it must report. A shard is polled again only after its previous events have been consumed, so a slow
+ * reader uses a bounded amount of memory.
  *
  * <p>This class is thread-safe, but only one read may be pending at a time. Iterators, {@link #next}, {@link #poll} and
  * {@link #nextAsync} share one position, so they can be mixed without losing or repeating an event. Futures complete on
