@@ -75,7 +75,13 @@ class ClientArgumentCopyTest {
                         testCase(
                                 "trace",
                                 client -> Ways.send(
-                                        client, 1, "put", newArrayMutatedAfterCall(), newArrayMutatedAfterCall())),
+                                        client, 1, "put", newArrayMutatedAfterCall(), newArrayMutatedAfterCall())))
+                .map(this::toDynamicTest);
+    }
+
+    @TestFactory
+    Stream<DynamicTest> configurationChangeIsUnaffectedByReusedLists() {
+        return Stream.of(
                         configChangeTestCase(
                                 "join",
                                 () -> new Change.Join(newListClearedAfterCall(
@@ -86,11 +92,15 @@ class ClientArgumentCopyTest {
                                 () -> new Change.Place(
                                         newListClearedAfterCall(new Change.Placed("g1", newListClearedAfterCall(1))))),
                         configChangeTestCase("spread", () -> new Change.Spread(newListClearedAfterCall(1))))
-                .map(call -> DynamicTest.dynamicTest(
-                        call.getKey(),
-                        () -> assertThat(captureFirstRequest(call.getValue(), true))
-                                .usingRecursiveComparison()
-                                .isEqualTo(captureFirstRequest(call.getValue(), false))));
+                .map(this::toDynamicTest);
+    }
+
+    private DynamicTest toDynamicTest(Map.Entry<String, Consumer<KvClient>> call) {
+        return DynamicTest.dynamicTest(
+                call.getKey(),
+                () -> assertThat(captureFirstRequest(call.getValue(), true))
+                        .usingRecursiveComparison()
+                        .isEqualTo(captureFirstRequest(call.getValue(), false)));
     }
 
     /** Returns the request that a node receives for the call. */
