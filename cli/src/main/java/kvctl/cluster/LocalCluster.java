@@ -246,14 +246,12 @@ public final class LocalCluster implements AutoCloseable {
 
     /**
      * Cuts the network link between two nodes in both directions. The cut does not expire and also holds across
-     * restarts, until {@link #heal()} is called. The nodes may be down or paused.
+     * restarts, until {@link #heal()} is called. The nodes may be down or paused. Does nothing if both are the same.
      *
-     * @throws IllegalArgumentException if one of the nodes does not exist, or both are the same
+     * @throws IllegalArgumentException if one of the nodes does not exist
      */
     public void cut(String one, String other) {
-        if (requireNodes(one, other).size() == 1) {
-            throw new IllegalArgumentException("Cannot cut " + one + " from itself; " + describeNodes());
-        }
+        requireNodes(one, other);
         synchronized (faultLock) {
             cuts.cut(List.of(one), List.of(other));
         }

@@ -136,8 +136,9 @@ final class ClusterScenarios {
             assertThatIllegalArgumentException()
                     .isThrownBy(() -> cluster.kill("n1", "n4"))
                     .withMessage("There is no node 'n4'; " + nodes);
+            cluster.cut("n1", "n1"); // A program may cut a node from every node in a loop.
             assertThatIllegalArgumentException()
-                    .isThrownBy(() -> cluster.cut("n1", "n1"))
+                    .isThrownBy(() -> cluster.cut("n1", "n4"))
                     .withMessageEndingWith(nodes);
             assertThatIllegalArgumentException().isThrownBy(() -> cluster.clientBeside("n4"));
             assertThatIllegalArgumentException().isThrownBy(() -> cluster.awaitNewLeader("a", "n4"));
