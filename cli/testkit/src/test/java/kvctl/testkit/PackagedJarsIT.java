@@ -44,7 +44,7 @@ final class PackagedJarsIT {
         assertThat(findMissingClasses(jar("protocol", ""), jar("testkit", "")))
                 .allMatch(
                         name -> name.matches(
-                                "org\\.junit\\..*|kvctl\\..*(Program.*|AccessPolicy)|kvctl\\.shaded\\.jackson\\.databind\\..*"));
+                                "org\\.(junit|opentest4j)\\..*|kvctl\\..*(Program.*|AccessPolicy)|kvctl\\.shaded\\.jackson\\.databind\\..*"));
     }
 
     @Test
