@@ -16,7 +16,6 @@ import java.time.LocalDateTime;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import javax.net.ssl.SSLEngine;
 import kvctl.client.Credentials;
@@ -127,8 +126,8 @@ class ConnectionFloodTest {
                         Socket client = proxy.accept();
                         Socket node = new Socket("127.0.0.1", port);
                         boolean isFirst = connections.incrementAndGet() == 1;
-                        CompletableFuture.runAsync(() -> forwardBytes(client, node, false));
-                        CompletableFuture.runAsync(() -> forwardBytes(node, client, isFirst));
+                        new Thread(() -> forwardBytes(client, node, false)).start();
+                        new Thread(() -> forwardBytes(node, client, isFirst)).start();
                     } catch (IOException e) {
                         return; // The test has finished and closed the server socket.
                     }

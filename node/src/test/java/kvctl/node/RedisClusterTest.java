@@ -379,7 +379,8 @@ final class RedisClusterTest {
             throws Exception {
         AtomicBoolean stop = new AtomicBoolean();
         List<CompletableFuture<Integer>> running = new ArrayList<>();
-        workers.forEach(worker -> running.add(CompletableFuture.supplyAsync(() -> worker.runUntilStopped(stop))));
+        workers.forEach(worker -> running.add(
+                CompletableFuture.supplyAsync(() -> worker.runUntilStopped(stop), task -> new Thread(task).start())));
         try (KvClient client = cluster.createClient(30_000)) {
             awaitProgress(workers);
             cluster.stop(cluster.awaitLeader(1));

@@ -327,7 +327,8 @@ public final class Tls {
         if (lastMessage.contains("subject alternative")) {
             return "has a certificate for other host names (" + lastMessage + ")";
         }
-        if (lastMessage.startsWith("Received fatal alert: ")) {
+        // Newer JDKs put the name of the alert in parentheses before this text.
+        if (lastMessage.contains("Received fatal alert: ")) {
             return "does not accept this program's certificate or version of TLS ("
                     + lastMessage.substring(lastMessage.indexOf(':') + 2).replace('_', ' ') + ")";
         }
