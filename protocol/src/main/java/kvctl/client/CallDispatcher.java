@@ -526,7 +526,8 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener {
             if (node.state == NodeLink.State.CONNECTING) {
                 long untilMs = node.connectStartedMs + config.requestTimeoutMs();
                 if (untilMs <= nowMs) {
-                    connections.closeUnresponsiveConnection(node, "did not respond to the handshake");
+                    connections.closeUnresponsiveConnection(
+                            node, node.describeSilence("did not respond to the handshake"));
                 } else {
                     scheduleTimerNoLaterThan(untilMs);
                 }

@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import kvctl.protocol.Ack;
 import kvctl.protocol.Limits;
@@ -34,6 +35,9 @@ final class CallSubmitter {
     /** The submitter of the original client, which stays reachable as long as any view or pending call is. */
     private final CallSubmitter original;
 
+    /** Whether this view has been closed. The view's watches share the flag, so that they end with it. */
+    private final AtomicBoolean isViewClosed;
+
     private boolean isCleanerRegistered;
 
     /** Creates the submitter of a new client and starts its transport. */
@@ -48,11 +52,16 @@ final class CallSubmitter {
         this.zeroCopy = zeroCopy;
         this.dispatcher = new CallDispatcher(transport, config, pendingCalls::decrementAndGet);
         this.original = this;
+        this.isViewClosed = new AtomicBoolean();
         transport.start(dispatcher::onTimer, dispatcher::onTransportFailure);
     }
 
-    /** Creates the submitter of a view. */
-    CallSubmitter(CallSubmitter parent, @Nullable Reads reads, @Nullable Ack ack, SharedDeadline sharedDeadline) {
+    private CallSubmitter(
+            CallSubmitter parent,
+            @Nullable Reads reads,
+            @Nullable Ack ack,
+            SharedDeadline sharedDeadline,
+            AtomicBoolean isViewClosed) {
         this.transport = parent.transport;
         this.config = parent.config;
         this.reads = reads;
@@ -63,6 +72,17 @@ final class CallSubmitter {
         this.zeroCopy = parent.zeroCopy;
         this.dispatcher = parent.dispatcher;
         this.original = parent.original;
+        this.isViewClosed = isViewClosed;
+    }
+
+    /** Returns the submitter of a new view with the given options. */
+    CallSubmitter forView(@Nullable Reads newReads, @Nullable Ack newAck, SharedDeadline newDeadline) {
+        return new CallSubmitter(this, newReads, newAck, newDeadline, new AtomicBoolean());
+    }
+
+    /** Returns the submitter of a watch, which has no shared deadline and is closed together with this one. */
+    CallSubmitter forWatch() {
+        return new CallSubmitter(this, null, null, SharedDeadline.NONE, isViewClosed);
     }
 
     CompletableFuture<Result> startRead(Op op, byte[] key) {
@@ -128,7 +148,7 @@ final class CallSubmitter {
             pendingCalls.decrementAndGet();
             String message = config.maxWaiting() + " requests are already waiting in this client.";
             call.future.completeExceptionally(ClientErrors.createCallError(call, KvException.Code.BUSY, message));
-        } else if (!transport.execute(call)) {
+        } else if (isViewClosed.get() || !transport.execute(call)) {
             pendingCalls.decrementAndGet();
             call.future.completeExceptionally(ClientErrors.clientClosedError(call));
         }
@@ -153,11 +173,14 @@ final class CallSubmitter {
         return pendingCalls.get();
     }
 
-    /** Closes the client if this is the original. Closing a view closes it only once nothing can use it any more. */
+    /** Closes the client if this is the original, and otherwise only this view. */
     void close() {
         if (this == original) {
             closeAction(transport, dispatcher).run();
-        } else if (transport instanceof SocketTransport) {
+            return;
+        }
+        isViewClosed.set(true);
+        if (transport instanceof SocketTransport) {
             original.closeWhenUnreachable();
         }
     }

@@ -304,7 +304,7 @@ final class ClientErrors {
         boolean disconnected = node.problem != null && node.state == NodeLink.State.IDLE;
         String detail = disconnected
                 ? stripFinalPeriod(node.problem)
-                : "did not respond within " + formatSeconds(nowMs - call.startedMs);
+                : node.describeSilence("did not respond within " + formatSeconds(nowMs - call.startedMs));
         KvException.Code code = errorCodeOf(node);
         return new KvException(
                 code,
@@ -375,7 +375,7 @@ final class ClientErrors {
     private static String describeNodeProblems(List<NodeLink> nodes) {
         Map<String, List<NodeLink>> byProblem = new LinkedHashMap<>();
         for (NodeLink node : nodes) {
-            String problem = node.problem == null ? "did not respond" : node.problem;
+            String problem = node.problem == null ? node.describeSilence("did not respond") : node.problem;
             byProblem.computeIfAbsent(problem, p -> new ArrayList<>()).add(node);
         }
         StringJoiner all = new StringJoiner("; ");

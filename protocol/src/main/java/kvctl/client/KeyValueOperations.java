@@ -90,7 +90,7 @@ public abstract sealed class KeyValueOperations permits KvClient {
     /**
      * Sets the value of a key. Any TTL of the key is removed.
      *
-     * @return a result that holds the key's new version
+     * @return a result that holds the key's new version, or 0 if the write {@linkplain Result#mayBeLost may be lost}
      * @throws KvException if the request fails; its outcome says whether the write may still take effect
      */
     public Result put(String key, String value) {
@@ -100,7 +100,7 @@ public abstract sealed class KeyValueOperations permits KvClient {
     /**
      * Sets the value of a key. Any TTL of the key is removed.
      *
-     * @return a result that holds the key's new version
+     * @return a result that holds the key's new version, or 0 if the write {@linkplain Result#mayBeLost may be lost}
      * @throws KvException if the request fails; its outcome says whether the write may still take effect
      */
     public Result put(byte[] key, byte[] value) {
@@ -111,8 +111,8 @@ public abstract sealed class KeyValueOperations permits KvClient {
      * Sets the value of a key, without blocking. Any TTL of the key is removed.
      *
      * @param id the request id of the write to retry; omit it for a new write
-     * @return a future of a result that holds the key's new version; it fails with a {@link KvException} if the request
-     *     fails
+     * @return a future of a result that holds the key's new version, or 0 if the write {@linkplain Result#mayBeLost may
+     *     be lost}; it fails with a {@link KvException} if the request fails
      */
     public CompletableFuture<Result> putAsync(String key, String value, RequestId... id) {
         return calls.startWrite(Op.PUT, utf8(key), 0, utf8(value), atMostOne(id));
@@ -121,8 +121,8 @@ public abstract sealed class KeyValueOperations permits KvClient {
     /**
      * Sets the value of a key, without blocking. Any TTL of the key is removed.
      *
-     * @return a future of a result that holds the key's new version; it fails with a {@link KvException} if the request
-     *     fails
+     * @return a future of a result that holds the key's new version, or 0 if the write {@linkplain Result#mayBeLost may
+     *     be lost}; it fails with a {@link KvException} if the request fails
      */
     public CompletableFuture<Result> putAsync(byte[] key, byte[] value) {
         return putAsync(key, value, null);
@@ -132,8 +132,8 @@ public abstract sealed class KeyValueOperations permits KvClient {
      * Sets the value of a key, without blocking. Any TTL of the key is removed.
      *
      * @param id the request id of the write to retry, or null for a new write
-     * @return a future of a result that holds the key's new version; it fails with a {@link KvException} if the request
-     *     fails
+     * @return a future of a result that holds the key's new version, or 0 if the write {@linkplain Result#mayBeLost may
+     *     be lost}; it fails with a {@link KvException} if the request fails
      */
     public CompletableFuture<Result> putAsync(byte[] key, byte[] value, @Nullable RequestId id) {
         return calls.startWrite(Op.PUT, calls.defensiveCopy(key), 0, calls.defensiveCopy(value), id);
@@ -188,7 +188,7 @@ public abstract sealed class KeyValueOperations permits KvClient {
     /**
      * Appends to the value of a key. A missing key is created, and a TTL is kept.
      *
-     * @return a result that holds the key's new version
+     * @return a result that holds the key's new version, or 0 if the write {@linkplain Result#mayBeLost may be lost}
      * @throws KvException if the request fails; its outcome says whether the write may still take effect
      */
     public Result append(String key, String value) {
@@ -198,7 +198,7 @@ public abstract sealed class KeyValueOperations permits KvClient {
     /**
      * Appends to the value of a key. A missing key is created, and a TTL is kept.
      *
-     * @return a result that holds the key's new version
+     * @return a result that holds the key's new version, or 0 if the write {@linkplain Result#mayBeLost may be lost}
      * @throws KvException if the request fails; its outcome says whether the write may still take effect
      */
     public Result append(byte[] key, byte[] value) {
@@ -209,8 +209,8 @@ public abstract sealed class KeyValueOperations permits KvClient {
      * Appends to the value of a key, without blocking. A missing key is created, and a TTL is kept.
      *
      * @param id the request id of the write to retry; omit it for a new write
-     * @return a future of a result that holds the key's new version; it fails with a {@link KvException} if the request
-     *     fails
+     * @return a future of a result that holds the key's new version, or 0 if the write {@linkplain Result#mayBeLost may
+     *     be lost}; it fails with a {@link KvException} if the request fails
      */
     public CompletableFuture<Result> appendAsync(String key, String value, RequestId... id) {
         return calls.startWrite(Op.APPEND, utf8(key), 0, utf8(value), atMostOne(id));
@@ -219,8 +219,8 @@ public abstract sealed class KeyValueOperations permits KvClient {
     /**
      * Appends to the value of a key, without blocking. A missing key is created, and a TTL is kept.
      *
-     * @return a future of a result that holds the key's new version; it fails with a {@link KvException} if the request
-     *     fails
+     * @return a future of a result that holds the key's new version, or 0 if the write {@linkplain Result#mayBeLost may
+     *     be lost}; it fails with a {@link KvException} if the request fails
      */
     public CompletableFuture<Result> appendAsync(byte[] key, byte[] value) {
         return appendAsync(key, value, null);
@@ -230,8 +230,8 @@ public abstract sealed class KeyValueOperations permits KvClient {
      * Appends to the value of a key, without blocking. A missing key is created, and a TTL is kept.
      *
      * @param id the request id of the write to retry, or null for a new write
-     * @return a future of a result that holds the key's new version; it fails with a {@link KvException} if the request
-     *     fails
+     * @return a future of a result that holds the key's new version, or 0 if the write {@linkplain Result#mayBeLost may
+     *     be lost}; it fails with a {@link KvException} if the request fails
      */
     public CompletableFuture<Result> appendAsync(byte[] key, byte[] value, @Nullable RequestId id) {
         return calls.startWrite(Op.APPEND, calls.defensiveCopy(key), 0, calls.defensiveCopy(value), id);

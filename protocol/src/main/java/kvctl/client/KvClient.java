@@ -155,7 +155,7 @@ public final class KvClient extends KeyValueOperations implements LegacyAdminMet
      *     to start when the watch is established
      */
     public Watch watch(KeyEvent.Scope scope, byte[] watched, @Nullable String position) {
-        KvClient withoutDeadline = view(null, null, SharedDeadline.NONE);
+        KvClient withoutDeadline = new KvClient(calls.forWatch());
         return new Watch(withoutDeadline, calls.transport::nowMs, calls.config.failoverTimeoutMs() / 2, scope, watched)
                 .start(position);
     }
@@ -197,7 +197,8 @@ public final class KvClient extends KeyValueOperations implements LegacyAdminMet
      * Returns a view of this client whose requests share one deadline, in addition to the timeout of each request. The
      * view shares this client's connections, and closing the view does not close them.
      *
-     * @param timeout the time from now until the deadline; if it is zero or negative, every request fails
+     * @param timeout the time from now until the deadline; if it is zero or negative, every request fails. Watches
+     *     ignore the deadline.
      */
     public KvClient during(Duration timeout) {
         return during(timeout, SharedDeadline.NONE.cancelled());
@@ -207,7 +208,8 @@ public final class KvClient extends KeyValueOperations implements LegacyAdminMet
      * Returns a view of this client whose requests share one deadline, in addition to the timeout of each request, and
      * can be cancelled. The view shares this client's connections, and closing the view does not close them.
      *
-     * @param timeout the time from now until the deadline; if it is zero or negative, every request fails
+     * @param timeout the time from now until the deadline; if it is zero or negative, every request fails. Watches
+     *     ignore the deadline.
      * @param cancelled returns true once no further request should be sent; it runs on the client's I/O thread
      */
     public KvClient during(Duration timeout, BooleanSupplier cancelled) {
@@ -226,7 +228,7 @@ public final class KvClient extends KeyValueOperations implements LegacyAdminMet
     }
 
     private KvClient view(@Nullable Reads reads, @Nullable Ack ack, SharedDeadline sharedDeadline) {
-        return new KvClient(new CallSubmitter(calls, reads, ack, sharedDeadline));
+        return new KvClient(calls.forView(reads, ack, sharedDeadline));
     }
 
     /**
@@ -276,8 +278,9 @@ public final class KvClient extends KeyValueOperations implements LegacyAdminMet
      * Closes the client, its views and its connections, without blocking. Pending requests fail, with an unknown outcome
      * if they may have been applied. Closing a client again has no effect.
      *
-     * <p>Closing a view leaves the original and all views usable. A program that closes only a view keeps the
-     * connections open until the original and its views have been garbage collected, so close the original.
+     * <p>Closing a view makes its later requests and its watches fail with {@code CLOSED}, but leaves the original and
+     * all other views usable. A program that closes only a view keeps the connections open until the original and its
+     * views have been garbage collected, so close the original.
      */
     @Override
     public void close() {

@@ -72,6 +72,13 @@ final class NodeLink {
         this.name = address;
     }
 
+    /** Returns the phrase for a host name lookup that is still running, or else {@code otherwise}. */
+    String describeSilence(String otherwise) {
+        return state == State.CONNECTING && link.isResolving()
+                ? "has a host name that was not resolved in time"
+                : otherwise;
+    }
+
     boolean hasFailedRecently(long nowMs) {
         return state == State.IDLE && problem != null && nowMs < lastFailureMs + ClientConfig.RECONNECT_DELAY_MS;
     }

@@ -106,6 +106,7 @@ final class SocketLink implements Transport.Link {
     }
 
     private void onResolved(String host, @Nullable InetAddress ip, int port) {
+        cancelLookup = null;
         if (closed) {
             return;
         }
@@ -148,6 +149,11 @@ final class SocketLink implements Transport.Link {
         }
         scheduleFlush();
         return true;
+    }
+
+    @Override
+    public boolean isResolving() {
+        return cancelLookup != null;
     }
 
     @Override

@@ -72,6 +72,11 @@ public interface Transport {
          */
         boolean send(Frame.Ask request);
 
+        /** Returns whether the connection is still waiting for the lookup of its host name. */
+        default boolean isResolving() {
+            return false;
+        }
+
         /** Closes the connection. The listener receives no further events. */
         void close();
     }

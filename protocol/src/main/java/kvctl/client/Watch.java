@@ -231,7 +231,7 @@ public final class Watch implements Iterable<KeyEvent>, AutoCloseable {
      * have the same version, and there are several if one transaction produced them.
      *
      * @throws KvException if the watch has failed, if the watch or its client has been closed (code {@code CLOSED}), or
-     *     if the thread is interrupted; an interrupt loses no event and leaves the interrupt status set
+     *     if the wait is interrupted; an interrupt loses no event and leaves the interrupt status set
      * @throws IllegalStateException if called on the client's I/O thread, or if another read is pending
      */
     public List<KeyEvent> next() {
@@ -255,8 +255,10 @@ public final class Watch implements Iterable<KeyEvent>, AutoCloseable {
         try {
             return read.get(timeoutNs, TimeUnit.NANOSECONDS);
         } catch (TimeoutException e) {
+            read.cancel(false);
             return List.of();
         } catch (InterruptedException e) {
+            read.cancel(false);
             Thread.currentThread().interrupt();
             throw ClientErrors.interruptedError();
         } catch (ExecutionException e) {

@@ -156,6 +156,33 @@ class CursorIterationTest {
     }
 
     @Test
+    void closeDiscardsEventsThatArrivedAfterAPollTimedOut() {
+        Watch watch = watchAfter("0");
+        watch.begun().join();
+        assertThat(watch.poll(Duration.ZERO)).isEmpty();
+        CompletableFuture<KeyEvent> buffered = new CompletableFuture<>();
+        watch.setEventInterner(event -> {
+            buffered.complete(event);
+            return event;
+        });
+        commit(1, "a");
+        buffered.join();
+        watch.close();
+        assertThat(watch.iterator().hasNext()).isFalse();
+        assertThat(watch.position()).isEqualTo("0");
+    }
+
+    @Test
+    void closingAViewEndsItsWatchesAndRequests() {
+        KvClient view = client.with(Reads.STALE);
+        Watch watch = view.watch(KeyEvent.Scope.KEY, "a", "0");
+        watch.begun().join();
+        view.close();
+        assertThatThrownBy(() -> watch.poll(Duration.ofSeconds(30))).hasMessageContaining("closed");
+        assertThatThrownBy(() -> view.get("a")).hasMessageContaining("closed");
+    }
+
+    @Test
     void closingAWatchEndsAWaitingLoopNormally() throws Exception {
         Watch watch = watchAfter("0");
         watch.begun().join();

@@ -87,6 +87,14 @@ class HostResolutionTest {
     }
 
     @Test
+    void timeoutDuringLookupIsNotBlamedOnTheNode() {
+        try (KvClient client = connect("slow.test")) {
+            client.setRequestTimeout(Duration.ofSeconds(1));
+            assertThatThrownBy(() -> client.get("a")).hasMessageContaining("host name that was not resolved in time");
+        }
+    }
+
+    @Test
     void clientsShareOneHangingLookupAndCanBeClosedDuringIt() {
         for (int i = 0; i < 5; i++) {
             KvClient client = connect("slow.test");
