@@ -21,12 +21,12 @@ final class ClusterPoller {
 
     private final LocalNodes nodes;
     private final LinkCuts cuts;
-    private final KvClient client;
+    private final Supplier<KvClient> clientFactory;
 
-    ClusterPoller(LocalNodes nodes, LinkCuts cuts, KvClient client) {
+    ClusterPoller(LocalNodes nodes, LinkCuts cuts, Supplier<KvClient> clientFactory) {
         this.nodes = nodes;
         this.cuts = cuts;
-        this.client = client;
+        this.clientFactory = clientFactory;
     }
 
     /**
@@ -55,12 +55,15 @@ final class ClusterPoller {
 
     /** Waits until the status of the cluster satisfies the condition, and returns that status. */
     ClusterView awaitView(String description, Predicate<ClusterView> condition) {
-        return await(description, () -> {
-            long newestRevision = survey().mapOr(nodes.topology()).revision();
-            ClusterView view =
-                    client.await(ClusterView.fetch(client, nodes.topology().shardMap()));
-            return view.map().revision() >= newestRevision && condition.test(view) ? view : null;
-        });
+        // An older client may hold a shard map from before an in-memory cluster was reset, and would never replace it.
+        try (KvClient client = clientFactory.get()) {
+            return await(description, () -> {
+                long newestRevision = survey().mapOr(nodes.topology()).revision();
+                ClusterView view =
+                        client.await(ClusterView.fetch(client, nodes.topology().shardMap()));
+                return view.map().revision() >= newestRevision && condition.test(view) ? view : null;
+            });
+        }
     }
 
     private Survey survey() {

@@ -51,10 +51,11 @@ final class LinkCuts {
         return rules.isEmpty();
     }
 
-    /** Returns true if the node's links to a majority of the group, counting the node itself, are intact. */
+    /** Returns true if the node has intact links to a running majority of the group, counting the node itself. */
     boolean canReachMajority(int nodeId, ShardMap.Group group) {
         long reachable = group.nodeIds().stream()
                 .filter(other -> other == nodeId || !rules.contains(new Fault.Cut(nodeId, other)))
+                .filter(other -> isRunning(nodes.topology().node(other).name()))
                 .count();
         return reachable >= group.majority();
     }
@@ -87,9 +88,13 @@ final class LinkCuts {
         });
     }
 
+    private boolean isRunning(String node) {
+        return nodes.isAlive(node) && !nodes.isPaused(node);
+    }
+
     /** Returns the failure of the request, or null if it succeeded or the node is not running. */
     private @Nullable KvException sendIfRunning(String node, Request.OfFaults request) {
-        if (!nodes.isAlive(node) || nodes.isPaused(node)) {
+        if (!isRunning(node)) {
             return null;
         }
         return client.admin()

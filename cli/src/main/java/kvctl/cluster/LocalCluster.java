@@ -43,7 +43,7 @@ public final class LocalCluster implements AutoCloseable {
         this.localNodes = localNodes;
         this.client = client();
         this.cuts = new LinkCuts(localNodes, client);
-        this.poller = new ClusterPoller(localNodes, cuts, client);
+        this.poller = new ClusterPoller(localNodes, cuts, this::client);
     }
 
     // --- clients ---

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -21,6 +22,8 @@ import kvctl.cluster.process.NodeStartupCoordinator;
 import kvctl.cluster.process.ProcessFreezer;
 import kvctl.cluster.view.Survey;
 import kvctl.node.topology.Topology;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
 
 /**
  * The node processes and the temporary directory of a {@link LocalCluster}. Both are removed by {@link #close}, which
@@ -77,11 +80,7 @@ final class LocalNodes implements AutoCloseable {
 
     /** Starts nodes that are down and waits until they follow their leaders, or cannot because of a fault. */
     void start(List<String> nodes) {
-        runUninterruptibly(() -> {
-            NodeStartupCoordinator startup = prepareStartup();
-            launch(startup, nodes);
-            startup.awaitReady(WAIT_TIMEOUT_MS, () -> false);
-        });
+        runStartup(startup -> launch(startup, nodes));
     }
 
     /**
@@ -90,15 +89,34 @@ final class LocalNodes implements AutoCloseable {
      * @param onResponding called for each node once it responds, and before the next node is launched
      */
     void startSequentially(List<String> nodes, Consumer<String> onResponding) {
-        runUninterruptibly(() -> {
-            NodeStartupCoordinator startup = prepareStartup();
+        runStartup(startup -> {
             for (String node : nodes) {
                 launch(startup, List.of(node));
                 startup.awaitAllNodesResponding(WAIT_TIMEOUT_MS, () -> false);
                 onResponding.accept(node);
             }
-            startup.awaitReady(WAIT_TIMEOUT_MS, () -> false);
         });
+    }
+
+    private interface LaunchAction {
+        void run(NodeStartupCoordinator startup) throws IOException;
+    }
+
+    /** Launches nodes and waits until they are ready. An error includes the last output of the node that failed. */
+    private void runStartup(LaunchAction action) {
+        FailureOutputCollector output = new FailureOutputCollector();
+        try {
+            runUninterruptibly(() -> {
+                NodeStartupCoordinator startup = prepareStartup(output);
+                action.run(startup);
+                startup.awaitReady(WAIT_TIMEOUT_MS, () -> false);
+            });
+        } catch (UserException e) {
+            throw output.lines.isEmpty()
+                    ? e
+                    : new UserException(
+                            ExitCode.CONFIG, e.getMessage() + "\n" + String.join("\n", output.lines), null, e);
+        }
     }
 
     private synchronized void initialize() throws IOException {
@@ -109,11 +127,11 @@ final class LocalNodes implements AutoCloseable {
         dir.write(new Launch(Optional.of(ProcessRef.self()), SHORT_LIVED_JVM_ARGS, false));
     }
 
-    private synchronized NodeStartupCoordinator prepareStartup() throws IOException {
+    private synchronized NodeStartupCoordinator prepareStartup(FailureOutputCollector output) throws IOException {
         requireOpen();
         processManager.clearInMemoryClusterData(topology);
         NodeLauncher launcher = new NodeLauncher(dir, dir.launch().orElseThrow(), System.getenv());
-        return new NodeStartupCoordinator(dir, topology, launcher, new NoOpProgressListener());
+        return new NodeStartupCoordinator(dir, topology, launcher, output);
     }
 
     private synchronized void launch(NodeStartupCoordinator startup, List<String> nodes) throws IOException {
@@ -246,7 +264,9 @@ final class LocalNodes implements AutoCloseable {
         }
     }
 
-    private static final class NoOpProgressListener implements NodeStartupCoordinator.ProgressListener {
+    /** Collects the last output of a node that fails to start, because its log is deleted with the cluster. */
+    private static final class FailureOutputCollector implements NodeStartupCoordinator.ProgressListener {
+        private final List<String> lines = new ArrayList<>();
         private final long startNs = System.nanoTime();
 
         @Override
@@ -261,7 +281,7 @@ final class LocalNodes implements AutoCloseable {
 
         @Override
         public void onMessage(String text) {
-            // Startup messages are ignored, because a failed startup is reported by an exception.
+            lines.add(text);
         }
     }
 }

@@ -21,10 +21,12 @@ import org.junit.jupiter.api.Test;
 
 /**
  * Checks that programs written against a release still compile and link. The API consists of the public types of {@code
- * kvctl.client}, {@code kvctl.check} and {@code kvctl.cluster}, and transitively of all types that they expose or throw.
+ * kvctl.client}, {@code kvctl.check}, {@code kvctl.cluster} and {@code kvctl.cluster.junit}, and transitively of all
+ * types that they expose or throw.
  */
 final class ReleasedApiTest {
-    private static final Pattern API_PACKAGE = Pattern.compile("(?m)^package kvctl\\.(client|check|cluster);");
+    private static final Pattern API_PACKAGE =
+            Pattern.compile("(?m)^package kvctl\\.(client|check|cluster|cluster\\.junit);");
 
     private final Set<Class<?>> visited = new HashSet<>();
     private ReleasedNames api;

@@ -78,7 +78,7 @@ final class ClusterApiIT {
     @Test
     @Tag("long")
     void cutsHoldAcrossRestartsAndPauses() throws Exception {
-        assertThat(runScenario(ClusterScenarios.DurableCuts.class)).endsWith("3 passed, 0 failed\n");
+        assertThat(runScenario(ClusterScenarios.DurableCuts.class)).endsWith("4 passed, 0 failed\n");
     }
 
     @Test
@@ -91,6 +91,14 @@ final class ClusterApiIT {
     @Tag("long")
     void extensionInInstanceFieldStartsOneClusterPerTest() throws Exception {
         assertThat(runScenario(ClusterScenarios.InstanceField.class)).endsWith("2 passed, 0 failed\n");
+    }
+
+    @Test
+    @Tag("long")
+    void failedRepairFailsOnlyOneTest() throws Exception {
+        assertThat(runScenario(ClusterScenarios.Unrepairable.class))
+                .contains("FAILED closesTheCluster(")
+                .endsWith("1 passed, 1 failed\n");
     }
 
     @Test

@@ -10,6 +10,9 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.cluster.Cluster;
@@ -194,6 +197,19 @@ final class ClusterScenarios {
         }
 
         @Test
+        void leaderWhoseOnlyLinkIsToADeadNodeIsNotReported(LocalCluster cluster) {
+            String leader = cluster.leaderOf("a");
+            List<String> followers = new ArrayList<>(cluster.nodes());
+            followers.remove(leader);
+            cluster.kill(followers.get(0));
+            cluster.cut(leader, followers.get(1));
+            CompletableFuture<String> next = CompletableFuture.supplyAsync(() -> cluster.leaderOf("a"));
+            assertThatThrownBy(() -> next.get(1, TimeUnit.SECONDS)).isInstanceOf(TimeoutException.class);
+            cluster.heal();
+            assertThat(next.join()).isIn(leader, followers.get(1));
+        }
+
+        @Test
         void healAppliesToPausedNode(LocalCluster cluster) {
             cluster.isolate("n1");
             cluster.pause("n1");
@@ -238,6 +254,7 @@ final class ClusterScenarios {
         void losesMajority(LocalCluster cluster, KvClient client) {
             assertThat(client.get("a")).isEqualTo("1");
             cluster.leave("g2");
+            cluster.join("g3", "n1", "n2", "n3");
             cluster.kill("n1", "n2");
         }
 
@@ -260,6 +277,25 @@ final class ClusterScenarios {
             assertThat(cluster).isSameAs(kvctl.cluster());
             assertThat(client.get("a")).isNull();
             client.put("a", "1");
+        }
+    }
+
+    @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+    static final class Unrepairable {
+        @RegisterExtension
+        static final ClusterExtension KVCTL =
+                new ClusterExtension(Cluster.builder().nodes(1));
+
+        @Test
+        @Order(1)
+        void closesTheCluster(LocalCluster cluster) {
+            cluster.close();
+        }
+
+        @Test
+        @Order(2)
+        void nextTestGetsNewCluster(KvClient client) {
+            assertThat(client.put("a", "1").done()).isTrue();
         }
     }
 

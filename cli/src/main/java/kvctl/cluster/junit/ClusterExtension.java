@@ -37,8 +37,9 @@ import org.opentest4j.TestAbortedException;
  * passed to a constructor or a class-level method, after the class. Tests must not close the cluster.
  *
  * <p>After each test, the extension calls {@link LocalCluster#repair()}, so the next test starts with a healthy cluster.
- * Keys, joined groups and moved shards carry over to the next test. If a test fails, the last 100 lines that each node
- * logged during the test are printed to {@code System.err}.
+ * Keys, joined groups and moved shards carry over to the next test. If the repair fails, so does the test, and the next
+ * one gets a new cluster. If a test fails, the last 100 lines that each node logged during the test are printed to
+ * {@code System.err}.
  *
  * <p>This class is thread-safe, but tests that share a cluster and inject faults must not run concurrently.
  */
@@ -73,7 +74,8 @@ public final class ClusterExtension
 
     /**
      * Returns the cluster, and starts it first if it is not running. This method can therefore be called before the
-     * extension's own callbacks, for example from a static initializer or Spring's {@code @DynamicPropertySource}.
+     * extension's own callbacks, for example from a static initializer or Spring's {@code @DynamicPropertySource}. The
+     * result is valid until the current top-level test class ends, so a base class of several tests must not store it.
      *
      * @throws kvctl.text.UserException if a node fails to start
      */
@@ -144,8 +146,7 @@ public final class ClusterExtension
         String id = context.getUniqueId();
         Scope scope = scopes.get(id);
         if (scope != null && hasFailed(context)) {
-            System.err.print("kvctl node logs for " + context.getDisplayName() + ":\n"
-                    + scope.logs().report());
+            printLogs(context, scope);
         }
         // Nested scopes are closed too, because JUnit skips the callbacks of a test whose constructor has failed.
         for (String each : List.copyOf(scopes.keySet())) {
@@ -157,12 +158,29 @@ public final class ClusterExtension
             return;
         }
         if (scopes.isEmpty()) {
-            LocalCluster unused = cluster;
-            cluster = null;
-            unused.close();
-        } else {
-            cluster.repair();
+            closeCluster();
+            return;
         }
+        try {
+            cluster.repair();
+        } catch (RuntimeException e) {
+            if (scope != null) {
+                printLogs(context, scope);
+            }
+            closeCluster(); // The next test gets a new cluster instead of failing too.
+            throw e;
+        }
+    }
+
+    private void closeCluster() {
+        LocalCluster unused = cluster;
+        cluster = null;
+        unused.close();
+    }
+
+    private static void printLogs(ExtensionContext context, Scope scope) {
+        System.err.print("kvctl node logs for " + context.getDisplayName() + ":\n"
+                + scope.logs().report());
     }
 
     private static boolean hasFailed(ExtensionContext context) {
