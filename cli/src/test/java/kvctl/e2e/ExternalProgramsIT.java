@@ -10,11 +10,14 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.FutureTask;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import kvctl.cli.core.monitor.MessageLogReader;
+import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.local.ProgramHostDir;
+import kvctl.cluster.process.NodeProcessManager;
 import kvctl.node.external.MessageLogEntry;
 import kvctl.node.external.MessageLogEntry.Outcome;
 import org.junit.jupiter.api.AfterEach;
@@ -22,6 +25,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Runs external programs as a cluster, and tests the diagnostics for their mistakes, fault injection, and the cleanup
@@ -216,6 +221,33 @@ final class ExternalProgramsIT {
         new MessageLogReader(programHostDir().root()).readForward(0, all::add);
         all.removeIf(message -> !message.type().equals("pass"));
         return all;
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void killAndStopWaitUntilProgramHostHasNoticedExit(boolean isKill) throws Exception {
+        kvctl.startCluster("--program", RING_PROGRAM, "--nodes", "1");
+        ClusterDir dir = kvctl.clusterDir("program");
+        NodeProcessManager processes = new NodeProcessManager(dir);
+        FutureTask<Boolean> command = new FutureTask<>(() -> {
+            if (isKill) {
+                processes.kill(List.of("n1"));
+            } else {
+                processes.stop(List.of("n1"), TIMEOUT.toMillis());
+            }
+            return Files.exists(programHostDir().exitCodeFile("n1"));
+        });
+        ProcessRef host = programHostDir().findRunningHostProcess().orElseThrow();
+        host.pause();
+        try {
+            await().atMost(TIMEOUT).until(host::isStill);
+            new Thread(command).start();
+            awaitProcessState(List.of(dir.run("n1").orElseThrow().process()), ProcessRef.Life.GONE);
+            await().during(Duration.ofMillis(300)).until(() -> !command.isDone());
+        } finally {
+            host.resume();
+        }
+        assertThat(command.get()).as("the host has recorded the exit").isTrue();
     }
 
     @Test

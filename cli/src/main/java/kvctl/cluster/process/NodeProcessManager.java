@@ -1,8 +1,10 @@
 package kvctl.cluster.process;
 
 import java.io.IOException;
-import java.util.ArrayList;
+import java.util.Collection;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.NodeRun;
@@ -50,15 +52,16 @@ public final class NodeProcessManager {
 
     /** Kills the nodes (SIGKILL) and waits until their processes have exited. */
     public void kill(List<String> nodes) throws IOException {
-        List<NodeRun> runs = recordRequestedState(nodes, State.KILLED);
-        for (NodeRun run : runs) {
+        Map<String, NodeRun> runs = recordRequestedState(nodes, State.KILLED);
+        for (NodeRun run : runs.values()) {
             signalProgramProcessGroup(run, "KILL");
             run.process().kill();
         }
-        List<NodeRun> survivors = awaitExit(runs, SIGNAL_TIMEOUT_MS);
+        List<NodeRun> survivors = awaitExit(runs.values(), SIGNAL_TIMEOUT_MS);
         if (!survivors.isEmpty()) {
             throw new IOException("process " + survivors.get(0).process().pid() + " did not exit after it was killed");
         }
+        awaitProgramHost(runs);
     }
 
     /**
@@ -67,8 +70,8 @@ public final class NodeProcessManager {
      * @return the names of the nodes that had to be killed
      */
     public List<String> stop(List<String> nodes, long waitMs) throws IOException {
-        List<NodeRun> runs = recordRequestedState(nodes, State.STOPPED);
-        for (NodeRun run : runs) {
+        Map<String, NodeRun> runs = recordRequestedState(nodes, State.STOPPED);
+        for (NodeRun run : runs.values()) {
             if (!signalProgramProcessGroup(run, "TERM")) {
                 run.process().terminate();
             }
@@ -76,10 +79,22 @@ public final class NodeProcessManager {
                 run.process().resume();
             }
         }
-        awaitExit(runs, waitMs);
+        awaitExit(runs.values(), waitMs);
         List<String> survivors = filterAlive(nodes);
         kill(survivors);
+        awaitProgramHost(runs);
         return survivors;
+    }
+
+    /**
+     * Waits until the program host, if there is one, has noticed that the processes have exited. Until then it would
+     * keep the nodes' ports open and report messages to them as delivered.
+     */
+    private void awaitProgramHost(Map<String, NodeRun> exited) throws IOException {
+        for (Map.Entry<String, NodeRun> run : exited.entrySet()) {
+            new ProgramHostLauncher(dir)
+                    .awaitRecordedExit(run.getKey(), run.getValue().process().pid());
+        }
     }
 
     /**
@@ -161,7 +176,7 @@ public final class NodeProcessManager {
     }
 
     private void pauseOrResume(String node, State targetState, ProcessRef.Life life) throws IOException {
-        for (NodeRun run : recordRequestedState(List.of(node), targetState)) {
+        for (NodeRun run : recordRequestedState(List.of(node), targetState).values()) {
             if (ProgramHostDir.existsIn(dir)) {
                 run.process().signalGroup(targetState == State.PAUSED ? "STOP" : "CONT");
             } else if (targetState == State.PAUSED) {
@@ -175,19 +190,19 @@ public final class NodeProcessManager {
         }
     }
 
-    private List<NodeRun> recordRequestedState(List<String> nodes, State state) throws IOException {
-        List<NodeRun> runs = new ArrayList<>();
+    private Map<String, NodeRun> recordRequestedState(List<String> nodes, State state) throws IOException {
+        Map<String, NodeRun> runs = new LinkedHashMap<>();
         for (String node : nodes) {
             Optional<NodeRun> run = dir.run(node);
             if (run.isPresent() && run.get().now().alive()) {
-                runs.add(run.get());
+                runs.put(node, run.get());
                 dir.write(node, run.get().with(state, System.currentTimeMillis()));
             }
         }
         return runs;
     }
 
-    private static List<NodeRun> awaitExit(List<NodeRun> runs, long waitMs) {
+    private static List<NodeRun> awaitExit(Collection<NodeRun> runs, long waitMs) {
         return Poll.until(
                 waitMs,
                 POLL_INTERVAL_MS,

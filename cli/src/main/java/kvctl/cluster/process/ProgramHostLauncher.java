@@ -21,6 +21,7 @@ import kvctl.text.UserException;
 final class ProgramHostLauncher {
     private static final long POLL_INTERVAL_MS = 5;
     private static final long START_TIMEOUT_MS = 60_000;
+    private static final long EXIT_TIMEOUT_MS = 10_000;
     private static final int SIGKILL_EXIT_CODE = 128 + 9;
 
     private final ClusterDir dir;
@@ -54,6 +55,16 @@ final class ProgramHostLauncher {
         }
         return new HostedProcess(
                 dir.run(node).map(NodeRun::process).orElseThrow().pid(), hostDir.exitCodeFile(node), process);
+    }
+
+    /**
+     * Waits, for a limited time, until the host has recorded the exit of a node's process. Returns at once if no host
+     * is running.
+     */
+    void awaitRecordedExit(String node, long pid) throws IOException {
+        hostDir.findRunningHostProcess()
+                .ifPresent(host ->
+                        new HostedProcess(pid, hostDir.exitCodeFile(node), host).awaitExitCode(EXIT_TIMEOUT_MS));
     }
 
     private ProcessRef launchHost(List<String> jvmCommand) throws IOException {
