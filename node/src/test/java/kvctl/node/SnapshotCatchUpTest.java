@@ -31,6 +31,8 @@ class SnapshotCatchUpTest {
             try (KvClient client = cluster.createClient(60_000)) {
                 client.put("early", "1");
                 cluster.stop(3);
+                long firstMissedIndex =
+                        cluster.replicaStatus(cluster.awaitLeader(1), 1).lastLogIndex() + 1;
                 List<CompletableFuture<Result>> puts = new ArrayList<>();
                 for (int i = 0; i < 5000; i++) {
                     puts.add(client.putAsync(utf8Bytes("k" + i % 700), utf8Bytes("v" + i)));
@@ -42,7 +44,7 @@ class SnapshotCatchUpTest {
                 int leader = cluster.awaitLeader(1);
                 await("log dropped")
                         .atMost(Duration.ofSeconds(30))
-                        .until(() -> cluster.replicaStatus(leader, 1).firstLogIndex() > 1000);
+                        .until(() -> cluster.replicaStatus(leader, 1).firstLogIndex() > firstMissedIndex);
 
                 cluster.start(3);
                 await().atMost(Duration.ofSeconds(60))
