@@ -21,7 +21,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A future fails with a {@link KvException}, and {@link KvClient#await} waits for one. A request to a specific node
  * does not fail over to another node. It fails immediately if the node is unreachable or its release does not support
- * the request. A {@code timeout} argument can only shorten the client's request timeout.
+ * the request. An argument that the protocol cannot represent, such as a negative shard id, fails with
+ * {@code BAD_REQUEST}. A {@code timeout} argument can only shorten the client's request timeout.
  */
 public final class AdminClient {
     private final KvClient client;
@@ -124,9 +125,10 @@ public final class AdminClient {
 
     /** Requests that a group's leader transfer leadership to the replica on another node. */
     public CompletableFuture<Result> transferLeadershipAsync(int groupId, int toNodeId) {
-        Call.Builder builder = new Call.Builder("transfer", tag -> new Request.TransferLeadership(groupId, toNodeId));
+        Request request = new Request.TransferLeadership(groupId, toNodeId);
+        Call.Builder builder = new Call.Builder("transfer", tag -> request);
         builder.groupId = groupId;
-        return calls.startCall(builder);
+        return calls.startCallIfDecodable(request, builder);
     }
 
     /**
@@ -166,7 +168,8 @@ public final class AdminClient {
                         transport.epochMs(), transport.random().nextLong(), expectedNumber, dryRun, change));
         builder.groupId = ShardMap.CONTROLLER;
         builder.isConfigChange = !dryRun;
-        return calls.startCall(builder).thenApply(result -> (Response.Reconfigured) result.response());
+        return calls.startCallIfDecodable(new Request.Reconfigure(0, 0, expectedNumber, dryRun, change), builder)
+                .thenApply(result -> (Response.Reconfigured) result.response());
     }
 
     /**
@@ -185,7 +188,7 @@ public final class AdminClient {
         Call.Builder builder = new Call.Builder("migrate", tag -> settings);
         builder.groupId = ShardMap.CONTROLLER;
         builder.isConfigChange = true;
-        return calls.startCall(builder);
+        return calls.startCallIfDecodable(settings, builder);
     }
 
     /**
@@ -214,7 +217,7 @@ public final class AdminClient {
         builder.shardId = shardId;
         // If a node found only expired keys, it returns no page but the key at which to continue, so fetch the page
         // from there.
-        return calls.startCall(calls.applyReadOptions(builder))
+        return calls.startCallIfDecodable(request, calls.applyReadOptions(builder))
                 .thenCompose(
                         result -> limit != Request.Scan.COUNT && result.response() instanceof Response.Counted skipped
                                 ? scanPageAsync(shardId, request.prefix(), skipped.next(), limit)
@@ -235,7 +238,7 @@ public final class AdminClient {
         Call.Builder builder = calls.applyReadOptions(new Call.Builder("read", tag -> request));
         builder.shardId = shardId;
         builder.nodeId = nodeId;
-        return calls.startCall(builder);
+        return calls.startCallIfDecodable(request, builder);
     }
 
     /**
@@ -250,7 +253,8 @@ public final class AdminClient {
         builder.shardId = shardId;
         builder.isWrite = true;
         builder.requestId = id;
-        return calls.startCall(builder);
+        return calls.startCallIfDecodable(
+                new Request.Restore(new Request.Tag(0, 0, 1, 1), shardId, version, copies), builder);
     }
 
     /** Notifies a node that a backup of its cluster has completed, waiting at most {@code timeout}. */

@@ -8,6 +8,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import kvctl.protocol.Ack;
+import kvctl.protocol.FrameCodec;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Op;
 import kvctl.protocol.Request;
@@ -121,7 +122,7 @@ final class CallSubmitter {
         Call.Builder builder = new Call.Builder(operationName, tag -> request);
         builder.nodeId = nodeId;
         builder.timeoutMs = timeoutMs;
-        return startCall(builder).thenApply(Result::response);
+        return startCallIfDecodable(request, builder).thenApply(Result::response);
     }
 
     CompletableFuture<Result> startKeyOperation(Op op, Call.Builder builder, byte[] key, byte @Nullable [] value) {
@@ -129,6 +130,17 @@ final class CallSubmitter {
         builder.isWrite = op.writes();
         builder.rotatesNodes = reads != null && reads.from() == Reads.EACH;
         return startCallIfValid(op.hasValue() ? Limits.validateWrite(key, value) : Limits.validateKey(key), builder);
+    }
+
+    /**
+     * Starts a call unless a node could not decode its request. The check encodes the request, so key-value operations
+     * use cheaper ones.
+     *
+     * @param sample the call's request, with any value in place of an id that is assigned later
+     */
+    CompletableFuture<Result> startCallIfDecodable(Request sample, Call.Builder builder) {
+        String problem = FrameCodec.findDecodingProblem(sample);
+        return problem == null ? startCall(builder) : badRequest("An argument is invalid: " + problem + ".");
     }
 
     private CompletableFuture<Result> startCallIfValid(@Nullable String validationError, Call.Builder builder) {

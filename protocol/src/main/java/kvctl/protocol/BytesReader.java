@@ -93,7 +93,7 @@ public final class BytesReader {
     public int varint(int max) throws ProtocolException {
         long value = varint();
         if (value < 0 || value > max) {
-            throw new ProtocolException("number " + Long.toUnsignedString(value) + " exceeds the limit of " + max);
+            throw new ProtocolException("number " + value + " is not between 0 and " + max);
         }
         return (int) value;
     }

@@ -119,6 +119,21 @@ public final class FrameCodec {
     }
 
     /**
+     * Returns the reason why a node could not decode the request, or null if it could. A node closes the connection on
+     * which such a request arrives, which also interrupts the sender's other requests.
+     */
+    public static @Nullable String findDecodingProblem(Request request) {
+        BytesWriter out = new BytesWriter();
+        RequestCodec.write(out, request);
+        try {
+            RequestCodec.read(new BytesReader(out.array(), 0, out.size()));
+            return null;
+        } catch (ProtocolException e) {
+            return e.getMessage();
+        }
+    }
+
+    /**
      * Reads the body length from the frame header at {@code offset} and checks that it does not exceed
      * {@code maxBytes}.
      */

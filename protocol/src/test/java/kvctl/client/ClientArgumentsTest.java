@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
+import kvctl.protocol.Change;
 import kvctl.protocol.KeyEvent;
 import kvctl.protocol.Op;
 import kvctl.protocol.Txn;
@@ -73,6 +74,26 @@ class ClientArgumentsTest {
         }
         assertThat(net.awaitFailure(client.casAsync("k", 0, "1", FOREVER)).code())
                 .isEqualTo(KvException.Code.BAD_REQUEST);
+    }
+
+    @Test
+    void adminRequestThatNoNodeCouldDecodeIsRejectedWithoutBeingSent() {
+        AdminClient admin = client.admin();
+        assertThat(List.of(
+                        admin.reconfigureAsync(new Change.Move(-1, "g1"), 0, false),
+                        admin.reconfigureAsync(new Change.RemoveNode(-1), 0, true),
+                        admin.reconfigureAsync(new Change.AddNode("n4", "localhost", 65_536), 0, false),
+                        admin.transferLeadershipAsync(1, -1),
+                        admin.startElectionAsync(1, -1, FOREVER),
+                        admin.scanPageAsync(-1, KEY, KEY, 1),
+                        admin.snapshotPageAsync(-1, 0, 0, KEY),
+                        admin.restoreAsync(-1, 1, List.of(), null)))
+                .allSatisfy(future -> {
+                    assertThat(future).isCompletedExceptionally();
+                    KvException failure = net.awaitFailure(future);
+                    assertThat(failure.code()).isEqualTo(KvException.Code.BAD_REQUEST);
+                    assertThat(failure.outcome()).isEqualTo(KvException.Outcome.NOT_APPLIED);
+                });
     }
 
     @Test
