@@ -5,7 +5,6 @@ import java.io.FileInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.InetAddress;
-import java.net.UnknownHostException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -138,7 +137,10 @@ public record ListeningSocket(String address, long userId, String inode) {
     /**
      * Returns whether it is safe to send a secret to the given address. The result is false for a loopback address
      * whose port is not owned by the current user or root. While a node is down, any local user can bind its port, and
-     * must not receive the token.
+     * must not receive the token. The result is also false if the host cannot be resolved.
+     *
+     * @param host the IP address to which the connection was made. A host name is resolved again, which blocks and may
+     *     yield another address.
      */
     public static boolean isTrustedEndpoint(String host, int port) {
         try {
@@ -150,9 +152,6 @@ public record ListeningSocket(String address, long userId, String inode) {
             ListeningSocket exact = findExactListener(toKernelHex(address.getAddress()), port);
             return isOwnedByUserOrRoot(
                     currentUserId, exact == null ? findListeners(port) : List.of(exact), address.getAddress());
-        } catch (UnknownHostException e) {
-            // The host name cannot be resolved, so no connection will be made and the access token cannot leak.
-            return true;
         } catch (IOException e) {
             return false;
         }

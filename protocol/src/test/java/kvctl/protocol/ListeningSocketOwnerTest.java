@@ -55,6 +55,11 @@ class ListeningSocketOwnerTest {
     }
 
     @Test
+    void hostThatCannotBeResolvedIsNotTrusted() {
+        assertThat(ListeningSocket.isTrustedEndpoint("[not an address", 7101)).isFalse();
+    }
+
+    @Test
     @EnabledOnOs(OS.LINUX)
     void loopbackPortIsTrustedOnlyWhileOwnSocketListens() throws IOException {
         int port;

@@ -57,7 +57,10 @@ public final class StatusProbe {
             Socket socket = tls == null ? tcpSocket : tls.over(tcpSocket, node.host(), node.port());
             DataInputStream in =
                     new DataInputStream(new java.io.BufferedInputStream(socket.getInputStream(), BUFFER_BYTES));
-            send(socket, hello.withToken(credentials.tokenFor(node.host(), node.port())));
+            send(
+                    socket,
+                    hello.withToken(
+                            credentials.tokenFor(tcpSocket.getInetAddress().getHostAddress(), node.port())));
             Frame reply = receive(in);
             if (reply instanceof HelloReply.Refused refused) {
                 throw new IOException(node.name() + " at " + node.address() + " refused: " + refused.message());

@@ -1,5 +1,6 @@
 package kvctl.node.auth;
 
+import java.net.InetSocketAddress;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
@@ -42,11 +43,14 @@ public record NodeIdentity(
     /**
      * Creates the hello for an outbound connection to a peer. Without TLS, the token is omitted if the peer has a
      * loopback port that is not held by this user or root, because the token could leak to another user.
+     *
+     * @param peer the resolved address to which the connection was made
      */
-    public Hello createHello(Topology.Node peer) {
+    public Hello createHello(InetSocketAddress peer) {
         Hello hello = Hello.ofPeer(clusterId, node.id(), node.name(), incarnation)
                 .withMinVersion(topology.placement().minProtocolVersion());
-        boolean safe = tls != null || ListeningSocket.isTrustedEndpoint(peer.host(), peer.port());
+        boolean safe = tls != null
+                || ListeningSocket.isTrustedEndpoint(peer.getAddress().getHostAddress(), peer.getPort());
         return access.peerToken().isEmpty() || !safe ? hello : hello.withToken(access.peerToken());
     }
 

@@ -609,7 +609,7 @@ public final class PeerConnections implements NodeCore.PeerTransport {
                 ctx.close();
                 return;
             }
-            Hello hello = self.createHello(link.peer);
+            Hello hello = self.createHello((InetSocketAddress) ctx.channel().remoteAddress());
             ctx.writeAndFlush(notAdmitted ? hello.fromLate() : hello);
             if (faults.isLinkCutFrom(link.peer.id())) {
                 // Only traffic from the peer is blocked: no hello reply can arrive, but sending to the peer must keep

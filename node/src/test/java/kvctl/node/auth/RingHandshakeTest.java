@@ -2,6 +2,7 @@ package kvctl.node.auth;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.net.InetSocketAddress;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
@@ -21,7 +22,8 @@ final class RingHandshakeTest {
     }
 
     private static Hello helloFromN2(Topology topology) {
-        return node(topology, 2).createHello(topology.node(1));
+        return node(topology, 2)
+                .createHello(new InetSocketAddress("127.0.0.1", topology.node(1).port()));
     }
 
     @ParameterizedTest
