@@ -91,6 +91,9 @@ public final class NodeProcessManager {
      * keep the nodes' ports open and report messages to them as delivered.
      */
     private void awaitProgramHost(Map<String, NodeRun> exited) throws IOException {
+        if (!ProgramHostDir.existsIn(dir)) {
+            return; // The test kit does not include the classes for external programs.
+        }
         for (Map.Entry<String, NodeRun> run : exited.entrySet()) {
             new ProgramHostLauncher(dir)
                     .awaitRecordedExit(run.getKey(), run.getValue().process().pid());
