@@ -20,6 +20,9 @@ final class ElectionScenarios {
     /** The time allowed for an election that a node starts as soon as it has answered {@code init}. */
     private static final long STARTUP_ELECTION_MS = 40;
 
+    /** The number of vote replies of which at least one is very likely to be a granted vote. */
+    private static final int MAX_HELD_VOTES = 3;
+
     private ElectionScenarios() {}
 
     static List<ProgramScenario> all() {
@@ -175,9 +178,7 @@ final class ElectionScenarios {
         network.setRule(message -> message.kind() == Kind.VOTE_REPLY && onlyCandidate.decide(message) == Action.DELIVER
                 ? Action.HOLD
                 : onlyCandidate.decide(message));
-        if (!context.await(network::hasHeldMessages, context.progressLimitMs())) {
-            throw new CaseSkippedException("no node voted");
-        }
+        awaitHeldVote(context, candidate, voter);
         // Each election raises a term by one, so the counts of vote requests show which node has the highest term.
         IntSupplier termDifference = () -> network.countSent(candidate, voter, Kind.VOTE_REQUEST)
                 - network.countSent(voter, candidate, Kind.VOTE_REQUEST)
@@ -192,5 +193,25 @@ final class ElectionScenarios {
         context.partition(roles.followers());
         context.awaitOptionalReply(context.startWrite(candidate));
         context.readAllKeys(roles.followers());
+    }
+
+    /**
+     * Waits until the voter has replied to the candidate. A reply is a denial if the voter has run for the same term,
+     * so another one is awaited if the voter has requested votes in the meantime.
+     */
+    private static void awaitHeldVote(ScenarioContext context, String candidate, String voter) {
+        ScenarioNetwork network = context.network();
+        for (int i = 0; i < MAX_HELD_VOTES; i++) {
+            int requestsBefore = network.countSent(voter, candidate, Kind.VOTE_REQUEST);
+            int repliesBefore = network.countSent(voter, candidate, Kind.VOTE_REPLY);
+            context.await(
+                    () -> network.countSent(voter, candidate, Kind.VOTE_REPLY) > repliesBefore,
+                    context.progressLimitMs());
+            if (!network.hasHeldMessages()) {
+                throw new CaseSkippedException("no node voted");
+            } else if (network.countSent(voter, candidate, Kind.VOTE_REQUEST) == requestsBefore) {
+                return;
+            }
+        }
     }
 }

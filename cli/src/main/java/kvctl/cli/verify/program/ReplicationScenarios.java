@@ -117,12 +117,17 @@ final class ReplicationScenarios {
 
     private static void delayedAppend(ScenarioContext context) {
         Roles roles = Elections.startCluster(context);
+        int voteRequestsBefore = Elections.countVoteRequests(context, roles.firstFollower());
         holdAppendsOfOneWrite(context, roles, List.of(roles.firstFollower()));
         List<String> majority = context.partition(List.of(roles.leader(), roles.firstFollower()));
         context.writeNewKey(majority);
         context.writeNewKey(majority);
         context.partition(roles.followers());
         deliverHeldMessages(context);
+        if (Elections.countVoteRequests(context, roles.firstFollower()) > voteRequestsBefore) {
+            context.markInconclusive(
+                    roles.firstFollower() + " started an election, so the appends are from an old term");
+        }
         context.readAllKeys(roles.followers());
         // The first follower may have applied the entries before it lost them.
         Elections.readStateOf(context, roles.secondFollower(), roles.firstFollower());
