@@ -32,11 +32,11 @@ final class MaelstromDriver implements ExternalProgramDriver {
     private static final String FLUSH_HINT = "flush standard output after each message";
     private static final int MAX_QUOTED_CHARS = 100;
 
-    /**
-     * How long to wait for output that an external program may still write, such as buffered output after its input is
-     * closed.
-     */
+    /** How long to wait for output that an external program may still write. */
     private static final long OUTPUT_GRACE_MS = 1_000;
+
+    /** How long to wait for a program to exit and flush its output after its input is closed. */
+    private static final long EXIT_TIMEOUT_MS = 4_000;
 
     /** The time within which all nodes launched by one command are expected to have started. */
     private static final long STARTUP_WINDOW_MS = 5_000;
@@ -146,7 +146,7 @@ final class MaelstromDriver implements ExternalProgramDriver {
             return summary + ". Its last line was " + quote(state.lastLine) + ".";
         }
         state.pipes.closeInput();
-        state.pipes.awaitEndOfOutput(OUTPUT_GRACE_MS);
+        state.pipes.awaitEndOfOutput(EXIT_TIMEOUT_MS);
         return state.lastLine != null
                 ? summary + ", because its output is buffered and appeared only when it exited: " + FLUSH_HINT + "."
                 : summary + ", and nothing else. It must read init from standard input, reply, and " + FLUSH_HINT + ".";

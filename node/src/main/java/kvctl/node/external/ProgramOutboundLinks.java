@@ -46,12 +46,15 @@ final class ProgramOutboundLinks {
         }
 
         void deliverDueMessages() {
+            deliverMessagesDueAt(MonotonicClock.nowMs());
+        }
+
+        void deliverMessagesDueAt(long nowMs) {
             LinkFaultRules rules = sender.faults().messageRulesTo(toId);
             if (rules != null && rules.isCut()) {
                 dropDelayedMessages(Outcome.CUT);
                 return;
             }
-            long nowMs = MonotonicClock.nowMs();
             delayed.deliverDue(rules, nowMs, inFlight -> logDeliveryOutcome(inFlight, delivery.apply(inFlight)));
             long dueMs = delayed.nextDueMs(rules);
             if (dueMs != Long.MAX_VALUE && dueMs != scheduledDueMs) {
@@ -90,11 +93,12 @@ final class ProgramOutboundLinks {
         }
         Link link = links.computeIfAbsent(toId, Link::new);
         int sizeBefore = link.delayed.size();
-        link.delayed.enqueue(rules, inFlight, message.body().length(), MonotonicClock.nowMs());
+        long nowMs = MonotonicClock.nowMs();
+        link.delayed.enqueue(rules, inFlight, message.body().length(), nowMs);
         if (link.delayed.size() == sizeBefore) {
             logDeliveryOutcome(inFlight, rules.isCut() ? Outcome.CUT : Outcome.DROPPED);
         }
-        link.deliverDueMessages();
+        link.deliverMessagesDueAt(nowMs);
         if (!inFlight.isCompleted) {
             log.append(inFlight.number, inFlight.sentUs, sender.name(), message, Outcome.HELD);
         }
