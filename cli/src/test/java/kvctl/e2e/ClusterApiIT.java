@@ -239,7 +239,8 @@ final class ClusterApiIT {
                 }
             }
         }
-        assertThat(listTestClusterDirs(systemTempDir)).isEqualTo(before);
+        // Starting a cluster also deletes the directories that killed test runs have left behind.
+        assertThat(listTestClusterDirs(systemTempDir)).isSubsetOf(before);
     }
 
     private static Object newInstanceByReflection(Class<?> type) throws ReflectiveOperationException {

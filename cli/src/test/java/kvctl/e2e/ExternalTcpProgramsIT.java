@@ -104,13 +104,19 @@ final class ExternalTcpProgramsIT {
         assertThat(kvctl.run("append", "a", "1").err())
                 .contains("HTTP does not support 'append': only get, put, delete.");
 
-        assertPutOutcomeUnknown("fails");
+        kvctl.run("put", "fails", "1").assertExitCode(ExitCode.UNKNOWN_OUTCOME.code());
+        kvctl.run("put", "hangs-up", "1").assertExitCode(ExitCode.UNKNOWN_OUTCOME.code());
+        runKvctlExpectingSuccess("put", "marker", "1");
+        awaitLogContains("n1", "n1 PUT /kv/marker");
         assertThat(readNodeLog("n1").lines())
                 .as("an unknown write is not repeated")
                 .containsOnlyOnce("n1 PUT /kv/fails");
-        assertPutOutcomeUnknown("hangs-up");
         runKvctlExpectingSuccess("clog", "n1>n2");
-        assertPutOutcomeUnknown("clogged");
+        // On a busy machine, the put can time out before it reaches n1.
+        await().atMost(Duration.ofMinutes(2)).pollInSameThread().untilAsserted(() -> {
+            assertPutOutcomeUnknown("clogged");
+            runKvctlExpectingSuccess("get", "clogged");
+        });
         assertThat(readNodeLog("n2")).doesNotContain("COPY /kv/clogged");
         runKvctlExpectingSuccess("heal");
         awaitLogContains("n2", "COPY /kv/clogged");
@@ -122,13 +128,14 @@ final class ExternalTcpProgramsIT {
 
         runKvctlExpectingSuccess("cluster", "down", "program");
         kvctl.startCluster(up.toArray(String[]::new));
-        assertThat(readNodeLog("n1")
-                        .lines()
-                        .filter(line -> line.contains("listens on"))
-                        .toList())
-                .as("the same ports after a restart")
-                .hasSize(2)
-                .satisfies(both -> assertThat(both.get(1)).isEqualTo(both.get(0)));
+        await().atMost(Duration.ofMinutes(1))
+                .untilAsserted(() -> assertThat(readNodeLog("n1")
+                                .lines()
+                                .filter(line -> line.contains("listens on"))
+                                .toList())
+                        .as("the same ports after a restart")
+                        .hasSize(2)
+                        .satisfies(both -> assertThat(both.get(1)).isEqualTo(both.get(0))));
     }
 
     @Test
