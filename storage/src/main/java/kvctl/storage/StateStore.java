@@ -14,6 +14,9 @@ import org.jspecify.annotations.Nullable;
  * the {@link StorageEngine}. The node's event loop therefore does not wait for the engine's writes, syncs or cleaning,
  * and a frequently updated row is written only once per flush. After a crash, the tables reflect the end of some
  * transaction, and the Raft log restores the rest.
+ *
+ * <p>The replicas of a group flush at about the same time, so a flush at full speed would delay the requests of that
+ * moment. A flush is therefore throttled until the next one is almost due or the event loop has to wait for it.
  */
 final class StateStore {
     /**
@@ -52,6 +55,10 @@ final class StateStore {
     private Supplier<Runnable> checkpointHook = () -> () -> {};
     private @Nullable BackgroundTask<Integer> flushTask;
     private Runnable onFlushed;
+
+    /** True if the next flush could not start on time, because the previous one was still running. */
+    private boolean isFlushOverdue;
+
     private int flushDeferrals;
     private long bytesSinceMaintenance;
     private @Nullable BackgroundTask<Integer> maintenanceTask;
@@ -189,6 +196,9 @@ final class StateStore {
         pool.trimTo(limitBytes - bytes);
         long delayRangeBytes = limitBytes / 4;
         long excessBytes = bytes - (limitBytes - delayRangeBytes);
+        if (excessBytes > 0 || active.sizeBytes() > flushThresholdBytes * 3 / 4) {
+            engine.setWritesThrottled(false);
+        }
         if (flushTask != null && excessBytes > 0 && bytes <= limitBytes) {
             flushTask.awaitAtMost(MAX_COMMIT_DELAY_NS * excessBytes / delayRangeBytes);
         }
@@ -255,6 +265,8 @@ final class StateStore {
     /** Starts a background flush of all committed changes, unless a flush is already running. */
     void startFlush() {
         if (flushTask != null) {
+            isFlushOverdue = true;
+            engine.setWritesThrottled(false);
             return;
         }
         freezeMemtable();
@@ -262,6 +274,8 @@ final class StateStore {
             return;
         }
         List<Memtable> changes = new ArrayList<>(frozen);
+        engine.setWritesThrottled(flushThresholdBytes > 0 && !isFlushOverdue);
+        isFlushOverdue = false;
         flushDeferrals = 0;
         onFlushed = checkpointHook.get();
         ReplacedRowLedger flushLedger = ledger.copy();
@@ -285,6 +299,7 @@ final class StateStore {
         if (flushTask == null || !(wait || flushTask.isDone())) {
             return;
         }
+        engine.setWritesThrottled(false);
         int flushedCount = flushTask.runOrAwait();
         flushTask = null;
         for (int i = 0; i < flushedCount; i++) {

@@ -38,6 +38,12 @@ interface StorageEngine extends AutoCloseable {
      */
     void write(Consumer<WriteBatch> changes);
 
+    /**
+     * Sets whether {@link #write} pauses regularly to leave the processors and the disk to other threads. The reading
+     * thread may change this during a write.
+     */
+    default void setWritesThrottled(boolean throttled) {}
+
     /** Makes all completed writes durable. */
     void sync();
 

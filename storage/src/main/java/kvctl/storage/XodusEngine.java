@@ -8,6 +8,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import jetbrains.exodus.ArrayByteIterable;
@@ -43,6 +44,11 @@ final class XodusEngine implements StorageEngine {
 
     private static final int LOW_SPACE_MIN_UTILIZATION_PERCENT = 85;
 
+    /** A throttled write pauses after this many rows, for about as long as it took to write them. */
+    private static final int ROWS_PER_PAUSE = 64;
+
+    private static final long PAUSE_NS = 300_000;
+
     private final XodusLogFiles files;
     private final EnvironmentImpl env;
 
@@ -53,6 +59,7 @@ final class XodusEngine implements StorageEngine {
     private final Map<String, Store> stores = new HashMap<>();
 
     private volatile boolean isSpaceLow;
+    private volatile boolean isThrottled;
     private final AtomicInteger openViewCount = new AtomicInteger();
 
     XodusEngine(Path dir, StorageConfig config, XodusLogFiles files) {
@@ -201,6 +208,11 @@ final class XodusEngine implements StorageEngine {
     }
 
     @Override
+    public void setWritesThrottled(boolean throttled) {
+        isThrottled = throttled;
+    }
+
+    @Override
     public void disableWrites() {
         files.disableWrites();
     }
@@ -222,7 +234,7 @@ final class XodusEngine implements StorageEngine {
     public synchronized void write(Consumer<WriteBatch> changes) {
         translateErrors(() -> {
             Transaction txn = env.beginExclusiveTransaction();
-            changes.accept(new XodusWriteBatch(env, txn));
+            changes.accept(new XodusWriteBatch(txn));
             if (!txn.commit()) {
                 throw new IllegalStateException("unexpected commit conflict with a single writer");
             }
@@ -231,10 +243,23 @@ final class XodusEngine implements StorageEngine {
         files.checkNotFailed();
     }
 
-    private record XodusWriteBatch(EnvironmentImpl env, Transaction txn) implements WriteBatch {
+    private final class XodusWriteBatch implements WriteBatch {
+        private final Transaction txn;
+        private int rowCount;
+
+        XodusWriteBatch(Transaction txn) {
+            this.txn = txn;
+        }
+
+        private void pauseIfThrottled() {
+            if (++rowCount % ROWS_PER_PAUSE == 0 && isThrottled) {
+                LockSupport.parkNanos(PAUSE_NS);
+            }
+        }
+
         @Override
         public TableWriter openTable(String table) {
-            return new XodusTableWriter(env.openStore(table, storeConfigFor(table), txn), txn);
+            return new XodusTableWriter(env.openStore(table, storeConfigFor(table), txn), txn, this::pauseIfThrottled);
         }
 
         @Override
@@ -245,7 +270,7 @@ final class XodusEngine implements StorageEngine {
         }
     }
 
-    private record XodusTableWriter(Store store, Transaction txn) implements TableWriter {
+    private record XodusTableWriter(Store store, Transaction txn, Runnable onRowWritten) implements TableWriter {
         @Override
         public int valueLength(byte[] key) {
             return valueLengthIn(store, txn, key);
@@ -258,6 +283,7 @@ final class XodusEngine implements StorageEngine {
             } else {
                 store.put(txn, toByteIterable(key), toByteIterable(value));
             }
+            onRowWritten.run();
         }
     }
 
