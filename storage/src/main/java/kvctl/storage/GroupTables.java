@@ -152,6 +152,15 @@ public final class GroupTables {
         }
 
         /**
+         * Deletes a row that is known to exist, without the lookup that {@link #delete} needs for its result.
+         *
+         * @throws IllegalStateException if called outside {@link Storage#applyAtomically}
+         */
+        public void deleteExisting(byte[] key) {
+            put(key, RowMap.TOMBSTONE);
+        }
+
+        /**
          * Visits rows in key order, starting at {@code from} (inclusive), until the visitor returns false. The visitor
          * must not write.
          */

@@ -2,6 +2,8 @@ package kvctl.node.kv;
 
 import com.dynatrace.hash4j.hashing.Hasher64;
 import com.dynatrace.hash4j.hashing.Hashing;
+import java.util.ArrayList;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -9,23 +11,24 @@ import org.jspecify.annotations.Nullable;
  * TTL, so the filter saves most reads. It never misses such a key, and therefore has no effect on the replicated state
  * (HAZARDS R15).
  *
- * <p>The filter is not stored. {@link KeyTable} fills it from the expiry index, a few keys per put, and until then every
- * key counts as a match.
+ * <p>It is a scalable Bloom filter: when a layer is full, further keys go to a new, larger layer.
+ *
+ * <p>The filter is not stored. After a restart or a migration, {@link KeyTable} fills it from the expiry index, a few keys
+ * per put, and until then every key counts as a match.
  */
 final class ExpiringKeyFilter {
     private static final Hasher64 HASHER = Hashing.komihash5_0();
 
-    /** With four bits set per key, this many keys per word give about 3% false positives. */
-    private static final int KEYS_PER_WORD = 8;
+    /** With four bits set per key, this many keys per word give less than 1% false positives per layer. */
+    private static final int KEYS_PER_WORD = 4;
 
     private static final int BITS_PER_KEY = 4;
     private static final int BIT_INDEX_BITS = 6;
-    private static final int MIN_WORDS = 16;
+    private static final int FIRST_LAYER_WORDS = 16;
+    private static final int GROWTH_FACTOR = 4;
 
-    /** The limit on the size, which keeps the filters of 1,024 shards within 16 MiB even if all of them are full. */
-    private static final int MAX_WORDS = 2048;
-
-    private final long[] words;
+    private final List<long[]> layers = new ArrayList<>(List.of(new long[FIRST_LAYER_WORDS]));
+    private long totalWords = FIRST_LAYER_WORDS;
     private long keyCount;
 
     /** The number of keys that the expiry index held when the filter became complete. */
@@ -37,24 +40,42 @@ final class ExpiringKeyFilter {
     /**
      * Creates an empty filter.
      *
-     * @param firstIndexKey a lower bound on the shard's keys in the expiry index
+     * @param firstIndexKey a lower bound on the shard's keys in the expiry index, or null if there are none
      */
-    ExpiringKeyFilter(long expectedKeys, byte[] firstIndexKey) {
-        words = new long[(int) Math.max(MIN_WORDS, Math.min(MAX_WORDS, 2 * expectedKeys / KEYS_PER_WORD))];
+    ExpiringKeyFilter(byte @Nullable [] firstIndexKey) {
         nextIndexKey = firstIndexKey;
     }
 
-    /** Adds the key that starts at {@code offset}. */
-    void add(byte[] bytes, int offset) {
+    /**
+     * Adds the key that starts at {@code offset}.
+     *
+     * @param maxBytes the size beyond which the filter becomes less selective instead of growing
+     */
+    void add(byte[] bytes, int offset, long maxBytes) {
+        long[] layer = layers.get(layers.size() - 1);
+        // A filter that has overflowed no longer grows, because its last layer would still match too many keys.
+        if (keyCount++ == capacity()) {
+            long words = Math.min((long) GROWTH_FACTOR * layer.length, maxBytes / Long.BYTES - totalWords);
+            if (words >= layer.length) {
+                layer = new long[(int) words];
+                layers.add(layer);
+                totalWords += words;
+            }
+        }
         long hash = HASHER.hashBytesToLong(bytes, offset, bytes.length - offset);
-        words[wordIndex(hash)] |= mask(hash);
-        keyCount++;
+        layer[wordIndex(layer, hash)] |= mask(hash);
     }
 
     /** Returns false if the key that starts at {@code offset} certainly has no TTL. */
     boolean mayContain(byte[] bytes, int offset) {
         long hash = HASHER.hashBytesToLong(bytes, offset, bytes.length - offset);
-        return nextIndexKey != null || (words[wordIndex(hash)] & mask(hash)) == mask(hash);
+        long mask = mask(hash);
+        for (long[] layer : layers) {
+            if ((layer[wordIndex(layer, hash)] & mask) == mask) {
+                return true;
+            }
+        }
+        return nextIndexKey != null;
     }
 
     byte @Nullable [] nextIndexKey() {
@@ -67,23 +88,17 @@ final class ExpiringKeyFilter {
         initialKeyCount = keyCount;
     }
 
-    /**
-     * Returns whether a new filter would be considerably more selective, because it could be larger or because many of
-     * the keys in this one may have expired.
-     */
+    /** Returns whether the filter is overfull, and a new one may be more selective because keys have expired. */
     boolean isWorthReplacing() {
-        return nextIndexKey == null
-                && keyCount > (long) words.length * KEYS_PER_WORD
-                && (keyCount > 2L * initialKeyCount || words.length < MAX_WORDS);
+        return nextIndexKey == null && keyCount > 2 * Math.max(capacity(), initialKeyCount);
     }
 
-    /** Returns the number of keys to expect in a replacement. */
-    long initialKeyCount() {
-        return initialKeyCount;
+    private long capacity() {
+        return totalWords * KEYS_PER_WORD;
     }
 
-    private int wordIndex(long hash) {
-        return (int) (((hash >>> Integer.SIZE) * words.length) >>> Integer.SIZE);
+    private static int wordIndex(long[] layer, long hash) {
+        return (int) (((hash >>> Integer.SIZE) * layer.length) >>> Integer.SIZE);
     }
 
     private static long mask(long hash) {

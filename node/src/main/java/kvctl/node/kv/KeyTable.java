@@ -32,6 +32,13 @@ final class KeyTable {
     /** The number of keys that each put adds to an incomplete {@link ExpiringKeyFilter}. */
     private static final int FILTER_KEYS_PER_PUT = 16;
 
+    /** The memory that the filters of a group's shards share equally, which suffices for half a million keys with a TTL. */
+    private static final int MAX_FILTER_BYTES_PER_GROUP = 1 << 20;
+
+    /** Keeps a filter small if its shard has only a few keys at a time, however many it has had. */
+    private static final int MAX_FILTER_BYTES_PER_KEY = 16;
+
+    private final ShardMetadataTable shards;
     private final GroupTables.Table kv;
     private final GroupTables.Table expiryIndex;
     private final ShardCounts counts;
@@ -47,12 +54,14 @@ final class KeyTable {
 
     KeyTable(
             GroupTables tables,
+            ShardMetadataTable shards,
             ShardCounts counts,
             KvRowCodec rows,
             MigrationChangeLog changeLog,
             WatchEventBuffer events) {
         this.kv = tables.table("kv");
         this.expiryIndex = tables.table("ends");
+        this.shards = shards;
         this.counts = counts;
         this.rows = rows;
         this.changeLog = changeLog;
@@ -107,9 +116,8 @@ final class KeyTable {
             shard.expiringKeys = null;
             return false;
         }
-        ExpiringKeyFilter old = shard.expiringKeys;
-        if (old == null || old.isWorthReplacing()) {
-            shard.expiringKeys = new ExpiringKeyFilter(old == null ? 0 : old.initialKeyCount(), firstIndexKey(shard));
+        if (shard.expiringKeys == null || shard.expiringKeys.isWorthReplacing()) {
+            shard.expiringKeys = new ExpiringKeyFilter(firstIndexKey(shard));
         }
         if (shard.expiringKeys.nextIndexKey() != null) {
             fillFilter(shard, shard.expiringKeys);
@@ -127,8 +135,12 @@ final class KeyTable {
             return indexKeys.add(indexKey);
         });
         byte[] next = indexKeys.size() > FILTER_KEYS_PER_PUT ? indexKeys.remove(FILTER_KEYS_PER_PUT) : null;
-        indexKeys.forEach(indexKey -> filter.add(indexKey, KEY_OFFSET));
+        indexKeys.forEach(indexKey -> filter.add(indexKey, KEY_OFFSET, maxFilterBytes(shard)));
         filter.setNextIndexKey(next);
+    }
+
+    private long maxFilterBytes(ShardMetadata shard) {
+        return Math.min(MAX_FILTER_BYTES_PER_GROUP / shards.all().size(), MAX_FILTER_BYTES_PER_KEY * shard.keyCount);
     }
 
     /**
@@ -147,6 +159,9 @@ final class KeyTable {
      * @param old the previous row, as returned by {@link #readForUpdate}
      */
     void replaceValue(ShardMetadata shard, byte[] key, byte @Nullable [] old, byte[] value, long expiryMs) {
+        if (expiryMs != KvRowCodec.NO_EXPIRY && !shard.hasExpiringKeys()) {
+            shard.expiringKeys = new ExpiringKeyFilter(null);
+        }
         updateExpiryIndex(shard, key, KvRowCodec.expiryMs(old), expiryMs);
         byte[] row = rows.encodeRow(key, shard.version, expiryMs, value);
         kv.put(key, row);
@@ -165,7 +180,7 @@ final class KeyTable {
     }
 
     private void delete(ShardMetadata shard, byte[] key, byte[] old, KeyEvent.Kind eventKind) {
-        kv.delete(key);
+        kv.deleteExisting(key);
         updateExpiryIndex(shard, key, KvRowCodec.expiryMs(old), KvRowCodec.NO_EXPIRY);
         ShardCounts.remove(shard, key, old.length);
         events.add(shard, eventKind, key, EMPTY, 0, shard.version);
@@ -245,14 +260,14 @@ final class KeyTable {
 
     private void updateExpiryIndex(ShardMetadata shard, byte[] key, long oldExpiryMs, long newExpiryMs) {
         if (oldExpiryMs != newExpiryMs && oldExpiryMs != KvRowCodec.NO_EXPIRY) {
-            expiryIndex.delete(expiryIndexKey(key, oldExpiryMs));
+            expiryIndex.deleteExisting(expiryIndexKey(key, oldExpiryMs));
         }
         if (oldExpiryMs != newExpiryMs && newExpiryMs != KvRowCodec.NO_EXPIRY) {
             byte[] indexKey = expiryIndexKey(key, newExpiryMs);
             rows.startRow();
             expiryIndex.put(indexKey, rows.finishRow(indexKey));
             if (shard.expiringKeys != null) {
-                shard.expiringKeys.add(indexKey, KEY_OFFSET);
+                shard.expiringKeys.add(indexKey, KEY_OFFSET, maxFilterBytes(shard));
             }
             if (newExpiryMs <= shard.nextExpiryMs) {
                 shard.nextExpiryMs = newExpiryMs;

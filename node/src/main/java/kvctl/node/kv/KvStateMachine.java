@@ -143,7 +143,7 @@ public final class KvStateMachine implements StateMachine {
         sessions = new SessionTable(sessionTable, rows, sessionsPerShard);
         changeLog = new MigrationChangeLog(tables, rows);
         counts = new ShardCounts(tables);
-        keys = new KeyTable(tables, counts, rows, changeLog, events);
+        keys = new KeyTable(tables, shards, counts, rows, changeLog, events);
         migrations = new MigrationApplier(tables, shards, keys, counts, sessions);
         chunkReader = new MigrationChunkReader(kv, sessionTable, changeLog, rows);
         reloadIfTablesReplaced();

@@ -56,6 +56,33 @@ class ExpiringKeyFilterTest {
         assertThat(replica.machine().keyCount(SHARD)).isEqualTo(KEYS + 1);
     }
 
+    @Test
+    void putsDoNotReadRightAfterManyKeysGotATtl() {
+        int ttlKeys = 60_000;
+        overwriteAllKeys();
+        replica.restart();
+        for (int i = 1; i <= ttlKeys; i++) {
+            putWithTtl(-i, 1_000);
+        }
+        overwriteAllKeys();
+        assertThat(replica.machine().shardState(SHARD).keys() - ttlKeys - KEYS)
+                .as("puts that did not read, and therefore count as new keys")
+                .isGreaterThan(KEYS * 3 / 4);
+    }
+
+    @Test
+    void filterStaysSelectiveWhileItGrowsAndMissesNoKeyBeyondItsLimit() {
+        ExpiringKeyFilter filter = new ExpiringKeyFilter(null);
+        IntStream.range(0, 10_000).forEach(i -> filter.add(bytes("key" + i), 0, 32 << 10));
+        assertThat(filter.isWorthReplacing()).isFalse();
+        assertThat(IntStream.range(0, 10_000).filter(i -> filter.mayContain(bytes("other" + i), 0)))
+                .hasSizeLessThan(500);
+
+        IntStream.range(10_000, 50_000).forEach(i -> filter.add(bytes("key" + i), 0, 32 << 10));
+        assertThat(filter.isWorthReplacing()).isTrue();
+        assertThat(IntStream.range(0, 50_000)).allMatch(i -> filter.mayContain(bytes("key" + i), 0));
+    }
+
     private void overwriteAllKeys() {
         replica.apply(IntStream.range(0, KEYS)
                 .mapToObj(i -> KvFixture.putRequest(nextRequestId(), "{a}" + i, "value"))
