@@ -293,10 +293,9 @@ final class MaelstromDriver implements ExternalProgramDriver {
     private void replyFromService(String node, ProcessState state, MaelstromMessage request) {
         boolean isForNode = nodeIdsByName.containsKey(request.src());
         boolean isForClient = !isForNode && MessageLogEntry.isClientName(request.src());
+        String caller = isForNode || isForClient ? request.src() : node;
         MaelstromMessage reply = MaelstromMessage.of(
-                request.dest(),
-                isForNode || isForClient ? request.src() : node,
-                services.handleRequest(request.dest(), request.bodyAsJson()));
+                request.dest(), caller, services.handleRequest(request.dest(), caller, request.bodyAsJson()));
         ExternalProgramNode receiver = host.findRunningNode(reply.dest());
         ProcessState receiverState = receiver == null ? notYetStarted.get(reply.dest()) : running.get(receiver);
         if (receiverState != null) {

@@ -7,24 +7,25 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Maelstrom's built-in services, which external programs call as if they were nodes. All three key-value stores are
- * linearizable, although {@code seq-kv} and {@code lww-kv} would be allowed to be weaker. The services live in the
- * program host's memory and are not affected by faults.
+ * Maelstrom's built-in services, which external programs call as if they were nodes. {@code seq-kv} and
+ * {@code lww-kv} serve stale reads, so that a program that takes them for linearizable fails its check. The services
+ * live in the program host's memory and are not affected by faults.
  */
 final class MaelstromServices {
     private static final String TIMESTAMP_SERVICE = "lin-tso";
+    private static final String LINEARIZABLE_SERVICE = "lin-kv";
 
-    static final List<String> SERVICE_NAMES = List.of("lin-kv", "seq-kv", "lww-kv", TIMESTAMP_SERVICE);
+    static final List<String> SERVICE_NAMES = List.of(LINEARIZABLE_SERVICE, "seq-kv", "lww-kv", TIMESTAMP_SERVICE);
 
-    private final Map<String, Map<JsonNode, JsonNode>> stores = new HashMap<>();
+    private final Map<String, ServiceStore> stores = new HashMap<>();
     private long nextTimestamp;
 
     /** Handles a request to a Maelstrom service and returns the body of the reply. */
-    ObjectNode handleRequest(String service, JsonNode request) {
+    ObjectNode handleRequest(String service, String caller, JsonNode request) {
         String type = request.path("type").asText();
         ObjectNode reply = service.equals(TIMESTAMP_SERVICE)
                 ? handleTimestampRequest(type)
-                : handleKeyValueRequest(service, type, request);
+                : handleKeyValueRequest(service, caller, type, request);
         return request.has("msg_id") ? reply.set("in_reply_to", request.get("msg_id")) : reply;
     }
 
@@ -34,13 +35,15 @@ final class MaelstromServices {
                 : notSupportedError(TIMESTAMP_SERVICE, type);
     }
 
-    private ObjectNode handleKeyValueRequest(String service, String type, JsonNode request) {
+    private ObjectNode handleKeyValueRequest(String service, String caller, String type, JsonNode request) {
         if (!List.of("read", "write", "cas").contains(type)) {
             return notSupportedError(service, type);
         }
-        Map<JsonNode, JsonNode> store = stores.computeIfAbsent(service, each -> new HashMap<>());
+        ServiceStore store = stores.computeIfAbsent(service, each -> new ServiceStore());
         JsonNode key = request.get("key");
-        JsonNode current = store.get(key);
+        JsonNode current = type.equals("read") && !service.equals(LINEARIZABLE_SERVICE)
+                ? store.readPossiblyStale(caller, key)
+                : store.readLatest(caller, key);
         boolean mayCreateKey =
                 type.equals("write") || request.path("create_if_not_exists").asBoolean();
         if (current == null && (!mayCreateKey || type.equals("read"))) {
@@ -54,7 +57,7 @@ final class MaelstromServices {
         if (value == null) {
             return errorBody(LinKvCodec.MALFORMED, "the new value is missing");
         }
-        store.put(key, value);
+        store.write(caller, key, value);
         return MaelstromMessage.newBody(type + "_ok");
     }
 

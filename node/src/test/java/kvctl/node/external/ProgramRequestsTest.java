@@ -116,10 +116,37 @@ final class ProgramRequestsTest {
                 .isLessThan(callMaelstromService(services, "lin-tso", "'ts'"));
     }
 
+    @ParameterizedTest
+    @CsvSource({"lin-kv,2", "seq-kv,1", "lww-kv,1"})
+    void weakServicesServeStaleReadsButNeverGoBackInTime(String service, int firstRead) throws Exception {
+        MaelstromServices services = new MaelstromServices();
+        String read = "'read','key':1";
+        callAs("n1", services, service, "'write','key':1,'value':1");
+        callAs("n1", services, service, "'write','key':1,'value':2");
+        assertThat(callAs("n1", services, service, read)).contains("\"value\":2");
+        assertThat(callAs("n2", services, service, read)).contains("\"value\":" + firstRead);
+        assertThat(callAs("n2", services, service, read)).contains("\"value\":2");
+
+        assertThat(callAs("n3", services, service, "'cas','key':1,'from':1,'to':3"))
+                .contains("\"code\":22");
+        assertThat(callAs("n3", services, service, read))
+                .as("after a failed cas")
+                .contains("\"value\":2");
+        callAs("n4", services, service, "'write','key':9,'value':9");
+        assertThat(callAs("n4", services, service, read))
+                .as("after a write to another key")
+                .contains("\"value\":2");
+    }
+
     private static String callMaelstromService(MaelstromServices services, String service, String body)
             throws MaelstromMessage.MalformedMessageException {
+        return callAs("n1", services, service, body);
+    }
+
+    private static String callAs(String caller, MaelstromServices services, String service, String body)
+            throws MaelstromMessage.MalformedMessageException {
         return services.handleRequest(
-                        service, MaelstromMessage.parseUserBody(("{'type':" + body + "}").replace('\'', '"')))
+                        service, caller, MaelstromMessage.parseUserBody(("{'type':" + body + "}").replace('\'', '"')))
                 .toString();
     }
 
