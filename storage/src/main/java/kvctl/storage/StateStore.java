@@ -15,8 +15,8 @@ import org.jspecify.annotations.Nullable;
  * and a frequently updated row is written only once per flush. After a crash, the tables reflect the end of some
  * transaction, and the Raft log restores the rest.
  *
- * <p>The replicas of a group flush at about the same time, so a flush at full speed would delay the requests of that
- * moment. A flush is therefore throttled until the next one is almost due or the event loop has to wait for it.
+ * <p>The replicas of a group flush at about the same time, so a flush at full speed would cause a latency
+ * spike. A flush is therefore throttled until the next one is almost due or the event loop has to wait for it.
  */
 final class StateStore {
     /**
@@ -269,13 +269,13 @@ final class StateStore {
             engine.setWritesThrottled(false);
             return;
         }
+        engine.setWritesThrottled(flushThresholdBytes > 0 && !isFlushOverdue);
+        isFlushOverdue = false;
         freezeMemtable();
         if (frozen.isEmpty()) {
             return;
         }
         List<Memtable> changes = new ArrayList<>(frozen);
-        engine.setWritesThrottled(flushThresholdBytes > 0 && !isFlushOverdue);
-        isFlushOverdue = false;
         flushDeferrals = 0;
         onFlushed = checkpointHook.get();
         ReplacedRowLedger flushLedger = ledger.copy();

@@ -39,7 +39,7 @@ interface StorageEngine extends AutoCloseable {
     void write(Consumer<WriteBatch> changes);
 
     /**
-     * Sets whether {@link #write} pauses regularly to leave the processors and the disk to other threads. The reading
+     * Sets whether {@link #write} pauses regularly to reduce contention for the CPU and the disk. The reading
      * thread may change this during a write.
      */
     default void setWritesThrottled(boolean throttled) {}

@@ -44,7 +44,7 @@ final class XodusEngine implements StorageEngine {
 
     private static final int LOW_SPACE_MIN_UTILIZATION_PERCENT = 85;
 
-    /** A throttled write pauses after this many rows, for about as long as it took to write them. */
+    /** A throttled write pauses after this many rows, which roughly halves its speed. */
     private static final int ROWS_PER_PAUSE = 64;
 
     private static final long PAUSE_NS = 300_000;

@@ -41,6 +41,15 @@ class FlushThrottlingTest {
     }
 
     @Test
+    void flushAfterAnIdlePeriodIsNotLate() {
+        commitPercentOfMemtable(store, 101);
+        store.startFlush();
+        store.flushAndWait();
+        commitPercentOfMemtable(store, 101);
+        assertThat(isThrottled).isTrue();
+    }
+
+    @Test
     void awaitedFlushIsNotThrottled() {
         commitPercentOfMemtable(store, 1);
         store.flushAndWait();

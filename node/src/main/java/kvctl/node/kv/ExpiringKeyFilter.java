@@ -52,6 +52,11 @@ final class ExpiringKeyFilter {
      * @param maxBytes the size beyond which the filter becomes less selective instead of growing
      */
     void add(byte[] bytes, int offset, long maxBytes) {
+        long hash = HASHER.hashBytesToLong(bytes, offset, bytes.length - offset);
+        // Renewals take no capacity. In an overfull filter, a match is too often false to indicate a renewal.
+        if (keyCount <= capacity() && matches(hash)) {
+            return;
+        }
         long[] layer = layers.get(layers.size() - 1);
         // A filter that has overflowed no longer grows, because its last layer would still match too many keys.
         if (keyCount++ == capacity()) {
@@ -62,20 +67,22 @@ final class ExpiringKeyFilter {
                 totalWords += words;
             }
         }
-        long hash = HASHER.hashBytesToLong(bytes, offset, bytes.length - offset);
         layer[wordIndex(layer, hash)] |= mask(hash);
     }
 
     /** Returns false if the key that starts at {@code offset} certainly has no TTL. */
     boolean mayContain(byte[] bytes, int offset) {
-        long hash = HASHER.hashBytesToLong(bytes, offset, bytes.length - offset);
+        return nextIndexKey != null || matches(HASHER.hashBytesToLong(bytes, offset, bytes.length - offset));
+    }
+
+    private boolean matches(long hash) {
         long mask = mask(hash);
         for (long[] layer : layers) {
             if ((layer[wordIndex(layer, hash)] & mask) == mask) {
                 return true;
             }
         }
-        return nextIndexKey != null;
+        return false;
     }
 
     byte @Nullable [] nextIndexKey() {

@@ -32,10 +32,10 @@ final class KeyTable {
     /** The number of keys that each put adds to an incomplete {@link ExpiringKeyFilter}. */
     private static final int FILTER_KEYS_PER_PUT = 16;
 
-    /** The memory that the filters of a group's shards share equally, which suffices for half a million keys with a TTL. */
+    /** A filter grows only up to an equal share of this budget. It does not shrink when its group gains shards. */
     private static final int MAX_FILTER_BYTES_PER_GROUP = 1 << 20;
 
-    /** Keeps a filter small if its shard has only a few keys at a time, however many it has had. */
+    /** Limits the growth of a filter in proportion to its shard's current key count. */
     private static final int MAX_FILTER_BYTES_PER_KEY = 16;
 
     private final ShardMetadataTable shards;

@@ -83,6 +83,13 @@ class ExpiringKeyFilterTest {
         assertThat(IntStream.range(0, 50_000)).allMatch(i -> filter.mayContain(bytes("key" + i), 0));
     }
 
+    @Test
+    void renewingOneTtlDoesNotFillTheFilter() {
+        ExpiringKeyFilter filter = new ExpiringKeyFilter(null);
+        IntStream.range(0, 1_000).forEach(i -> filter.add(bytes("lock"), 0, 0));
+        assertThat(filter.isWorthReplacing()).isFalse();
+    }
+
     private void overwriteAllKeys() {
         replica.apply(IntStream.range(0, KEYS)
                 .mapToObj(i -> KvFixture.putRequest(nextRequestId(), "{a}" + i, "value"))
