@@ -272,7 +272,7 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
 
     /** Writes the responses that were buffered during this iteration of the main loop. */
     private void flush() {
-        out.write(channel, responseBuffer);
+        out.writeDirectlyIfPossible(channel, responseBuffer);
         responseBuffer.truncate(0);
         if (responseBuffer.array().length > MAX_RETAINED_BUFFER_BYTES) {
             responseBuffer = new BytesWriter(1 << 10);

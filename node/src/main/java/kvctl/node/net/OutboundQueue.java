@@ -1,6 +1,7 @@
 package kvctl.node.net;
 
 import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
 import java.util.ArrayList;
 import java.util.List;
@@ -36,13 +37,28 @@ final class OutboundQueue {
         this.totalBytes = totalBytes;
     }
 
-    /** Writes and flushes a copy of {@code frames}. The caller may reuse the writer immediately. */
+    /**
+     * Writes like {@link #write}, but on the calling thread if the channel supports that and no earlier write is
+     * pending. The handlers in the pipeline then do not see the bytes.
+     */
+    void writeDirectlyIfPossible(Channel channel, BytesWriter frames) {
+        int size = frames.size();
+        DirectWriteChannel.Outcome outcome = channel instanceof DirectWriteChannel direct && pendingBytes.get() == 0
+                ? direct.tryWrite(frames.array(), size)
+                : DirectWriteChannel.Outcome.REJECTED;
+        if (outcome == DirectWriteChannel.Outcome.REJECTED) {
+            write(channel, frames);
+        } else if (outcome == DirectWriteChannel.Outcome.PARTLY_WRITTEN) {
+            addPendingBytes(size);
+            // An empty write completes once the channel has sent the rest of the direct write.
+            channel.writeAndFlush(Unpooled.EMPTY_BUFFER).addListener(done -> removePendingBytes(size));
+        }
+    }
+
+    /** Writes and flushes a copy of {@code frames} through the pipeline. The caller may reuse the writer immediately. */
     void write(Channel channel, BytesWriter frames) {
         int size = frames.size();
-        totalBytes.addAndGet(size);
-        if (pendingBytes.getAndAdd(size) == 0) {
-            lastProgressMs = MonotonicClock.nowMs();
-        }
+        addPendingBytes(size);
         List<ByteBuf> chunks = new ArrayList<>();
         try {
             for (int offset = 0; offset < size; offset += CHUNK_BYTES) {
@@ -62,11 +78,22 @@ final class OutboundQueue {
 
     private void write(Channel channel, ByteBuf chunk) {
         int length = chunk.readableBytes();
-        channel.write(chunk).addListener(done -> {
-            pendingBytes.addAndGet(-length);
-            totalBytes.addAndGet(-length);
+        channel.write(chunk).addListener(done -> removePendingBytes(length));
+    }
+
+    private void addPendingBytes(int bytes) {
+        totalBytes.addAndGet(bytes);
+        if (pendingBytes.get() == 0) {
+            // Set the time first, or another thread could take the time since the last queued write for a stall.
             lastProgressMs = MonotonicClock.nowMs();
-        });
+        }
+        pendingBytes.addAndGet(bytes);
+    }
+
+    private void removePendingBytes(int bytes) {
+        lastProgressMs = MonotonicClock.nowMs();
+        pendingBytes.addAndGet(-bytes);
+        totalBytes.addAndGet(-bytes);
     }
 
     /**
@@ -75,8 +102,7 @@ final class OutboundQueue {
      */
     private void abortWrite(Channel channel, List<ByteBuf> chunks, int size) {
         chunks.forEach(ByteBuf::release);
-        pendingBytes.addAndGet(-size);
-        totalBytes.addAndGet(-size);
+        removePendingBytes(size);
         channel.close();
     }
 

@@ -2,6 +2,7 @@ package kvctl.node.net;
 
 import io.netty.bootstrap.Bootstrap;
 import io.netty.channel.Channel;
+import io.netty.channel.ChannelFactory;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInitializer;
 import io.netty.channel.ChannelOption;
@@ -459,7 +460,8 @@ public final class PeerConnections implements NodeCore.PeerTransport {
                 FrameCodec.addLengthChecksums(frames);
             }
             if (frames.size() > 0) {
-                out.write(target, frames);
+                // The bytes need not pass the PartitionFilter, because it closes the connection when the link is cut.
+                out.writeDirectlyIfPossible(target, frames);
             }
         }
 
@@ -497,9 +499,11 @@ public final class PeerConnections implements NodeCore.PeerTransport {
                 onDisconnected("host " + peer.host() + " is unknown", MAX_BACKOFF_MS, false);
                 return;
             }
+            ChannelFactory<Channel> channelFactory =
+                    self.tls() == null ? DirectWriteChannel::new : NioSocketChannel::new;
             new Bootstrap()
                     .group(eventLoop)
-                    .channel(NioSocketChannel.class)
+                    .channelFactory(channelFactory)
                     .option(ChannelOption.ALLOCATOR, Server.ALLOCATOR)
                     .option(ChannelOption.CONNECT_TIMEOUT_MILLIS, CONNECT_TIMEOUT_MS)
                     .option(ChannelOption.TCP_NODELAY, true)

@@ -4,6 +4,7 @@ import io.netty.bootstrap.ServerBootstrap;
 import io.netty.buffer.ByteBufAllocator;
 import io.netty.buffer.PooledByteBufAllocator;
 import io.netty.channel.Channel;
+import io.netty.channel.ChannelFactory;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelInitializer;
 import io.netty.channel.ChannelOption;
@@ -182,9 +183,11 @@ public final class Server {
      * @throws IOException if the port cannot be bound; the message is a single line meant for users
      */
     public void bind(EventLoopGroup eventLoops, Topology.Node node) throws IOException {
+        ChannelFactory<NioServerSocketChannel> channelFactory =
+                self.tls() == null ? DirectWriteChannel.Acceptor::new : NioServerSocketChannel::new;
         ChannelFuture bound = new ServerBootstrap()
                 .group(eventLoops)
-                .channel(NioServerSocketChannel.class)
+                .channelFactory(channelFactory)
                 .option(ChannelOption.SO_REUSEADDR, true)
                 .option(ChannelOption.SO_BACKLOG, 256)
                 .option(ChannelOption.ALLOCATOR, ALLOCATOR)

@@ -1,0 +1,106 @@
+package kvctl.node.net;
+
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelOutboundBuffer;
+import io.netty.channel.socket.nio.NioServerSocketChannel;
+import io.netty.channel.socket.nio.NioSocketChannel;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.SocketChannel;
+import java.util.Arrays;
+import java.util.List;
+import java.util.concurrent.locks.ReentrantLock;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A socket channel to which the node loop can write without waking the network thread. The wake-up would cost more than
+ * a small write, and every put needs three writes in a row: the entry, its acknowledgement and the response.
+ *
+ * <p>A direct write bypasses the pipeline, so this class must not be used with TLS. It never blocks, and its bytes are
+ * never interleaved with those of a flush through the pipeline (HAZARDS A6).
+ */
+final class DirectWriteChannel extends NioSocketChannel {
+    /** The size limit of a direct write. Larger writes would delay the node loop, and gain little. */
+    static final int MAX_DIRECT_WRITE_BYTES = 64 << 10;
+
+    /** The outcome of a direct write. */
+    enum Outcome {
+        /** The operating system has accepted all bytes. */
+        WRITTEN,
+        /** The channel has kept the rest of the bytes, and sends them before the next write through the pipeline. */
+        PARTLY_WRITTEN,
+        /** Nothing was written, and the caller must write through the pipeline. */
+        REJECTED
+    }
+
+    /** A listening socket whose accepted connections support direct writes. */
+    static final class Acceptor extends NioServerSocketChannel {
+        @Override
+        protected int doReadMessages(List<Object> accepted) throws IOException {
+            SocketChannel socket = javaChannel().accept();
+            if (socket == null) {
+                return 0;
+            }
+            accepted.add(new DirectWriteChannel(this, socket));
+            return 1;
+        }
+    }
+
+    /** Guards writes to the socket and the two fields below. */
+    private final ReentrantLock writeLock = new ReentrantLock();
+
+    /** The unsent end of the last direct write, or null if that write is complete. */
+    private @Nullable ByteBuffer remainder;
+
+    private boolean isPipelineWriteIncomplete;
+
+    DirectWriteChannel() {}
+
+    private DirectWriteChannel(Channel parent, SocketChannel socket) {
+        super(parent, socket);
+    }
+
+    /** Tries to write the first {@code length} bytes on the calling thread. The caller may then reuse the array. */
+    Outcome tryWrite(byte[] bytes, int length) {
+        if (length > MAX_DIRECT_WRITE_BYTES || !writeLock.tryLock()) {
+            return Outcome.REJECTED;
+        }
+        try {
+            if (remainder != null || isPipelineWriteIncomplete) {
+                return Outcome.REJECTED;
+            }
+            int writtenBytes = javaChannel().write(ByteBuffer.wrap(bytes, 0, length));
+            if (writtenBytes == length) {
+                return Outcome.WRITTEN;
+            }
+            remainder = ByteBuffer.wrap(Arrays.copyOfRange(bytes, writtenBytes, length));
+            return Outcome.PARTLY_WRITTEN;
+        } catch (IOException | OutOfMemoryError e) {
+            // The socket is broken, or the JDK has no direct memory for its copy of the bytes. The write through the
+            // pipeline handles both cases by closing the connection if it fails too.
+            return Outcome.REJECTED;
+        } finally {
+            writeLock.unlock();
+        }
+    }
+
+    @Override
+    protected void doWrite(ChannelOutboundBuffer flushed) throws Exception {
+        writeLock.lock();
+        try {
+            isPipelineWriteIncomplete = true;
+            if (remainder != null) {
+                javaChannel().write(remainder);
+                if (remainder.hasRemaining()) {
+                    incompleteWrite(true);
+                    return;
+                }
+                remainder = null;
+            }
+            super.doWrite(flushed);
+            isPipelineWriteIncomplete = !flushed.isEmpty();
+        } finally {
+            writeLock.unlock();
+        }
+    }
+}
