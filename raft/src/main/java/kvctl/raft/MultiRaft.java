@@ -331,6 +331,16 @@ public final class MultiRaft {
         }
     }
 
+    /** Returns true if a replica has entries that are committed and durable locally, but not applied yet. */
+    public boolean hasEntriesToApply() {
+        for (Replica replica : replicas.values()) {
+            if (replica.hasEntriesToApply()) {
+                return true;
+            }
+        }
+        return false;
+    }
+
     private void applyCommittedEntries() {
         List<Replica> applying = new ArrayList<>();
         for (Replica replica : replicas.values()) {

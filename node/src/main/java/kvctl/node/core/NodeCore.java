@@ -255,6 +255,11 @@ public final class NodeCore {
         raft.announceCommits(nowMs);
     }
 
+    /** Returns whether {@link #finishIteration} has committed entries to apply, even if nothing more is saved. */
+    public boolean hasEntriesToApply() {
+        return raft.hasEntriesToApply();
+    }
+
     /** Returns whether {@link #persistState} has anything to write. */
     public boolean hasUnsavedState() {
         return raft.hasUnsavedState();

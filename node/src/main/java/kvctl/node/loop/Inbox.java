@@ -194,7 +194,7 @@ public final class Inbox {
 
     /**
      * Moves one batch to the given lists: all control messages, then log messages up to about {@code maxBytes}, then
-     * requests up to {@code maxCount} and about {@code maxBytes}.
+     * requests up to {@code maxCount} and about {@code maxBytes}, including those that {@code batch} already contains.
      */
     public void drain(List<InboundMessage> messages, List<PendingRequest> batch, int maxCount, long maxBytes) {
         lock.lock();
@@ -209,6 +209,9 @@ public final class Inbox {
                 messages.add(message);
             }
             remainingBytes = maxBytes;
+            for (PendingRequest deferred : batch) {
+                remainingBytes -= deferred.bytes();
+            }
             while (remainingBytes > 0 && batch.size() < maxCount && !requests.isEmpty()) {
                 PendingRequest pending = requests.poll();
                 requestBytes -= pending.bytes();

@@ -151,11 +151,12 @@ public final class NodeLoop {
         announceAtMs = core.hasUnannouncedCommits()
                 ? Math.min(announceAtMs, before + COMMIT_ANNOUNCE_DELAY_MS)
                 : Long.MAX_VALUE;
+        boolean hasDeferredRequests = !requests.isEmpty();
         long dueMs = Math.min(core.nextDeadlineMs(), announceAtMs);
         long wakeMs = Math.min(
                 alignToTimerGrid(core.nextLowPrecisionTimerMs()),
                 dueMs < core.nextLowPrecisionTimerMs() ? dueMs : Long.MAX_VALUE);
-        long sleepMs = dueMs <= before ? 0 : Math.min(wakeMs - before, MAX_SLEEP_MS);
+        long sleepMs = dueMs <= before || hasDeferredRequests ? 0 : Math.min(wakeMs - before, MAX_SLEEP_MS);
         if (sleepMs > 0) {
             inbox.await(sleepMs);
         }
@@ -176,9 +177,11 @@ public final class NodeLoop {
         }
         messages.forEach(inbound -> handleMessage(inbound, now));
         tracer.onPhaseCompleted(RequestTracer.LoopPhase.RECEIVED);
-        requests.forEach(pending -> handleRequest(pending, realMs, now));
+        if (hasDeferredRequests || !shouldDeferRequests()) {
+            requests.forEach(pending -> handleRequest(pending, realMs, now));
+            requests.clear();
+        }
         messages.clear();
-        requests.clear();
 
         if (now >= announceAtMs) {
             core.announceCommits(now);
@@ -205,6 +208,21 @@ public final class NodeLoop {
             lastMaintenanceMs = now;
             core.runMaintenance(now);
         }
+    }
+
+    /**
+     * Returns whether new requests should wait for the next iteration, so that the responses to writes that have just
+     * been committed do not wait for the disk write of new ones. This gains nothing if the iteration has to save
+     * entries from another leader anyway.
+     */
+    private boolean shouldDeferRequests() {
+        for (InboundMessage inbound : messages) {
+            if (inbound.message() instanceof Message.AppendEntries append
+                    && !append.entries().isEmpty()) {
+                return false;
+            }
+        }
+        return core.hasEntriesToApply();
     }
 
     private void handleMessage(InboundMessage inbound, long nowMs) {

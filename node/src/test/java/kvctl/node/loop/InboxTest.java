@@ -58,6 +58,15 @@ class InboxTest {
     }
 
     @Test
+    void deferredRequestsCountTowardTheByteLimitOfABatch() {
+        requests.add(createRequest(30));
+        inbox.offer(createRequest(30));
+        inbox.offer(createRequest(30));
+        inbox.drain(messages, requests, 10, 40);
+        assertThat(inbox.queuedRequestCount()).isEqualTo(1);
+    }
+
+    @Test
     void A10_discardingMessagesOfPartitionedNodeFreesCapacity() {
         InboundMessage other = new InboundMessage(3, 1, new Message.RequestVoteReply(9, true), null, 5);
         inbox.offer(List.of(createAppendEntries(1, 90), createAppendEntries(2, 20), createVoteReply(3), other));

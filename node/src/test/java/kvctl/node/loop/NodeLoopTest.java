@@ -21,6 +21,7 @@ import kvctl.node.topology.Topology;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.raft.Message;
+import kvctl.raft.RaftStatus;
 import kvctl.storage.MemoryDisk;
 import kvctl.storage.Storage;
 import kvctl.storage.StorageConfig;
@@ -29,7 +30,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.slf4j.LoggerFactory;
 
-/** Tests the event loop with a single-node cluster and in-memory storage. */
+/** Tests the event loop of a single node with in-memory storage. */
 @Timeout(600)
 class NodeLoopTest {
     private static final byte[] KEY = {'k'};
@@ -37,20 +38,24 @@ class NodeLoopTest {
     private final Inbox inbox = new Inbox(100, 1 << 20, 100, 1 << 20);
     private final CompletableFuture<Throwable> fatal = new CompletableFuture<>();
     private Storage storage;
+    private NodeCore core;
     private NodeLoop loop;
+
+    private void start() {
+        start("nodes: { n1: }\ngroups: { g1: [n1] }\nnode: { snapshot: { entries: 60 } }", new NoPeersTransport());
+    }
 
     /**
      * Starts the loop as if a busy machine had delayed its first iteration, so that the election timeouts have already
      * elapsed.
      */
-    private void start() {
-        Topology topology = Topology.parse(
-                "t", "cluster: test\nnodes: { n1: }\ngroups: { g1: [n1] }\nnode: { snapshot: { entries: 60 } }");
+    private void start(String topologyYaml, NodeCore.PeerTransport transport) {
+        Topology topology = Topology.parse("t", "cluster: test\n" + topologyYaml);
         storage =
                 Storage.openSimulated(new MemoryDisk(), new StorageIdentity("test", "n1", 1), 1, StorageConfig.DEFAULT);
-        NodeCore.Dependencies dependencies = new NodeCore.Dependencies(
-                storage, new NoPeersTransport(), new SplittableRandom(1), this::throwSimulatedBug);
-        NodeCore core = new NodeCore(topology, 1, dependencies, MonotonicClock.nowMs() - 1_000);
+        NodeCore.Dependencies dependencies =
+                new NodeCore.Dependencies(storage, transport, new SplittableRandom(1), this::throwSimulatedBug);
+        core = new NodeCore(topology, 1, dependencies, MonotonicClock.nowMs() - 1_000);
         loop = new NodeLoop(
                 inbox,
                 core,
@@ -78,8 +83,37 @@ class NodeLoopTest {
         }
     }
 
+    /** A transport to followers that immediately grant every vote and acknowledge every entry. */
+    private final class AcknowledgingTransport implements NodeCore.PeerTransport {
+        /** Completed on the loop's thread when entries are sent. */
+        volatile CompletableFuture<Void> entriesSent = new CompletableFuture<>();
+
+        @Override
+        public void send(int groupId, int to, Message message) {
+            Message reply;
+            if (message instanceof Message.AppendEntries append) {
+                long matchIndex = append.prevLogIndex() + append.entries().size();
+                reply = new Message.AppendEntriesReply(append.term(), true, matchIndex, 0, 0, append.round(), true, 0);
+                if (groupId == 1 && !append.entries().isEmpty()) {
+                    entriesSent.complete(null);
+                }
+            } else if (message instanceof Message.PreVote) {
+                reply = new Message.PreVoteReply(message.term(), true);
+            } else {
+                reply = new Message.RequestVoteReply(message.term(), true);
+            }
+            inbox.offer(List.of(new InboundMessage(to, groupId, reply, null, 10)));
+        }
+
+        @Override
+        public void send(int to, ControlMessage message) {}
+    }
+
     private CompletableFuture<Response> submit(Request request) {
-        CompletableFuture<Response> future = new CompletableFuture<>();
+        return submit(request, new CompletableFuture<>());
+    }
+
+    private CompletableFuture<Response> submit(Request request, CompletableFuture<Response> future) {
         PendingRequest.ResponseSink sink = new PendingRequest.ResponseSink() {
             @Override
             public void respond(PendingRequest pending, Response response) {
@@ -110,6 +144,27 @@ class NodeLoopTest {
         start();
         assertThat(put(1)).isInstanceOf(Response.Written.class);
         assertThat(submit(new Request.Get(KEY)).get(10, TimeUnit.SECONDS)).isInstanceOf(Response.Value.class);
+        loop.stop();
+        assertThat(loop.awaitTermination(10_000)).isTrue();
+    }
+
+    /** The second put reaches the inbox together with the acknowledgements of the first. */
+    @Test
+    void committedWriteIsAnsweredBeforeTheNextWriteIsSaved() throws Exception {
+        AcknowledgingTransport transport = new AcknowledgingTransport();
+        start("shards: 1\nnodes: { n1: , n2: , n3: }\ngroups: { g1: [n1, n2, n3] }", transport);
+        assertThat(put(1)).isInstanceOf(Response.Written.class);
+        transport.entriesSent = new CompletableFuture<>();
+        CompletableFuture<Response> second = transport.entriesSent.thenCompose(
+                sent -> submit(new Request.Put(new Request.Tag(1, 1, 3, 0), KEY, KEY)));
+        CompletableFuture<Response> first = new CompletableFuture<>();
+        CompletableFuture<RaftStatus> statusAtFirstResponse = first.thenApply(response -> core.raftStatus(1));
+        submit(new Request.Put(new Request.Tag(1, 1, 2, 0), KEY, KEY), first);
+
+        RaftStatus status = statusAtFirstResponse.get(10, TimeUnit.SECONDS);
+        assertThat(status.lastLogIndex()).isEqualTo(status.lastApplied());
+        assertThat(List.of(first.get(), second.get(10, TimeUnit.SECONDS)))
+                .hasOnlyElementsOfType(Response.Written.class);
         loop.stop();
         assertThat(loop.awaitTermination(10_000)).isTrue();
     }
