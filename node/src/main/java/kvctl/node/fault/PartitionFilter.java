@@ -16,6 +16,8 @@ import java.io.IOException;
  * already be buffered in the connection, it is closed with a TCP reset, which discards the operating system's buffers.
  * TCP's own acknowledgements cannot be blocked. Each connection has its own instance, which is confined to its event
  * loop.
+ *
+ * <p>The node loop's direct writes to a peer do not pass through the pipeline. The reset stops them.
  */
 public final class PartitionFilter extends ChannelDuplexHandler {
     private static final IOException LINK_CUT_EXCEPTION = new IOException("cut by a fault", null) {

@@ -53,7 +53,10 @@ public final class NodeLoop {
     private final CountDownLatch terminated = new CountDownLatch(1);
 
     private final List<InboundMessage> messages = new ArrayList<>();
+
+    /** The requests of the current iteration. Between iterations, it holds those that were deferred. */
     private final List<PendingRequest> requests = new ArrayList<>();
+
     private final NodeEventLog eventLog = new NodeEventLog(System::currentTimeMillis);
     private final RequestTracer tracer;
     private final StateChangeLogger stateLogger;
@@ -213,7 +216,7 @@ public final class NodeLoop {
     /**
      * Returns whether new requests should wait for the next iteration, so that the responses to writes that have just
      * been committed do not wait for the disk write of new ones. This gains nothing if the iteration has to save
-     * entries from another leader anyway.
+     * entries from another leader anyway, or if none of the requests is a write.
      */
     private boolean shouldDeferRequests() {
         for (InboundMessage inbound : messages) {
@@ -222,7 +225,12 @@ public final class NodeLoop {
                 return false;
             }
         }
-        return core.hasEntriesToApply();
+        for (PendingRequest pending : requests) {
+            if (pending.request() instanceof Request.Write || pending.request() instanceof Request.Transact) {
+                return core.hasEntriesToApply();
+            }
+        }
+        return false;
     }
 
     private void handleMessage(InboundMessage inbound, long nowMs) {

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * a small write, and every put needs three writes in a row: the entry, its acknowledgement and the response.
  *
  * <p>A direct write bypasses the pipeline, so this class must not be used with TLS. It never blocks, and its bytes are
- * never interleaved with those of a flush through the pipeline (HAZARDS A6).
+ * never interleaved with those of a flush through the pipeline.
  */
 final class DirectWriteChannel extends NioSocketChannel {
     /** The size limit of a direct write. Larger writes would delay the node loop, and gain little. */
@@ -69,16 +69,20 @@ final class DirectWriteChannel extends NioSocketChannel {
             if (remainder != null || isPipelineWriteIncomplete) {
                 return Outcome.REJECTED;
             }
-            int writtenBytes = javaChannel().write(ByteBuffer.wrap(bytes, 0, length));
+            int writtenBytes;
+            try {
+                writtenBytes = javaChannel().write(ByteBuffer.wrap(bytes, 0, length));
+            } catch (IOException | OutOfMemoryError e) {
+                // The socket is broken, or the JDK has no direct memory for its copy of the bytes. The write through
+                // the
+                // pipeline handles both cases by closing the connection if it fails too.
+                return Outcome.REJECTED;
+            }
             if (writtenBytes == length) {
                 return Outcome.WRITTEN;
             }
             remainder = ByteBuffer.wrap(Arrays.copyOfRange(bytes, writtenBytes, length));
             return Outcome.PARTLY_WRITTEN;
-        } catch (IOException | OutOfMemoryError e) {
-            // The socket is broken, or the JDK has no direct memory for its copy of the bytes. The write through the
-            // pipeline handles both cases by closing the connection if it fails too.
-            return Outcome.REJECTED;
         } finally {
             writeLock.unlock();
         }

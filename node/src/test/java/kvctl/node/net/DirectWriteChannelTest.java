@@ -74,16 +74,18 @@ class DirectWriteChannelTest {
 
     @Test
     void partialWriteIsPendingUntilTheReaderHasMadeSpace() throws IOException {
+        pauseNetworkThread();
         byte[][] written = fillSocket();
         assertThat(queue.pendingBytes()).isEqualTo(DirectWriteChannel.MAX_DIRECT_WRITE_BYTES);
+        networkThreadResumed.complete(null);
         assertReceived(written);
         await().until(() -> totalBytes.get() == 0);
-        pauseNetworkThread();
-        assertReceived(writeToQueue(100));
+        await("direct writes resume")
+                .until(() -> channel.tryWrite(new byte[1], 1) != DirectWriteChannel.Outcome.REJECTED);
     }
 
     @Test
-    void A6_pipelineWriteWaitsForTheRestOfADirectWrite() throws IOException {
+    void pipelineWriteWaitsForTheRestOfADirectWrite() throws IOException {
         pauseNetworkThread();
         byte[] rejection = writeToPipeline(100);
         byte[][] written = fillSocket();
@@ -93,7 +95,7 @@ class DirectWriteChannelTest {
     }
 
     @Test
-    void A6_directWriteWaitsForTheRestOfAPipelineWrite() throws IOException {
+    void directWriteWaitsForTheRestOfAPipelineWrite() throws IOException {
         byte[] large = writeToPipeline(100_000);
         pauseNetworkThread();
         byte[] small = writeToQueue(100);
