@@ -36,6 +36,12 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
      */
     static final int FILE_BYTES = 9 << 19;
 
+    /**
+     * Written data is forced to the disk in steps of this size, because a write to the write-ahead log would otherwise
+     * have to wait for a whole file. These steps do not update the checksum trailer, so recovery does not rely on them.
+     */
+    private static final int MAX_UNSYNCED_BYTES = 512 << 10;
+
     private static final int PAGE_BYTES = ChecksumTrailer.PAGE_BYTES;
     private static final int CACHE_PAGE_BYTES = CachePageChecksums.CACHE_PAGE_BYTES;
 
@@ -75,6 +81,7 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
     private final CRC32C cachePageCrc = new CRC32C();
 
     private final AtomicLong removedBytes = new AtomicLong();
+    private int unsyncedBytes;
     private boolean hasCorruptTail;
 
     XodusLogFiles(Path dir) {
@@ -397,6 +404,11 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
             file.write(bytes, off, len);
             updatePageChecksums(endAddress, bytes, off, len);
         });
+        unsyncedBytes += len;
+        if (unsyncedBytes > MAX_UNSYNCED_BYTES) {
+            unsyncedBytes = 0;
+            runIoRecordingFailure("writeBack", () -> file.getFD().sync());
+        }
         return block;
     }
 
@@ -433,6 +445,7 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
                 () -> trailer.writeNextVersion(
                         trailerFile, (int) (end - block.getAddress()), (int) pageCrc.getValue()));
         runIoRecordingFailure("sync", () -> file.getFD().sync());
+        unsyncedBytes = 0;
     }
 
     @Override

@@ -212,7 +212,15 @@ class DiskHazardsTest extends DiskFixture {
         healthy.close();
         Set<String> operations = new TreeSet<>(ioCalls);
         assertThat(operations)
-                .contains("writeJournal", "syncJournal", "write", "sync", "open", "trailer", "syncDirectory");
+                .contains(
+                        "writeJournal",
+                        "syncJournal",
+                        "write",
+                        "writeBack",
+                        "sync",
+                        "open",
+                        "trailer",
+                        "syncDirectory");
         // A failed WAL segment preallocation is not fatal: it is retried when the file is needed.
         operations.remove("allocateJournal");
         for (String operation : operations) {
