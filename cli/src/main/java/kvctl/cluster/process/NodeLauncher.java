@@ -55,6 +55,8 @@ public final class NodeLauncher {
             "-XX:-C1ProfileBranches",
             "-XX:-C1ProfileCalls",
             "-XX:-C1ProfileCheckcasts",
+            // The interpreter collects a short profile instead, which lets C2 inline most interface calls.
+            "-XX:Tier0ProfilingStartPercentage=20",
             // Less inlining, few loop optimizations and no speculation cut C2's own work to a fraction.
             "-XX:FreqInlineSize=70",
             "-XX:InlineSmallCode=700",
