@@ -199,17 +199,21 @@ public final class NodeLoop {
         outputs.flushMessages().run();
         tracer.onPhaseCompleted(RequestTracer.LoopPhase.RESPONDED);
         outputs.flushResponses().run();
+        runPeriodicTasks(realMs, now);
+    }
+
+    private void runPeriodicTasks(long realMs, long nowMs) {
         if (eventLog.getAndClearVoteMessageFlag() || realMs - lastStatePollMs >= STATE_POLL_INTERVAL_MS) {
             // The poll interval is measured in real time, because an injected clock slowdown must not delay updates for
             // diagnostics clients.
             lastStatePollMs = realMs;
-            if (stateLogger.logChanges(now)) {
+            if (stateLogger.logChanges(nowMs)) {
                 core.refreshLeaderHints();
             }
         }
-        if (now - lastMaintenanceMs >= MAINTENANCE_INTERVAL_MS) {
-            lastMaintenanceMs = now;
-            core.runMaintenance(now);
+        if (nowMs - lastMaintenanceMs >= MAINTENANCE_INTERVAL_MS) {
+            lastMaintenanceMs = nowMs;
+            core.runMaintenance(nowMs);
         }
     }
 

@@ -74,8 +74,7 @@ final class DirectWriteChannel extends NioSocketChannel {
                 writtenBytes = javaChannel().write(ByteBuffer.wrap(bytes, 0, length));
             } catch (IOException | OutOfMemoryError e) {
                 // The socket is broken, or the JDK has no direct memory for its copy of the bytes. The write through
-                // the
-                // pipeline handles both cases by closing the connection if it fails too.
+                // the pipeline handles both cases by closing the connection if it fails too.
                 return Outcome.REJECTED;
             }
             if (writtenBytes == length) {
