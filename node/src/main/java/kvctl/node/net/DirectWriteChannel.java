@@ -41,7 +41,12 @@ final class DirectWriteChannel extends NioSocketChannel {
             if (socket == null) {
                 return 0;
             }
-            accepted.add(new DirectWriteChannel(this, socket));
+            try {
+                accepted.add(new DirectWriteChannel(this, socket));
+            } catch (RuntimeException | OutOfMemoryError e) {
+                socket.close();
+                throw e;
+            }
             return 1;
         }
     }
