@@ -44,6 +44,11 @@ public record InboundMessage(
                 || message instanceof Message.RequestVote;
     }
 
+    /** Returns whether the message has log entries or a snapshot chunk, which the recipient has to store. */
+    public static boolean carriesData(@Nullable Message message) {
+        return message != null && requiresOrderedDelivery(message) && !isHeartbeat(message);
+    }
+
     public static boolean isHeartbeat(Message message) {
         return message instanceof Message.AppendEntries append
                 && append.entries().isEmpty();

@@ -223,15 +223,17 @@ public final class NodeLoop {
      * entries from another leader anyway, or if none of the requests is a write.
      */
     private boolean shouldDeferRequests() {
+        if (requests.isEmpty() || !core.hasEntriesToApply()) {
+            return false;
+        }
         for (InboundMessage inbound : messages) {
-            if (inbound.message() instanceof Message.AppendEntries append
-                    && !append.entries().isEmpty()) {
+            if (InboundMessage.carriesData(inbound.message())) {
                 return false;
             }
         }
         for (PendingRequest pending : requests) {
             if (pending.request() instanceof Request.Write || pending.request() instanceof Request.Transact) {
-                return core.hasEntriesToApply();
+                return true;
             }
         }
         return false;

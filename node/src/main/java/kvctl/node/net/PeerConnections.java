@@ -346,7 +346,7 @@ public final class PeerConnections implements NodeCore.PeerTransport {
                 awaitingReplySinceMs = MonotonicClock.nowMs();
             }
             boolean bulk = InboundMessage.requiresOrderedDelivery(message);
-            boolean large = bulk && !InboundMessage.isHeartbeat(message);
+            boolean large = InboundMessage.carriesData(message);
             LinkFaultRules rules = faults.messageRulesTo(peer.id());
             if (rules != null || !delayedMessages.isEmpty()) {
                 BytesWriter encoded = new BytesWriter();
