@@ -12,7 +12,9 @@ import kvctl.node.kv.ShardState;
 import kvctl.node.kv.command.ShardChunk;
 import kvctl.node.migration.MigrationProposalTracker.StepId;
 import kvctl.protocol.MigrationPhase;
+import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
+import kvctl.raft.CompletionCallback;
 import kvctl.raft.MultiRaft;
 import org.jspecify.annotations.Nullable;
 
@@ -22,6 +24,9 @@ import org.jspecify.annotations.Nullable;
  * target group serves it.
  */
 final class MigrationSource {
+    /** The pause between the DROP entries of a large shard, which leaves the event loop time to serve clients. */
+    private static final long DROP_PAUSE_MS = 50;
+
     private final int nodeId;
     private final MultiRaft raft;
     private final SortedMap<Integer, KvStateMachine> machines;
@@ -30,6 +35,9 @@ final class MigrationSource {
     private final MigrationProposalTracker proposals;
     private final MigrationPhaseGate gate;
     private final Map<StepId, CatchUpProgress> progress = new TreeMap<>();
+
+    /** The earliest time of the next DROP entry, by group id. It is {@link Long#MAX_VALUE} while one is in flight. */
+    private final Map<Integer, Long> nextDropMs = new TreeMap<>();
 
     /** Tracks, on the source group's leader, how quickly a shard's backlog of uncopied changes shrinks. */
     private static final class CatchUpProgress {
@@ -196,16 +204,46 @@ final class MigrationSource {
                     && current.number() >= state.configNumber()
                     && current.shardGroups()[state.shardId()] != groupId;
             StepId step = new StepId(groupId, state.shardId(), state.configNumber());
-            if (migrated && gate.mayLeave(step, MigrationPhase.DELETE) && proposals.tryStartStep(step)) {
-                proposals.propose(
-                        step, KvStateMachine.encodeDropCommand(state.shardId(), state.configNumber()), () -> {});
+            if (migrated && gate.mayLeave(step, MigrationPhase.DELETE)) {
+                proposeDropIfDue(step);
             }
         }
+    }
+
+    /**
+     * Proposes one DROP entry at a time in each group. Unlike the other steps, a DROP is not repeated while it is in
+     * flight, because every copy would delete more rows in the same iteration of the event loop.
+     */
+    private void proposeDropIfDue(StepId step) {
+        long dueMs = nextDropMs.getOrDefault(step.groupId(), Long.MIN_VALUE);
+        if (dueMs > proposals.nowMs()) {
+            proposals.scheduleWakeUp(dueMs);
+            return;
+        }
+        nextDropMs.put(step.groupId(), Long.MAX_VALUE);
+        byte[] command = KvStateMachine.encodeDropCommand(step.shardId(), step.configNumber());
+        raft.propose(step.groupId(), command, new CompletionCallback() {
+            @Override
+            public void onSuccess(long index, @Nullable Object reply) {
+                scheduleNextDrop(step.groupId(), reply instanceof Response.Ok ? 0 : DROP_PAUSE_MS);
+            }
+
+            @Override
+            public void onFailure(Failure failure) {
+                scheduleNextDrop(step.groupId(), MigrationProposalTracker.RETRY_DELAY_MS);
+            }
+        });
+    }
+
+    private void scheduleNextDrop(int groupId, long delayMs) {
+        nextDropMs.put(groupId, proposals.nowMs() + delayMs);
+        proposals.scheduleWakeUp(proposals.nowMs() + delayMs);
     }
 
     /** Discards the progress records of finished migrations and of groups that this node no longer leads. */
     void discardObsoleteState(ShardMap current) {
         gate.discardObsoleteState(current);
+        nextDropMs.keySet().removeIf(groupId -> !isLeaderOf(groupId));
         progress.keySet().removeIf(step -> step.configNumber() != current.number() || !isLeaderOf(step.groupId()));
     }
 }

@@ -111,6 +111,24 @@ class MigrationPauseTest {
         resumeAndVerify();
     }
 
+    /** Each DROP entry deletes thousands of rows, so repeated ones would make an overloaded group even slower. */
+    @Test
+    void uncommittedDropIsNotProposedAgain() {
+        startMigration(2, MigrationPhase.DELETE, -1);
+        cluster.runFor(1_000);
+        load.stop();
+        cluster.runFor(1_000);
+        SimServer leader = cluster.server(cluster.leaderId(SOURCE));
+        long lastIndex = leader.core().raftStatus(SOURCE).lastLogIndex();
+        cluster.await(admin.admin().updateMigrationSettingsAsync(false, -1), TIMEOUT_MS);
+        cluster.await("the first DROP", () -> leader.core().raftStatus(SOURCE).lastLogIndex() > lastIndex, TIMEOUT_MS);
+        Stream.of(2, 3, 4).filter(id -> id != leader.nodeId()).forEach(cluster::crashNode);
+        cluster.runFor(1_000);
+        assertThat(leader.core().raftStatus(SOURCE).lastLogIndex()).isEqualTo(lastIndex + 1);
+        cluster.startAllNodes();
+        resumeAndVerify();
+    }
+
     @Test
     void slowMigrationSpendsTheDelayInEachPhaseAndReportsTheFreezeAsUnavailable() {
         startMigration(2, null, 1_000);
