@@ -181,7 +181,10 @@ public final class GroupTables {
                 return;
             }
             int[] remaining = {limit};
-            scan(from, (key, value) -> visitor.visitRow(key, value) && --remaining[0] > 0);
+            scan(
+                    from,
+                    RowVisitor.until(
+                            visitor::isPastEnd, (key, value) -> visitor.visitRow(key, value) && --remaining[0] > 0));
         }
     }
 }

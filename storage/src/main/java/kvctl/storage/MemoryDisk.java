@@ -39,6 +39,7 @@ public final class MemoryDisk {
     private long bytes;
     private long writes;
     private long syncs;
+    private long scannedRows;
     private long failingWrite = Long.MAX_VALUE;
     private long failingSync = Long.MAX_VALUE;
     private int epoch;
@@ -77,6 +78,11 @@ public final class MemoryDisk {
     /** Returns the size of the tables in bytes, excluding the logs. */
     public long tableBytes() {
         return bytes;
+    }
+
+    /** Returns the number of rows that scans have read so far, excluding scans of views. */
+    public long scannedRowCount() {
+        return scannedRows;
     }
 
     /** Returns the number of syncs performed so far. */
@@ -266,6 +272,7 @@ public final class MemoryDisk {
                 return;
             }
             for (Map.Entry<byte[], byte[]> row : rows.tailMap(from, true).entrySet()) {
+                scannedRows++;
                 if (!visitor.visitRow(row.getKey(), row.getValue())) {
                     return;
                 }

@@ -82,6 +82,11 @@ final class MemtableMergingVisitor implements RowVisitor {
         return !stopped;
     }
 
+    @Override
+    public boolean isPastEnd(byte[] key) {
+        return visitor.isPastEnd(key);
+    }
+
     /**
      * Visits the pending changes whose keys sort before {@code key}, or all remaining changes if {@code key} is null.
      */
@@ -92,8 +97,9 @@ final class MemtableMergingVisitor implements RowVisitor {
     }
 
     private void visitNextChange() {
+        byte[] key = rows.key(next);
         byte[] value = rows.value(next);
-        stopped = value != RowMap.TOMBSTONE && !visitor.visitRow(rows.key(next), value);
+        stopped = value == RowMap.TOMBSTONE ? visitor.isPastEnd(key) : !visitor.visitRow(key, value);
         if (!stopped) {
             advanceToNextChange();
         }

@@ -43,10 +43,10 @@ final class StateStoreView implements StorageEngine.ReadView {
     @Override
     public void scan(String table, byte[] from, RowVisitor visitor) {
         int[] visited = {0};
-        RowVisitor countingVisitor = (key, value) -> {
+        RowVisitor countingVisitor = RowVisitor.until(visitor::isPastEnd, (key, value) -> {
             visited[0]++;
             return visitor.visitRow(key, value);
-        };
+        });
         MemtableMergingVisitor.scanMerged(correctedMemtables(table), table, from, countingVisitor, engineView::scan);
         // A snapshot ends with the summary rows, which need a lookup for every unread put. Doing one for each scanned
         // row spreads that work over the snapshot's chunks.

@@ -127,15 +127,13 @@ final class KeyTable {
 
     private void fillFilter(ShardMetadata shard, ExpiringKeyFilter filter) {
         List<byte[]> indexKeys = new ArrayList<>();
-        expiryIndex.scan(filter.nextIndexKey(), FILTER_KEYS_PER_PUT + 1, (indexKey, row) -> {
-            if (!shard.containsRowKey(indexKey)) {
-                return false;
-            }
+        expiryIndex.scan(filter.nextIndexKey(), FILTER_KEYS_PER_PUT + 1, shard.limitToShard((indexKey, row) -> {
             rows.verifyChecksum(indexKey, row);
             return indexKeys.add(indexKey);
-        });
+        }));
         byte[] next = indexKeys.size() > FILTER_KEYS_PER_PUT ? indexKeys.remove(FILTER_KEYS_PER_PUT) : null;
-        indexKeys.forEach(indexKey -> filter.add(indexKey, KEY_OFFSET, maxFilterBytes(shard)));
+        long maxBytes = maxFilterBytes(shard);
+        indexKeys.forEach(indexKey -> filter.add(indexKey, KEY_OFFSET, maxBytes));
         filter.setNextIndexKey(next);
     }
 
@@ -293,14 +291,11 @@ final class KeyTable {
             return;
         }
         List<byte[]> earliest = new ArrayList<>();
-        expiryIndex.scan(firstIndexKey(shard), (indexKey, row) -> {
-            if (!shard.containsRowKey(indexKey)) {
-                return false;
-            }
+        expiryIndex.scan(firstIndexKey(shard), shard.limitToShard((indexKey, row) -> {
             rows.verifyChecksum(indexKey, row);
             earliest.add(indexKey);
             return earliest.size() <= maxRows && expiryMsFromIndexKey(indexKey) <= shard.timeMs;
-        });
+        }));
         shard.nextExpiryMs = KvRowCodec.NO_EXPIRY;
         long bytes = 0;
         for (int i = 0; i < earliest.size(); i++) {

@@ -239,7 +239,11 @@ public final class KvStateMachine implements StateMachine {
             boolean isCommand = entry.kind() == Entry.EntryKind.COMMAND;
             lastApplied = entry.index();
             lastAppliedTerm = entry.term();
-            replies.add(isCommand ? applyCommand(entry.index(), entry.command()) : null);
+            Object reply = isCommand ? applyCommand(entry.index(), entry.command()) : null;
+            replies.add(reply);
+            if (MigrationApplier.isUnfinishedDrop(reply)) {
+                break; // A lagging replica would otherwise block its event loop for many large deletions.
+            }
         }
         sessions.flush();
         shards.flush();

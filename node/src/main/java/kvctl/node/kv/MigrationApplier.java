@@ -4,7 +4,6 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
-import java.util.stream.Stream;
 import kvctl.node.kv.command.MigrationCommand;
 import kvctl.node.kv.command.ShardChunk;
 import kvctl.protocol.BytesReader;
@@ -33,12 +32,15 @@ final class MigrationApplier {
 
     private static final int MAX_DROP_BYTES = 8 << 20;
 
+    /** The tables with a shard's rows, in the order in which DROP commands delete them. */
+    private static final List<String> SHARD_TABLES = List.of("kv", "sessions", "changes", "touched", "ends");
+
     private static final Response OK = new Response.Ok();
 
     private final KeyTable keys;
     private final ShardCounts counts;
     private final GroupTables.Table sessionTable;
-    private final List<GroupTables.Table> tables;
+    private final GroupTables tables;
     private final ShardMetadataTable shards;
     private final SessionTable sessions;
 
@@ -47,9 +49,7 @@ final class MigrationApplier {
         this.keys = keys;
         this.counts = counts;
         this.sessionTable = tables.table("sessions");
-        this.tables = Stream.of("kv", "sessions", "changes", "touched", "ends")
-                .map(tables::table)
-                .toList();
+        this.tables = tables;
         this.shards = shards;
         this.sessions = sessions;
     }
@@ -67,6 +67,11 @@ final class MigrationApplier {
             case INSTALL -> applyInstall(shard, command, nowMs);
             case DROP -> applyDrop(shard, command);
         };
+    }
+
+    /** Returns whether the result of a log entry is that of a DROP that has reached its limit on rows or bytes. */
+    static boolean isUnfinishedDrop(@Nullable Object reply) {
+        return reply instanceof Response.Refused refused && refused.code() == Response.Code.BUSY;
     }
 
     private Response applyCopy(ShardMetadata shard, MigrationCommand copy) {
@@ -195,24 +200,29 @@ final class MigrationApplier {
     }
 
     /**
-     * Deletes a bounded number of the shard's rows from all tables.
+     * Deletes a bounded number of the shard's rows from all tables. Each scan resumes at the last deleted key, because
+     * it would otherwise read all deleted rows again until they are flushed.
      *
      * @return true if no rows remain
      */
     private boolean deleteRowBatch(ShardMetadata shard) {
         List<byte[]> found = new ArrayList<>();
         long[] bytes = {0};
-        for (GroupTables.Table table : tables) {
+        for (String name : SHARD_TABLES) {
+            GroupTables.Table table = tables.table(name);
             int before = found.size();
-            table.scan(shard.keyPrefix(), (key, row) -> {
-                if (!shard.containsRowKey(key) || found.size() == MAX_DROP_ROWS || bytes[0] >= MAX_DROP_BYTES) {
+            table.scan(shard.lastDroppedKeys.getOrDefault(name, shard.keyPrefix()), shard.limitToShard((key, row) -> {
+                if (found.size() == MAX_DROP_ROWS || bytes[0] >= MAX_DROP_BYTES) {
                     return false;
                 }
                 found.add(key);
                 bytes[0] += key.length + row.length;
                 return true;
-            });
-            found.subList(before, found.size()).forEach(table::delete);
+            }));
+            if (found.size() > before) {
+                found.subList(before, found.size()).forEach(table::deleteExisting);
+                shard.lastDroppedKeys.put(name, found.get(found.size() - 1));
+            }
         }
         return found.size() < MAX_DROP_ROWS && bytes[0] < MAX_DROP_BYTES;
     }

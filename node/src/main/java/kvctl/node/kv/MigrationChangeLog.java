@@ -72,14 +72,11 @@ final class MigrationChangeLog {
         List<Change> found = new ArrayList<>();
         int[] bytes = {0};
         if (number < shard.lastChangeNumber) {
-            table.scan(rowKeyForChange(shard, number + 1), (key, row) -> {
-                if (!shard.containsRowKey(key)) {
-                    return false;
-                }
+            table.scan(rowKeyForChange(shard, number + 1), shard.limitToShard((key, row) -> {
                 found.add(readChange(key, row));
                 bytes[0] += key.length + row.length;
                 return bytes[0] < maxBytes;
-            });
+            }));
         }
         return found;
     }

@@ -95,10 +95,7 @@ final class MigrationChunkReader {
     private MigrationCursor copyKeys(BytesWriter out, ShardMetadata shard, MigrationCursor cursor, int maxBytes) {
         byte[][] nextKey = new byte[1][];
         long[] copied = {cursor.copiedBytes()};
-        kv.scan(ShardMetadata.rowKey(shard.id, cursor.position()), (key, row) -> {
-            if (!shard.containsRowKey(key)) {
-                return false;
-            }
+        kv.scan(ShardMetadata.rowKey(shard.id, cursor.position()), shard.limitToShard((key, row) -> {
             int start = out.size();
             MigrationChunkCodec.writeKey(out, key, rows.verifyChecksum(key, row));
             if (removeRecordIfChunkTooLarge(out, start, maxBytes)) {
@@ -107,7 +104,7 @@ final class MigrationChunkReader {
             }
             copied[0] += KvRowCodec.sizeBytes(key, row.length);
             return true;
-        });
+        }));
         return nextKey[0] == null
                 ? cursor.advanceToPhase(MigrationCursor.Phase.SESSIONS, 0)
                 : cursor.withPosition(copied[0], stripShardPrefix(nextKey[0]));
@@ -115,10 +112,7 @@ final class MigrationChunkReader {
 
     private MigrationCursor copySessions(BytesWriter out, ShardMetadata shard, MigrationCursor cursor, int maxBytes) {
         byte[][] nextKey = new byte[1][];
-        sessions.scan(ShardMetadata.rowKey(shard.id, cursor.position()), (key, row) -> {
-            if (!shard.containsRowKey(key)) {
-                return false;
-            }
+        sessions.scan(ShardMetadata.rowKey(shard.id, cursor.position()), shard.limitToShard((key, row) -> {
             int start = out.size();
             MigrationChunkCodec.writeSession(out, key, rows.verifyChecksum(key, row));
             if (removeRecordIfChunkTooLarge(out, start, maxBytes)) {
@@ -126,7 +120,7 @@ final class MigrationChunkReader {
                 return false;
             }
             return true;
-        });
+        }));
         return nextKey[0] == null
                 ? cursor.advanceToPhase(MigrationCursor.Phase.CHANGES, 0)
                 : cursor.withPosition(0, stripShardPrefix(nextKey[0]));

@@ -62,7 +62,7 @@ final class ScanPageReader implements RowVisitor {
 
     @Override
     public boolean visitRow(byte[] key, byte[] row) {
-        if (!startsWith(key, prefix)) {
+        if (isPastEnd(key)) {
             return false;
         }
         if (count == bounds.maxRows || bytes >= Limits.TARGET_PAGE_BYTES || skippedBytes >= bounds.maxSkippedBytes) {
@@ -84,6 +84,11 @@ final class ScanPageReader implements RowVisitor {
                     KvRowCodec.remainingTtlMs(row, timeMs)));
         }
         return true;
+    }
+
+    @Override
+    public boolean isPastEnd(byte[] key) {
+        return !startsWith(key, prefix);
     }
 
     boolean hasMore() {

@@ -1,6 +1,7 @@
 package kvctl.node.kv;
 
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -108,6 +109,9 @@ final class SessionTable {
     Session createSession(ShardMetadata shard, Request.Tag tag) {
         shard.sessionCount++;
         Session session = addToCache(new Session(SessionId.of(shard.id, tag)));
+        if (shard.minSessionKey != null && Arrays.compareUnsigned(session.id.rowKey(), shard.minSessionKey) < 0) {
+            shard.minSessionKey = session.id.rowKey();
+        }
         save(session);
         return session;
     }
@@ -124,13 +128,16 @@ final class SessionTable {
             return List.of();
         }
         byte[][] lowest = new byte[1][];
-        table.scan(new SessionId(shard.id, 1, 0).rowKey(), 1, (key, row) -> {
+        // A scan from the shard's first session id would read all evicted rows that have not been flushed yet.
+        byte[] from = shard.minSessionKey != null ? shard.minSessionKey : new SessionId(shard.id, 1, 0).rowKey();
+        table.scan(from, 1, (key, row) -> {
             lowest[0] = key;
             return false;
         });
         SessionId id = SessionId.fromRowKey(lowest[0]);
         Invariant.check(id.shardId() == shard.id, "a full shard has sessions", id.shardId(), shard.id);
-        table.delete(lowest[0]);
+        table.deleteExisting(lowest[0]);
+        shard.minSessionKey = lowest[0];
         boolean hadIdempotencyKey = table.delete(id.idempotencyKeyRowId().rowKey());
         Session evicted = cache.remove(id);
         if (evicted != null) {

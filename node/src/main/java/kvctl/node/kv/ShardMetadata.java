@@ -1,9 +1,12 @@
 package kvctl.node.kv;
 
+import java.util.HashMap;
+import java.util.Map;
 import kvctl.protocol.BytesReader;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.ProtocolException;
 import kvctl.storage.ReplacedRows;
+import kvctl.storage.RowVisitor;
 import org.jspecify.annotations.Nullable;
 
 /** The mutable metadata of a shard, that is, everything except its keys and sessions. It is stored in one small row. */
@@ -63,6 +66,9 @@ final class ShardMetadata {
     /** Whether the rows of the frozen shard are being deleted, which means that it can no longer be copied. */
     boolean dropping;
 
+    /** The last key that DROP commands have deleted, by table name. Not persisted. */
+    final Map<String, byte[]> lastDroppedKeys = new HashMap<>();
+
     /** The version of the last write that took effect. It never decreases, even when keys are deleted. */
     long version;
 
@@ -96,6 +102,9 @@ final class ShardMetadata {
     long sessionFloorMs;
 
     long sessionFloorRandom;
+
+    /** A lower bound on the row keys of the shard's sessions, or null until one is evicted. Not persisted. */
+    byte @Nullable [] minSessionKey;
 
     /**
      * The shard clock: the latest timestamp applied from the log, or 0 if there was none. Keys expire according to this
@@ -198,6 +207,7 @@ final class ShardMetadata {
         totalBytes = 0;
         lastChangeNumber = 0;
         dropping = false;
+        lastDroppedKeys.clear();
     }
 
     ShardState toShardState() {
@@ -236,6 +246,11 @@ final class ShardMetadata {
         rowKey[1] = (byte) shardId;
         System.arraycopy(plainKey, 0, rowKey, PREFIX_BYTES, plainKey.length);
         return rowKey;
+    }
+
+    /** Returns a visitor that ends a scan after this shard's rows. The scan must start within the shard. */
+    RowVisitor limitToShard(RowVisitor visitor) {
+        return RowVisitor.until(key -> !containsRowKey(key), visitor);
     }
 
     /** Returns whether a table key has this shard's prefix. */
@@ -323,6 +338,7 @@ final class ShardMetadata {
         sessionCount = 0;
         sessionFloorMs = 0;
         sessionFloorRandom = 0;
+        minSessionKey = null;
         timeMs = 0;
         nextExpiryMs = KvRowCodec.NO_EXPIRY;
         expiringKeys = null;

@@ -35,6 +35,7 @@ final class KvFixture {
     private KvStateMachine machine;
     private long lastSaved;
     private int batchCount;
+    private boolean isMaintenanceAutomatic = true;
     private long term = 1;
     private long nowMs;
 
@@ -73,6 +74,15 @@ final class KvFixture {
 
     KvStateMachine machine() {
         return machine;
+    }
+
+    /** Stops the flushes that otherwise follow every third batch of entries. */
+    void disableAutomaticMaintenance() {
+        isMaintenanceAutomatic = false;
+    }
+
+    MemoryDisk disk() {
+        return disk;
     }
 
     GroupTables tables() {
@@ -125,7 +135,7 @@ final class KvFixture {
         }
         List<Object> replies = new ArrayList<>();
         storage.applyAtomically(() -> replies.addAll(machine.apply(entries)));
-        if (++batchCount % 3 == 0) {
+        if (isMaintenanceAutomatic && ++batchCount % 3 == 0) {
             storage.runMaintenance(0);
         }
         return replies;
