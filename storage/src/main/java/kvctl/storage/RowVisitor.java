@@ -17,7 +17,7 @@ public interface RowVisitor {
 
     /**
      * Returns whether this key and all later ones are outside the range that the visitor reads. A scan calls this for
-     * each deleted row that it skips, so that it does not search through deleted rows beyond that range. {@link
+     * each tombstone that it skips, so that it does not search through deleted rows beyond that range. {@link
      * #visitRow} must return false for such keys.
      */
     default boolean isPastEnd(byte[] key) {

@@ -69,7 +69,7 @@ final class MigrationApplier {
         };
     }
 
-    /** Returns whether the result of a log entry is that of a DROP that has reached its limit on rows or bytes. */
+    /** Returns whether {@code reply} reports that a DROP has reached its limit. No other command results in BUSY. */
     static boolean isUnfinishedDrop(@Nullable Object reply) {
         return reply instanceof Response.Refused refused && refused.code() == Response.Code.BUSY;
     }
@@ -201,7 +201,7 @@ final class MigrationApplier {
 
     /**
      * Deletes a bounded number of the shard's rows from all tables. Each scan resumes at the last deleted key, because
-     * it would otherwise read all deleted rows again until they are flushed.
+     * it would otherwise read all deleted rows again until their tombstones are flushed.
      *
      * @return true if no rows remain
      */

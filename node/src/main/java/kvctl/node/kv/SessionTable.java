@@ -109,8 +109,9 @@ final class SessionTable {
     Session createSession(ShardMetadata shard, Request.Tag tag) {
         shard.sessionCount++;
         Session session = addToCache(new Session(SessionId.of(shard.id, tag)));
-        if (shard.minSessionKey != null && Arrays.compareUnsigned(session.id.rowKey(), shard.minSessionKey) < 0) {
-            shard.minSessionKey = session.id.rowKey();
+        if (shard.sessionKeyLowerBound != null
+                && Arrays.compareUnsigned(session.id.rowKey(), shard.sessionKeyLowerBound) < 0) {
+            shard.sessionKeyLowerBound = session.id.rowKey();
         }
         save(session);
         return session;
@@ -128,8 +129,10 @@ final class SessionTable {
             return List.of();
         }
         byte[][] lowest = new byte[1][];
-        // A scan from the shard's first session id would read all evicted rows that have not been flushed yet.
-        byte[] from = shard.minSessionKey != null ? shard.minSessionKey : new SessionId(shard.id, 1, 0).rowKey();
+        // A scan from the shard's first session id would read all evicted rows whose tombstones are not flushed.
+        byte[] from = shard.sessionKeyLowerBound != null
+                ? shard.sessionKeyLowerBound
+                : new SessionId(shard.id, 1, 0).rowKey();
         table.scan(from, 1, (key, row) -> {
             lowest[0] = key;
             return false;
@@ -137,7 +140,7 @@ final class SessionTable {
         SessionId id = SessionId.fromRowKey(lowest[0]);
         Invariant.check(id.shardId() == shard.id, "a full shard has sessions", id.shardId(), shard.id);
         table.deleteExisting(lowest[0]);
-        shard.minSessionKey = lowest[0];
+        shard.sessionKeyLowerBound = lowest[0];
         boolean hadIdempotencyKey = table.delete(id.idempotencyKeyRowId().rowKey());
         Session evicted = cache.remove(id);
         if (evicted != null) {

@@ -66,7 +66,10 @@ final class ShardMetadata {
     /** Whether the rows of the frozen shard are being deleted, which means that it can no longer be copied. */
     boolean dropping;
 
-    /** The last key that DROP commands have deleted, by table name. Not persisted. */
+    /**
+     * The last key that DROP commands have deleted, by table name. A frozen shard receives no writes, so none of its
+     * remaining rows precede this key. Not persisted.
+     */
     final Map<String, byte[]> lastDroppedKeys = new HashMap<>();
 
     /** The version of the last write that took effect. It never decreases, even when keys are deleted. */
@@ -103,8 +106,8 @@ final class ShardMetadata {
 
     long sessionFloorRandom;
 
-    /** A lower bound on the row keys of the shard's sessions, or null until one is evicted. Not persisted. */
-    byte @Nullable [] minSessionKey;
+    /** A lower bound on the row keys of the shard's sessions, or null until this replica evicts one. Not persisted. */
+    byte @Nullable [] sessionKeyLowerBound;
 
     /**
      * The shard clock: the latest timestamp applied from the log, or 0 if there was none. Keys expire according to this
@@ -338,7 +341,7 @@ final class ShardMetadata {
         sessionCount = 0;
         sessionFloorMs = 0;
         sessionFloorRandom = 0;
-        minSessionKey = null;
+        sessionKeyLowerBound = null;
         timeMs = 0;
         nextExpiryMs = KvRowCodec.NO_EXPIRY;
         expiringKeys = null;

@@ -1,5 +1,8 @@
 package kvctl.node.migration;
 
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -24,8 +27,8 @@ import org.jspecify.annotations.Nullable;
  * target group serves it.
  */
 final class MigrationSource {
-    /** The pause between the DROP entries of a large shard, which leaves the event loop time to serve clients. */
-    private static final long DROP_PAUSE_MS = 50;
+    /** The minimum interval between the DROP entries of a large shard, which leaves time to serve clients. */
+    private static final long DROP_INTERVAL_MS = 50;
 
     private final int nodeId;
     private final MultiRaft raft;
@@ -199,7 +202,10 @@ final class MigrationSource {
      * as the configuration for which the shard was frozen (HAZARDS G9).
      */
     void dropMigratedShards(int groupId, KvStateMachine machine, ShardMap current) {
-        for (ShardState state : machine.shardStates()) {
+        List<ShardState> states = new ArrayList<>(machine.shardStates());
+        // A shard that is migrating back comes first, because its migration waits for the deletion.
+        states.sort(Comparator.comparing(state -> current.movingTo()[state.shardId()] != groupId));
+        for (ShardState state : states) {
             boolean migrated = state.status() == ShardState.Status.FROZEN
                     && current.number() >= state.configNumber()
                     && current.shardGroups()[state.shardId()] != groupId;
@@ -212,7 +218,7 @@ final class MigrationSource {
 
     /**
      * Proposes one DROP entry at a time in each group. Unlike the other steps, a DROP is not repeated while it is in
-     * flight, because every copy would delete more rows in the same iteration of the event loop.
+     * flight, because each duplicate would delete more rows in the same iteration of the event loop.
      */
     private void proposeDropIfDue(StepId step) {
         long dueMs = nextDropMs.getOrDefault(step.groupId(), Long.MIN_VALUE);
@@ -225,7 +231,7 @@ final class MigrationSource {
         raft.propose(step.groupId(), command, new CompletionCallback() {
             @Override
             public void onSuccess(long index, @Nullable Object reply) {
-                scheduleNextDrop(step.groupId(), reply instanceof Response.Ok ? 0 : DROP_PAUSE_MS);
+                scheduleNextDrop(step.groupId(), reply instanceof Response.Ok ? 0 : DROP_INTERVAL_MS);
             }
 
             @Override
@@ -240,7 +246,7 @@ final class MigrationSource {
         proposals.scheduleWakeUp(proposals.nowMs() + delayMs);
     }
 
-    /** Discards the progress records of finished migrations and of groups that this node no longer leads. */
+    /** Discards the state of finished migrations and of groups that this node no longer leads. */
     void discardObsoleteState(ShardMap current) {
         gate.discardObsoleteState(current);
         nextDropMs.keySet().removeIf(groupId -> !isLeaderOf(groupId));

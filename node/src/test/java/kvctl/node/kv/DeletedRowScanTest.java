@@ -54,7 +54,7 @@ final class DeletedRowScanTest {
         assertThat(countScannedRows(() -> apply(puts))).isBetween((long) MAX_SESSIONS, 2L * MAX_SESSIONS);
     }
 
-    /** Session 5 evicts session 10 and must be evicted next, also by a replica that remembers where session 10 was. */
+    /** Session 5 evicts session 10 and must be evicted next, even on a replica whose lower bound was session 10. */
     @Test
     void R15_evictionDoesNotDependOnRestarts() {
         KvFixture running = new KvFixture(2);

@@ -130,6 +130,34 @@ class MigrationPauseTest {
     }
 
     @Test
+    void shardThatMigratesBackIsDeletedFirst() {
+        List<Topology.Group> groups = List.of(new Topology.Group(SOURCE, "g1", List.of(1, 2, 3)));
+        cluster = new SimKvCluster(
+                        new Simulation(1), ClusterRunParameters.topology(4, 3, 5_000, 16 << 20, groups), false)
+                .startAllNodes();
+        admin = cluster.newClient().kv();
+        cluster.await(
+                admin.admin()
+                        .updateMigrationSettingsAsync(new Request.SteerMoves(false, -1, MigrationPhase.DELETE, -1)),
+                TIMEOUT_MS);
+        cluster.reconfigure(SimKvCluster.newJoinGroupChange("g2", 1, 2, 3), TIMEOUT_MS);
+        cluster.runFor(2_000);
+        List<Integer> frozen = frozenShardsOfSource();
+        assertThat(frozen).hasSize(2);
+        cluster.reconfigure(new Change.Move(frozen.get(1), "g1"), TIMEOUT_MS);
+        admin.admin().updateMigrationSettingsAsync(false, -1);
+        cluster.await("a deletion", () -> frozenShardsOfSource().size() < 2, TIMEOUT_MS);
+        assertThat(frozenShardsOfSource()).containsExactly(frozen.get(0));
+    }
+
+    private List<Integer> frozenShardsOfSource() {
+        return Stream.of(0, 1, 2, 3)
+                .filter(shard ->
+                        cluster.invariantChecker().observedGroupState(SOURCE).status(shard) == ShardState.Status.FROZEN)
+                .toList();
+    }
+
+    @Test
     void slowMigrationSpendsTheDelayInEachPhaseAndReportsTheFreezeAsUnavailable() {
         startMigration(2, null, 1_000);
         Map<MigrationPhase, Long> firstSeenMs = new EnumMap<>(MigrationPhase.class);
