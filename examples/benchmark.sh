@@ -4,6 +4,7 @@
 #   benchmark.sh [comparison]    kvctl's column of the comparison with other stores (about 5 minutes)
 #   benchmark.sh size KEYS...    puts and gets on a cluster that holds this many keys
 #   benchmark.sh features        puts with a TTL in every shard, with a watcher, and while a million keys expire
+#   benchmark.sh tls             puts and gets without and with TLS
 #
 # KVCTL is the executable, WARMUP and DURATION are seconds per measurement, and BASE_PORT is the first of three ports.
 set -eu
@@ -98,8 +99,26 @@ case ${1:-comparison} in
     [ "$WARMUP" -gt 0 ] || WARMUP=0
     measure expiring put 64 100000
     ;;
+  tls)
+    topology=$KVCTL_HOME/topology.yaml
+    cat >"$topology" <<EOF
+cluster: demo
+nodes: { n1: { port: $BASE_PORT }, n2: { port: $((BASE_PORT + 1)) }, n3: { port: $((BASE_PORT + 2)) } }
+groups: { g1: [n1, n2, n3], g2: [n1, n2, n3] }
+EOF
+    for transport in plain tls; do
+      if [ "$transport" = tls ]; then
+        "$KVCTL" -q cluster certs -f "$topology" >/dev/null
+        printf 'tls: certs\ntokens: certs\n' >>"$topology"
+      fi
+      stop_cluster
+      "$KVCTL" -q cluster up --detach -f "$topology" >/dev/null
+      measure "$transport" put 64 100000
+      measure "$transport" get 64 100000
+    done
+    ;;
   *)
-    echo "usage: $0 [comparison | size KEYS... | features]" >&2
+    echo "usage: $0 [comparison | size KEYS... | features | tls]" >&2
     exit 2
     ;;
 esac
