@@ -42,6 +42,18 @@ class LargeValuesIT extends FakeNodeTestBase {
         assertPrintedInEveryFormat(("\"".repeat(MAX_VALUE_BYTES - 3) + "€").getBytes(UTF_8));
     }
 
+    /** With the full heap, copies of the quoted value would cause a failure only for some timings of the collector. */
+    @Test
+    void quotesArePrintedAsCsvWithHalfTheHeap() throws Exception {
+        kv.setInput("\"".repeat(MAX_VALUE_BYTES - 3) + "€");
+        assertThat(kv.run("put", "big", "-")).isZero();
+        kv.env.put("KVCTL_JAVA_OPTS", "-Xmx64m");
+        ProcessResult result = runScript(Files.writeString(dir.resolve("script"), "scan -o csv\n"));
+        assertThat(result.errors).isEmpty();
+        assertThat(result.exitCode).isZero();
+        assertThat(result.outputBytes).isGreaterThan(2L * MAX_VALUE_BYTES);
+    }
+
     @Test
     @Tag("long")
     void invalidUtf8IsPrintedInEveryFormat() throws Exception {

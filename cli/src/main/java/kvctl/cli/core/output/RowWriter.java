@@ -179,7 +179,7 @@ public final class RowWriter implements AutoCloseable {
                 line.append(separator);
             }
             if (separator == ',') {
-                appendOrPrint(line, formatCsvCell(cells[i]));
+                appendCsvCell(line, cells[i]);
             } else if (cells[i] instanceof byte[] bytes) {
                 for (byte[] slice : LargeValues.slices(bytes)) {
                     appendOrPrint(line, formatTsvCell(slice, console.isStdoutTty()));
@@ -206,10 +206,10 @@ public final class RowWriter implements AutoCloseable {
     }
 
     /**
-     * Formats a CSV cell according to RFC 4180. Bytes are written as {@code base64:...} if they are not valid UTF-8 or
+     * Appends a CSV cell according to RFC 4180. Bytes are written as {@code base64:...} if they are not valid UTF-8 or
      * if they themselves start with that prefix.
      */
-    private static String formatCsvCell(Object cell) {
+    private void appendCsvCell(StringBuilder line, Object cell) {
         String text;
         if (cell instanceof byte[] bytes) {
             String utf8 = Bytes.decodeUtf8OrNull(bytes);
@@ -222,11 +222,30 @@ public final class RowWriter implements AutoCloseable {
         if (CsvFormulaEscaping.needsEscape(text)) {
             // Always quote an escaped formula: the quotes let import distinguish the escape from an apostrophe in the
             // data.
-            return "\"'" + text.replace("\"", "\"\"") + '"';
+            appendQuoted(line, "'", text);
+        } else if (text.chars().anyMatch(c -> c == ',' || c == '"' || c == '\n' || c == '\r')
+                || CsvFormulaEscaping.hasEmbeddedFormula(text)) {
+            appendQuoted(line, "", text);
+        } else {
+            appendOrPrint(line, text);
         }
-        boolean quote = text.chars().anyMatch(c -> c == ',' || c == '"' || c == '\n' || c == '\r')
-                || CsvFormulaEscaping.hasEmbeddedFormula(text);
-        return quote ? '"' + text.replace("\"", "\"\"") + '"' : text;
+    }
+
+    /** Appends a quoted CSV cell. A large one is printed in slices, because its escaped form may not fit in the heap. */
+    private void appendQuoted(StringBuilder line, String prefix, String text) {
+        line.append('"').append(prefix);
+        for (int i = 0; i < text.length(); i++) {
+            char c = text.charAt(i);
+            line.append(c);
+            if (c == '"') {
+                line.append(c);
+            }
+            if (line.length() >= LargeValues.SLICE_BYTES && !Character.isHighSurrogate(c)) {
+                console.print(line.toString());
+                line.setLength(0);
+            }
+        }
+        line.append('"');
     }
 
     /**
