@@ -234,17 +234,32 @@ final class XodusEngine implements StorageEngine {
     public synchronized void write(Consumer<WriteBatch> changes) {
         translateErrors(() -> {
             Transaction txn = env.beginExclusiveTransaction();
-            changes.accept(new XodusWriteBatch(txn));
+            XodusWriteBatch batch = new XodusWriteBatch(txn);
+            changes.accept(batch);
             if (!txn.commit()) {
                 throw new IllegalStateException("unexpected commit conflict with a single writer");
             }
+            batch.droppedTables.forEach(this::removeStore);
             return null;
         });
         files.checkNotFailed();
     }
 
+    /**
+     * Removes an empty store in its own transaction, because Xodus keeps a store that one transaction both creates and
+     * removes. If the node crashes first, the next startup finds the unreferenced table and drops it again.
+     */
+    private void removeStore(String table) {
+        env.executeInExclusiveTransaction(txn -> {
+            if (env.storeExists(table, txn)) {
+                env.removeStore(table, txn);
+            }
+        });
+    }
+
     private final class XodusWriteBatch implements WriteBatch {
         private final Transaction txn;
+        private final List<String> droppedTables = new ArrayList<>();
         private int rowCount;
 
         XodusWriteBatch(Transaction txn) {
@@ -264,9 +279,7 @@ final class XodusEngine implements StorageEngine {
 
         @Override
         public void dropTable(String table) {
-            if (env.storeExists(table, txn)) {
-                env.removeStore(table, txn);
-            }
+            droppedTables.add(table);
         }
     }
 

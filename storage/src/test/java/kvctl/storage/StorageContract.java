@@ -379,6 +379,8 @@ abstract class StorageContract {
         assertThat(source.readRetainedEntries(11, 0)).isEmpty();
         storage.runMaintenance(1);
         assertThat(storage.stateStore().tableNames()).noneMatch(name -> name.endsWith("/behind"));
+        storage.flushTables();
+        assertThat(storage.stateStore().tableNames()).noneMatch(name -> name.endsWith("/behind"));
         assertThat(readRowValue(1, "key")).isEqualTo("value");
     }
 
