@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -95,6 +96,7 @@ final class PowerCutIT {
                 acknowledged.putAll(writer.acknowledged);
             }
             unmount();
+            replaceImageWithCopy();
             assertThat(mount()).isTrue();
             kvctl.startCluster();
             kvctl.run("wait", "healthy", "--timeout", "60s").assertSuccess();
@@ -131,6 +133,17 @@ final class PowerCutIT {
                 .endpoints(List.of("127.0.0.1:" + kvctl.basePort()))
                 .requestTimeout(REQUEST_TIMEOUT)
                 .build();
+    }
+
+    /**
+     * Forces the next mount to recover the file system from the image. A mount namespace that another process has created
+     * in the meantime keeps the shut-down file system alive, and mounting the same file again would reuse it.
+     */
+    private void replaceImageWithCopy() throws IOException, InterruptedException {
+        Path copy = temp.resolve("copy");
+        assertThat(tryRunCommand("cp", "--sparse=always", diskImage.toString(), copy.toString()))
+                .isTrue();
+        Files.move(copy, diskImage, StandardCopyOption.REPLACE_EXISTING);
     }
 
     private boolean mount() throws IOException, InterruptedException {
