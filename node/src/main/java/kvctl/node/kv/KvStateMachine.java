@@ -544,13 +544,12 @@ public final class KvStateMachine implements StateMachine {
     }
 
     /**
-     * Updates the key counts and sizes that {@link #shardStates} reports. They are estimates
-     * while a shard has more unflushed puts than its share of {@code maxLookups}.
+     * Updates the key counts and sizes that {@link #shardStates} reports. They may be estimates; see
+     * {@link ShardCounts#settleForReport}.
      */
     public void refreshReportedCounts(int maxLookups) {
         reloadIfTablesReplaced();
-        int lookupsPerShard = Math.max(1, maxLookups / Math.max(1, shards.all().size()));
-        shards.all().forEach(shard -> counts.settle(shard, lookupsPerShard));
+        counts.settleForReport(shards.all(), maxLookups);
     }
 
     /**

@@ -1,5 +1,6 @@
 package kvctl.node.kv;
 
+import java.util.Collection;
 import kvctl.protocol.ProtocolException;
 import kvctl.storage.CountedTable;
 import kvctl.storage.GroupTables;
@@ -16,6 +17,11 @@ final class ShardCounts {
      * arrive faster than the count catches up.
      */
     private static final int READING_PUTS_WHILE_SETTLING = 4096;
+
+    /** A report divides its lookups by the group's size in these units, up to {@link #MAX_LOOKUP_DIVISOR}. */
+    private static final long SMALL_GROUP_BYTES = 16 << 20;
+
+    private static final int MAX_LOOKUP_DIVISOR = 8;
 
     private final GroupTables.Table kv;
     private final CountedTable countedKv;
@@ -61,6 +67,17 @@ final class ShardCounts {
         shard.sizeBytes += KvRowCodec.sizeBytes(shard.subtracted) - KvRowCodec.sizeBytes(replaced);
         shard.subtracted = replaced;
         return replaced.isExact();
+    }
+
+    /**
+     * Settles a group's shards with an equal share of the lookups each. A large group gets fewer lookups: they miss the
+     * engine's cache and block the event loop for longer, and its unflushed puts are a smaller part of its counts.
+     */
+    void settleForReport(Collection<ShardMetadata> shards, int maxLookups) {
+        long groupBytes =
+                shards.stream().mapToLong(ShardMetadata::estimatedSizeBytes).sum();
+        int divisor = (int) Math.max(1, Math.min(MAX_LOOKUP_DIVISOR, groupBytes / SMALL_GROUP_BYTES));
+        shards.forEach(shard -> settle(shard, Math.max(1, maxLookups / divisor / shards.size())));
     }
 
     /** Like {@link #settle}, for a caller that repeats the call until the counts are exact. */

@@ -106,6 +106,29 @@ class ShardCountsTest {
         assertThat(restarted.machine().estimateKeyCount(100)).isBetween(KEYS * 14L / 10, KEYS * 16L / 10);
     }
 
+    @Test
+    void reportLooksUpFewerPutsInALargeGroup() {
+        String megabyte = "x".repeat(1 << 20);
+        for (int i = 0; i < 33; i++) {
+            restarted.apply(putRequest(requestId(1, ++seq, seq), key(-1 - i), megabyte));
+        }
+        restarted.restart();
+        reference.restart();
+        restarted.disableAutomaticMaintenance();
+        reference.disableAutomaticMaintenance();
+        putOnBoth(0, KEYS, "third value");
+        int lookupsForAllPuts = KEYS * reference.machine().shardStates().size();
+
+        assertThat(reference.machine().estimateKeyCount(lookupsForAllPuts)).isEqualTo(KEYS * 3 / 2);
+        assertThat(restarted.machine().estimateKeyCount(lookupsForAllPuts)).isEqualTo(KEYS * 3 / 2 + 33);
+        assertThat(reference.machine().prepareCount(COUNT))
+                .as("the small group is settled")
+                .isTrue();
+        assertThat(restarted.machine().prepareCount(COUNT))
+                .as("the large group is settled")
+                .isFalse();
+    }
+
     private void putOnBoth(int from, int to, String value) {
         Request.Write[] puts = IntStream.range(from, to)
                 .mapToObj(i -> putRequest(requestId(1, ++seq, seq), key(i), value))
