@@ -169,6 +169,25 @@ class NodeLoopTest {
         assertThat(loop.awaitTermination(10_000)).isTrue();
     }
 
+    /** The loop is stopped while it answers the first put, in the iteration that has deferred the second. */
+    @Test
+    void deferredRequestIsAnsweredOnShutdown() throws Exception {
+        AcknowledgingTransport transport = new AcknowledgingTransport();
+        start("shards: 1\nnodes: { n1: , n2: , n3: }\ngroups: { g1: [n1, n2, n3] }", transport);
+        assertThat(put(1)).isInstanceOf(Response.Written.class);
+        transport.entriesSent = new CompletableFuture<>();
+        CompletableFuture<Response> second = transport.entriesSent.thenCompose(
+                sent -> submit(new Request.Put(new Request.Tag(1, 1, 3, 0), KEY, KEY)));
+        CompletableFuture<Response> first = new CompletableFuture<>();
+        CompletableFuture<Void> stopped = first.thenRun(loop::stop);
+        submit(new Request.Put(new Request.Tag(1, 1, 2, 0), KEY, KEY), first);
+
+        stopped.get(10, TimeUnit.SECONDS);
+        assertThat(loop.awaitTermination(10_000)).isTrue();
+        assertThat(second).isCompleted();
+        assertThat(fatal).isNotDone();
+    }
+
     /** Requests must not produce log lines, even under enough load to compact the group's Raft log several times. */
     @Test
     void logsStateChangesButNotRequests() throws Exception {
