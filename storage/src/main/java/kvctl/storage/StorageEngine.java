@@ -33,8 +33,8 @@ interface StorageEngine extends AutoCloseable {
     ReadView openView(String prefix);
 
     /**
-     * Performs the writes that {@code changes} makes to its argument, atomically. The write is not durable until {@link #sync}. If a write survives a crash, so do
-     * all earlier writes.
+     * Performs the writes that {@code changes} makes to its argument, atomically. The write is not durable until
+     * {@link #sync}. If a write survives a crash, so do all earlier writes.
      */
     void write(Consumer<WriteBatch> changes);
 
@@ -66,7 +66,7 @@ interface StorageEngine extends AutoCloseable {
         /** Opens a table for writing, and creates it if necessary. */
         TableWriter openTable(String table);
 
-        /** Removes a table, which must be empty. */
+        /** Removes a table, which must be empty. The removal may follow the commit, so a crash can leave the empty table. */
         void dropTable(String table);
     }
 

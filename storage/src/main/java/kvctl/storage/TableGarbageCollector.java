@@ -52,7 +52,7 @@ final class TableGarbageCollector {
             bytes[0] += key.length + value.length;
             return keys.size() < maxRows && bytes[0] < MAX_BATCH_BYTES;
         });
-        keys.forEach(key -> state.delete(table, key));
+        keys.forEach(key -> state.put(table, key, RowMap.TOMBSTONE));
         if (keys.size() < maxRows && bytes[0] < MAX_BATCH_BYTES) {
             state.dropTable(tables.removeFirst());
             resumeKey = MIN_KEY;

@@ -1,6 +1,5 @@
 package kvctl.node.migration;
 
-import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -202,15 +201,16 @@ final class MigrationSource {
      * as the configuration for which the shard was frozen (HAZARDS G9).
      */
     void dropMigratedShards(int groupId, KvStateMachine machine, ShardMap current) {
-        List<ShardState> states = new ArrayList<>(machine.shardStates());
-        // A shard that is migrating back comes first, because its migration waits for the deletion.
-        states.sort(Comparator.comparing(state -> current.movingTo()[state.shardId()] != groupId));
-        for (ShardState state : states) {
-            boolean migrated = state.status() == ShardState.Status.FROZEN
-                    && current.number() >= state.configNumber()
-                    && current.shardGroups()[state.shardId()] != groupId;
+        List<ShardState> migrated = machine.shardStates().stream()
+                .filter(state -> state.status() == ShardState.Status.FROZEN
+                        && current.number() >= state.configNumber()
+                        && current.shardGroups()[state.shardId()] != groupId)
+                // A shard that is migrating back comes first, because its migration waits for the deletion.
+                .sorted(Comparator.comparing(state -> current.movingTo()[state.shardId()] != groupId))
+                .toList();
+        for (ShardState state : migrated) {
             StepId step = new StepId(groupId, state.shardId(), state.configNumber());
-            if (migrated && gate.mayLeave(step, MigrationPhase.DELETE)) {
+            if (gate.mayLeave(step, MigrationPhase.DELETE)) {
                 proposeDropIfDue(step);
             }
         }
