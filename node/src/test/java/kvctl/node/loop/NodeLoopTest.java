@@ -139,6 +139,23 @@ class NodeLoopTest {
         return response;
     }
 
+    /**
+     * Starts a leader and submits two puts. The second reaches the inbox together with the acknowledgements of the first.
+     *
+     * @param first receives the response to the first put, on the loop's thread
+     * @return the response to the second put
+     */
+    private CompletableFuture<Response> startWithOverlappingPuts(CompletableFuture<Response> first) throws Exception {
+        AcknowledgingTransport transport = new AcknowledgingTransport();
+        start("shards: 1\nnodes: { n1: , n2: , n3: }\ngroups: { g1: [n1, n2, n3] }", transport);
+        assertThat(put(1)).isInstanceOf(Response.Written.class);
+        transport.entriesSent = new CompletableFuture<>();
+        CompletableFuture<Response> second = transport.entriesSent.thenCompose(
+                sent -> submit(new Request.Put(new Request.Tag(1, 1, 3, 0), KEY, KEY)));
+        submit(new Request.Put(new Request.Tag(1, 1, 2, 0), KEY, KEY), first);
+        return second;
+    }
+
     @Test
     void singleNodeGroupServesWritesAndReads() throws Exception {
         start();
@@ -148,18 +165,11 @@ class NodeLoopTest {
         assertThat(loop.awaitTermination(10_000)).isTrue();
     }
 
-    /** The second put reaches the inbox together with the acknowledgements of the first. */
     @Test
     void committedWriteIsAnsweredBeforeTheNextWriteIsSaved() throws Exception {
-        AcknowledgingTransport transport = new AcknowledgingTransport();
-        start("shards: 1\nnodes: { n1: , n2: , n3: }\ngroups: { g1: [n1, n2, n3] }", transport);
-        assertThat(put(1)).isInstanceOf(Response.Written.class);
-        transport.entriesSent = new CompletableFuture<>();
-        CompletableFuture<Response> second = transport.entriesSent.thenCompose(
-                sent -> submit(new Request.Put(new Request.Tag(1, 1, 3, 0), KEY, KEY)));
         CompletableFuture<Response> first = new CompletableFuture<>();
         CompletableFuture<RaftStatus> statusAtFirstResponse = first.thenApply(response -> core.raftStatus(1));
-        submit(new Request.Put(new Request.Tag(1, 1, 2, 0), KEY, KEY), first);
+        CompletableFuture<Response> second = startWithOverlappingPuts(first);
 
         RaftStatus status = statusAtFirstResponse.get(10, TimeUnit.SECONDS);
         assertThat(status.lastLogIndex()).isEqualTo(status.lastApplied());
@@ -172,15 +182,9 @@ class NodeLoopTest {
     /** The loop is stopped while it answers the first put, in the iteration that has deferred the second. */
     @Test
     void deferredRequestIsAnsweredOnShutdown() throws Exception {
-        AcknowledgingTransport transport = new AcknowledgingTransport();
-        start("shards: 1\nnodes: { n1: , n2: , n3: }\ngroups: { g1: [n1, n2, n3] }", transport);
-        assertThat(put(1)).isInstanceOf(Response.Written.class);
-        transport.entriesSent = new CompletableFuture<>();
-        CompletableFuture<Response> second = transport.entriesSent.thenCompose(
-                sent -> submit(new Request.Put(new Request.Tag(1, 1, 3, 0), KEY, KEY)));
         CompletableFuture<Response> first = new CompletableFuture<>();
-        CompletableFuture<Void> stopped = first.thenRun(loop::stop);
-        submit(new Request.Put(new Request.Tag(1, 1, 2, 0), KEY, KEY), first);
+        CompletableFuture<Void> stopped = first.thenAccept(response -> loop.stop());
+        CompletableFuture<Response> second = startWithOverlappingPuts(first);
 
         stopped.get(10, TimeUnit.SECONDS);
         assertThat(loop.awaitTermination(10_000)).isTrue();
