@@ -164,7 +164,7 @@ class ConnectionFloodTest {
         }
     }
 
-    /** An HTTP or RESP connection counts as unauthenticated until it has sent a complete request. */
+    /** An HTTP or RESP connection counts as unauthenticated until it has sent the head of a request. */
     @Test
     void A1_floodOfPartialRequestsDoesNotBlockCompleteRequests() throws Exception {
         List<RawClient> flood = new ArrayList<>();
@@ -184,6 +184,27 @@ class ConnectionFloodTest {
             }
         } finally {
             for (RawClient each : flood) {
+                each.close();
+            }
+        }
+    }
+
+    @Test
+    void A1_largeFirstRedisCommandIsNotEvictedByNewConnections() throws Exception {
+        List<RawClient> clients = new ArrayList<>();
+        try {
+            for (int i = 0; i < UnauthenticatedConnections.MAX_CONNECTIONS + 10; i++) {
+                clients.add(new RawClient(plainCluster.node(1)));
+                clients.get(i).sendBytes("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$50000\r\nv".getBytes(US_ASCII));
+            }
+            try (RawClient last = new RawClient(plainCluster.node(1))) {
+                last.sendBytes("ping\r\n".getBytes(US_ASCII));
+                assertThat(last.readLine()).startsWith("+PONG");
+            }
+            clients.get(0).sendBytes(("v".repeat(49_999) + "\r\n").getBytes(US_ASCII));
+            assertThat(clients.get(0).readLine()).startsWith("+OK");
+        } finally {
+            for (RawClient each : clients) {
                 each.close();
             }
         }

@@ -207,11 +207,15 @@ final class CommandPipeline extends ChannelInboundHandlerAdapter {
         } else {
             runBatch(takeBatch());
         }
+        markAuthenticatedIfPermitted();
+        return true;
+    }
+
+    private void markAuthenticatedIfPermitted() {
         if (isUnauthenticated && session.role != AccessPolicy.Role.NOBODY) {
             isUnauthenticated = false;
             gateway.connections().markAuthenticated(ctx.channel());
         }
-        return true;
     }
 
     /**
@@ -397,6 +401,7 @@ final class CommandPipeline extends ChannelInboundHandlerAdapter {
         if (session.role == AccessPolicy.Role.NOBODY) {
             throw new RespException("unauthenticated bulk length");
         }
+        markAuthenticatedIfPermitted(); // Otherwise new connections would evict this one while it waits.
         if (reservedBytes == 0) {
             reservedBytes = bytes;
             awaitingMemory = true;
