@@ -1,8 +1,6 @@
 package kvctl.node;
 
-import io.netty.channel.EventLoopGroup;
-import io.netty.channel.MultiThreadIoEventLoopGroup;
-import io.netty.channel.nio.NioIoHandler;
+import io.netty.channel.EventLoop;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
@@ -75,7 +73,7 @@ public final class Node {
     record StartupConfig(Topology topology, Topology.Node node, Topology.Node bindNode, AccessPolicy access) {}
 
     private final Topology.Node self;
-    private final EventLoopGroup networkThreads;
+    private final NetworkThreads networkThreads;
     private final ExecutorService backgroundExecutor;
     private final Server server;
     private final PeerConnections peers;
@@ -84,7 +82,7 @@ public final class Node {
 
     private Node(
             Topology.Node self,
-            EventLoopGroup networkThreads,
+            NetworkThreads networkThreads,
             ExecutorService backgroundExecutor,
             Server server,
             PeerConnections peers,
@@ -150,13 +148,13 @@ public final class Node {
         }
         NodeIdentity self = new NodeIdentity(
                 topology.cluster(), topology, node, storage.incarnation(), knownPeers, config.access(), tls);
-        EventLoopGroup networkThreads = createNetworkThreads(name);
+        NetworkThreads networkThreads = new NetworkThreads(name);
         ExecutorService backgroundExecutor =
                 Executors.newSingleThreadExecutor(new DefaultThreadFactory(name + "-helper", true));
-        Inbox inbox = createInbox(memory).withWakeUpExecutor(networkThreads.next());
+        Inbox inbox = createInbox(memory).withWakeUpExecutor(networkThreads.clients());
         PeerConnections peers =
-                new PeerConnections(self, networkThreads, backgroundExecutor, faults, inbox::wake, memory);
-        faults.start(networkThreads.next(), new LinkFaultApplier(faults, peers, inbox));
+                new PeerConnections(self, networkThreads.peers(), backgroundExecutor, faults, inbox::wake, memory);
+        faults.start(networkThreads.clients(), new LinkFaultApplier(faults, peers, inbox, networkThreads.peers()));
         long nowMs = MonotonicClock.nowMs();
         ProcessMetrics processMetrics =
                 new ProcessMetrics(dataDirectory, backgroundExecutor, nowMs, faults::activeFaultIds);
@@ -168,9 +166,9 @@ public final class Node {
         Server server = new Server(self, inbox, core::shardMap, memory, stallTimeoutMs, onFatalError)
                 .withFaultRegistry(faults)
                 .withHostMonitor(new HostMonitor(dataDirectory, tls, backgroundExecutor, peers::linkStates))
-                .withPeerListeners(peers::connectNow, peers::recordPeerActivity);
+                .withPeers(networkThreads.peers(), peers::connectNow, peers::recordPeerActivity);
         Gateway gateway =
-                Gateway.create(self, server, core, peers::isConnected, networkThreads.next(), backgroundExecutor);
+                Gateway.create(self, server, core, peers::isConnected, networkThreads.clients(), backgroundExecutor);
         server.setGateway(
                 gateway,
                 http -> HttpInitializer.addHandlers(http, gateway),
@@ -179,7 +177,7 @@ public final class Node {
         NodeLoop loop = new NodeLoop(inbox, core, storage, links, faults, onFatalError);
         Node running = new Node(node, networkThreads, backgroundExecutor, server, peers, loop);
         try {
-            server.bind(networkThreads, config.bindNode());
+            server.bind(networkThreads.clients(), config.bindNode());
         } catch (IOException e) {
             storage.close();
             running.closeNetwork(SHUTDOWN_TIMEOUT_MS / NETWORK_CLOSE_DIVISOR);
@@ -200,11 +198,6 @@ public final class Node {
     private static Inbox createInbox(MemoryBudget memory) {
         long requestBytes = memory.limitBytes(Share.REQUESTS) + memory.limitBytes(Share.GATEWAY_REQUESTS);
         return new Inbox(MAX_INBOX_COUNT, memory.limitBytes(Share.PEER_INPUT), MAX_INBOX_COUNT, requestBytes);
-    }
-
-    private static EventLoopGroup createNetworkThreads(String nodeName) {
-        return new MultiThreadIoEventLoopGroup(
-                1, new DefaultThreadFactory(nodeName + "-net", true), NioIoHandler.newFactory());
     }
 
     /** Starts the event loop and the peer connections, and logs that the node is ready. */
@@ -257,12 +250,19 @@ public final class Node {
     }
 
     /** Applies changes in the injected network faults to the messages in flight to and from other nodes. */
-    private record LinkFaultApplier(FaultRegistry faults, PeerConnections peers, Inbox inbox)
+    private record LinkFaultApplier(FaultRegistry faults, PeerConnections peers, Inbox inbox, EventLoop peerLoop)
             implements FaultRegistry.NetworkListener {
         @Override
         public void onFaultsChanged() {
-            inbox.discardMessagesFrom(faults::isLinkCutFrom);
-            peers.onFaultsChanged();
+            peerLoop.execute(() -> {
+                inbox.discardMessagesFrom(faults::isLinkCutFrom);
+                peers.onFaultsChanged();
+            });
+        }
+
+        @Override
+        public void runAfterPeerSocketsClosed(Runnable action) {
+            peerLoop.schedule(() -> peerLoop.schedule(action, 1, TimeUnit.MILLISECONDS), 1, TimeUnit.MILLISECONDS);
         }
 
         @Override
@@ -385,6 +385,10 @@ public final class Node {
         return stoppedInTime;
     }
 
+    NetworkThreads networkThreads() {
+        return networkThreads;
+    }
+
     MemoryBudget memoryBudget() {
         return server.memoryBudget();
     }
@@ -398,9 +402,7 @@ public final class Node {
         long deadlineMs = MonotonicClock.nowMs() + timeoutMs;
         server.close();
         peers.close();
-        networkThreads
-                .shutdownGracefully(0, 500, TimeUnit.MILLISECONDS)
-                .awaitUninterruptibly(Math.max(0, deadlineMs - MonotonicClock.nowMs()));
+        networkThreads.shutDown(deadlineMs);
         // Shut down the background executor last, because the network threads submit DNS lookups to it until they exit.
         backgroundExecutor.shutdown();
     }

@@ -179,6 +179,10 @@ final class TestCluster implements AutoCloseable {
         return memoryBudget(nodeId).share(MemoryBudget.Share.RESPONSES).usedBytes();
     }
 
+    NetworkThreads networkThreads(int nodeId) {
+        return running.get(nodeId).networkThreads();
+    }
+
     MemoryBudget memoryBudget(int nodeId) {
         return running.get(nodeId).memoryBudget();
     }

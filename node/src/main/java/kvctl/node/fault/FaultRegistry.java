@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The registry of a node's active injected faults (HAZARDS A10). Faults are changed only on the event loop that serves
- * all of the node's connections, so a change has taken effect on every connection before it is acknowledged. Any thread
+ * the node's clients, and a new fault has taken effect on every connection before it is acknowledged. Any thread
  * may query them. Faults expire by the node's own monotonic clock, and do not outlive its process.
  */
 public final class FaultRegistry {
@@ -50,6 +50,14 @@ public final class FaultRegistry {
 
         /** Sends a connectivity probe to another node. */
         void sendProbe(int to, long number);
+
+        /**
+         * Runs the action, on any thread, once a separate event loop for peers has applied the changed faults and has
+         * called select.
+         */
+        default void runAfterPeerSocketsClosed(Runnable action) {
+            action.run();
+        }
     }
 
     /** Provides the clock by which faults expire, and schedules tasks on the event loop. */
@@ -303,7 +311,7 @@ public final class FaultRegistry {
      * ones.
      */
     void runAfterSocketsClosed(Runnable action) {
-        timer.schedule(1, () -> timer.schedule(1, action));
+        listener.runAfterPeerSocketsClosed(() -> timer.schedule(1, () -> timer.schedule(1, action)));
     }
 
     /** Removes the fault with the given id, or all faults if the id is empty. */

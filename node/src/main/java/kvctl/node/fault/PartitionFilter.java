@@ -78,8 +78,12 @@ public final class PartitionFilter extends ChannelDuplexHandler {
         return false;
     }
 
-    /** Resets the connection if the changed faults require it. Must be called on the event loop. */
+    /** Resets the connection if the changed faults require it. On another thread, this only schedules the check. */
     void onFaultsChanged() {
+        if (!channel.eventLoop().inEventLoop()) {
+            channel.eventLoop().execute(this::onFaultsChanged);
+            return;
+        }
         boolean isInboundCut = faults.isLinkCutFrom(remoteNodeId);
         boolean isOutboundCut = faults.isLinkCutTo(remoteNodeId);
         boolean carriesInbound = remoteIsPeer && !isOutbound;

@@ -69,8 +69,9 @@ public final class Inbox {
     }
 
     /**
-     * Defers waking the event loop until a whole burst of input has been queued. If the first request woke the loop,
-     * that iteration would be nearly empty and the following requests would have to wait for it to finish.
+     * Defers waking the event loop until a whole burst of requests has been queued. If the first request woke the loop,
+     * that iteration would be nearly empty and the following requests would have to wait for it to finish. Messages
+     * always wake the loop at once, because the executor may be busy with clients for a long time.
      *
      * @param executor runs the wake-up task after all currently available input has been queued; it is called on the
      *     producer's thread
@@ -119,7 +120,8 @@ public final class Inbox {
             } else {
                 releaseMemory.run();
             }
-            scheduleWakeUp();
+            isLoopWaiting = false;
+            notEmpty.signal();
         } finally {
             lock.unlock();
         }
@@ -129,9 +131,8 @@ public final class Inbox {
         if (isLoopWaiting) {
             isLoopWaiting = false;
             wakeUpExecutor.execute(this::signalNotEmpty);
-        } else if (requests.size() >= MAX_BATCH_REQUESTS || logBytes + requestBytes >= MAX_BATCH_BYTES) {
-            // A full batch of input is queued, so wake the loop now: small urgent messages need not wait for the rest
-            // of the burst.
+        } else if (requests.size() >= MAX_BATCH_REQUESTS || requestBytes >= MAX_BATCH_BYTES) {
+            // A full batch is queued, so the loop need not wait for the rest of the burst.
             notEmpty.signal();
         }
     }

@@ -53,7 +53,7 @@ public final class FrameDecoder extends ChannelInboundHandlerAdapter {
 
     private int receivedBytes;
     private int reservedBytes;
-    private boolean isAwaitingMemory;
+    private boolean isPaused;
     private long waitedMs;
     private long grantedAtMs;
     private @Nullable SkippedRequest skipped;
@@ -116,7 +116,7 @@ public final class FrameDecoder extends ChannelInboundHandlerAdapter {
 
     /** Returns whether the rest of a frame is due from the sender, so that the caller can apply a read timeout. */
     public boolean hasPartialFrame() {
-        return !isAwaitingMemory && (in != null || frame != null || skipped != null);
+        return !isPaused && (in != null || frame != null || skipped != null);
     }
 
     /** Returns the time since which the incomplete frame has held its reservation, or else {@link Long#MAX_VALUE}. */
@@ -125,14 +125,13 @@ public final class FrameDecoder extends ChannelInboundHandlerAdapter {
     }
 
     /**
-     * Stops reading while a frame waits for memory, or while the client does not read its responses. A frame that holds
+     * Stops reading while the decoder is paused, or while the client does not read its responses. A frame that holds
      * memory is always read completely.
      */
     void updateAutoRead() {
         ctx.channel()
                 .config()
-                .setAutoRead(
-                        !isAwaitingMemory && (reservedBytes > 0 || ctx.channel().isWritable()));
+                .setAutoRead(!isPaused && (reservedBytes > 0 || ctx.channel().isWritable()));
     }
 
     /**
@@ -182,7 +181,7 @@ public final class FrameDecoder extends ChannelInboundHandlerAdapter {
     private void decodeFrames() {
         try {
             boolean hasAdvanced = true;
-            while (hasAdvanced && in != null && in.isReadable() && !isAwaitingMemory) {
+            while (hasAdvanced && in != null && in.isReadable() && !isPaused) {
                 hasAdvanced = skipped != null ? skipBody() : frame != null ? readFrame() : startFrame();
             }
         } catch (ProtocolException e) {
@@ -247,7 +246,7 @@ public final class FrameDecoder extends ChannelInboundHandlerAdapter {
             }
             resume();
         };
-        isAwaitingMemory = true;
+        pause();
         pools.poolFor(bytes).enqueue(bytes, timeLeftMs, ctx.executor(), onGranted, onRejected);
     }
 
@@ -257,8 +256,13 @@ public final class FrameDecoder extends ChannelInboundHandlerAdapter {
         return new BytesReader(prefix);
     }
 
-    private void resume() {
-        isAwaitingMemory = false;
+    /** Stops decoding after the current frame, and stops reading, until {@link #resume} is called. */
+    void pause() {
+        isPaused = true;
+    }
+
+    void resume() {
+        isPaused = false;
         if (failed) {
             discardInput();
         } else {

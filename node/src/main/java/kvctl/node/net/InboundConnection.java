@@ -3,6 +3,7 @@ package kvctl.node.net;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFutureListener;
 import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.EventLoop;
 import io.netty.channel.SimpleChannelInboundHandler;
 import io.netty.handler.ssl.SslHandler;
 import java.util.List;
@@ -25,7 +26,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Handles one inbound connection of the native protocol. After the hello, it carries either a client's requests or a
- * peer's messages, never both. Input is read on the event loop. Responses are buffered by the main loop during an
+ * peer's messages, never both. Input is read on an event loop, which for a peer is the one for peers. Responses are buffered by the main loop during an
  * iteration and written in one batch when the iteration is complete.
  *
  * <p>A client can make the node hold at most {@value #MAX_IN_FLIGHT} requests, each of which keeps the memory that its
@@ -122,6 +123,14 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
         isAdmin = server.accessPolicy().roleOf(remoteHello.token()) == AccessPolicy.Role.ADMIN;
         decoder.completeHandshake();
         decoder.reserveFramesIn(remoteHello.role() == Hello.Role.PEER ? server.peerPools() : server.requestPools());
+        if (remoteHello.role() == Hello.Role.PEER && server.peerEventLoop() != null) {
+            moveToEventLoop(server.peerEventLoop(), () -> completeHandshake(ctx, remoteHello));
+        } else {
+            completeHandshake(ctx, remoteHello);
+        }
+    }
+
+    private void completeHandshake(ChannelHandlerContext ctx, Hello remoteHello) {
         if (!server.faults().isLinkCutTo(nodeIdForLinkFaults(remoteHello))) {
             // Skip the hello reply if an injected fault blocks traffic to the peer. The peer knows of the fault and
             // does not wait for the reply.
@@ -130,6 +139,21 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
         if (remoteHello.role() == Hello.Role.PEER) {
             server.onPeerConnected(remoteHello.nodeId(), this);
         }
+    }
+
+    /** Moves the connection to another event loop. No frame is decoded until {@code onMoved} has run there. */
+    private void moveToEventLoop(EventLoop target, Runnable onMoved) {
+        decoder.pause();
+        ChannelFutureListener onRegistered = registered -> {
+            if (registered.isSuccess() && channel.isOpen()) {
+                onMoved.run();
+                decoder.resume();
+            } else {
+                // Netty fires no channelInactive for a channel that is closed while it has no event loop.
+                server.onConnectionClosed(this, hello);
+            }
+        };
+        channel.deregister().addListener(done -> target.register(channel).addListener(onRegistered));
     }
 
     /**

@@ -10,8 +10,8 @@ import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelInitializer;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.ChannelPipeline;
+import io.netty.channel.EventLoop;
 import io.netty.channel.EventLoopGroup;
-import io.netty.channel.MaxMessagesRecvByteBufAllocator;
 import io.netty.channel.RecvByteBufAllocator;
 import io.netty.channel.WriteBufferWaterMark;
 import io.netty.channel.socket.nio.NioServerSocketChannel;
@@ -78,17 +78,15 @@ public final class Server {
 
     /**
      * The buffer allocator for all connections. It is deliberately the pooled allocator, because Netty's default, the
-     * adaptive allocator, has been reported to keep growing. It uses small chunks and few arenas, because only two
+     * adaptive allocator, has been reported to keep growing. It uses small chunks and few arenas, because only three
      * threads of a node allocate buffers.
      */
     public static final ByteBufAllocator ALLOCATOR = new PooledByteBufAllocator(true, 1, 2, 8192, 7, 64, 32, false);
 
     private static final int MAX_CONNECTIONS = 1024;
-    /** The number of reads from one connection before the network thread serves the others. */
-    private static final int CLIENT_READS_PER_POLL = 16;
 
-    /** A peer's connection is read until it is empty, or heartbeats would wait behind entries while clients are served. */
-    private static final int PEER_READS_PER_POLL = 1024;
+    /** The number of reads from one connection before its event loop serves the others. */
+    private static final int READS_PER_POLL = 16;
 
     public static final WriteBufferWaterMark CLIENT_WATER_MARKS = new WriteBufferWaterMark(256 << 10, 1 << 20);
 
@@ -117,6 +115,7 @@ public final class Server {
     private final FramePools requestPools;
     private final FramePools peerPools;
     private FaultRegistry faults = FaultRegistry.createDisabled();
+    private @Nullable EventLoop peerEventLoop;
     private IntConsumer peerConnectedListener = nodeId -> {};
     private IntConsumer peerActivityListener = nodeId -> {};
     private HostMonitor hostMonitor;
@@ -166,10 +165,11 @@ public final class Server {
     }
 
     /**
-     * Sets the listeners that receive a peer's id when it connects, and whenever a message arrives from it. It must be
-     * called before {@link #bind}.
+     * Sets the event loop to which a peer's connection moves after its hello, and the listeners that receive a peer's id
+     * when it connects and whenever a message arrives from it. It must be called before {@link #bind}.
      */
-    public Server withPeerListeners(IntConsumer onConnected, IntConsumer onActivity) {
+    public Server withPeers(EventLoop eventLoop, IntConsumer onConnected, IntConsumer onActivity) {
+        peerEventLoop = eventLoop;
         peerConnectedListener = onConnected;
         peerActivityListener = onActivity;
         return this;
@@ -263,7 +263,7 @@ public final class Server {
     /** Reads are small, because a connection that waits for memory keeps what it has already read. */
     private static RecvByteBufAllocator createReadBufferAllocator() {
         return new AdaptiveRecvByteBufAllocator(64, 2048, MemoryBudget.MAX_SMALL_BYTES)
-                .maxMessagesPerRead(CLIENT_READS_PER_POLL);
+                .maxMessagesPerRead(READS_PER_POLL);
     }
 
     /**
@@ -412,6 +412,12 @@ public final class Server {
         return peerPools;
     }
 
+    /** Returns the event loop for the connections of peers, or null if they stay on the one that accepted them. */
+    @Nullable
+    EventLoop peerEventLoop() {
+        return peerEventLoop;
+    }
+
     HelloReply createHelloReply(Hello hello) {
         return self.createHelloReply(hello, shardMap.get());
     }
@@ -421,9 +427,7 @@ public final class Server {
      * may be half-open.
      */
     void onPeerConnected(int nodeId, InboundConnection connection) {
-        if (connection.channel().config().getRecvByteBufAllocator() instanceof MaxMessagesRecvByteBufAllocator reads) {
-            reads.maxMessagesPerRead(PEER_READS_PER_POLL);
-        }
+
         InboundConnection old = peerConnections.put(nodeId, connection);
         if (old != null) {
             old.close();

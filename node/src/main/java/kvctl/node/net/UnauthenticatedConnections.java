@@ -1,6 +1,7 @@
 package kvctl.node.net;
 
 import io.netty.channel.Channel;
+import io.netty.channel.ChannelFutureListener;
 import java.util.Iterator;
 import java.util.LinkedHashSet;
 import java.util.Set;
@@ -15,6 +16,7 @@ public final class UnauthenticatedConnections {
     public static final int MAX_CONNECTIONS = 256;
 
     private final Set<Channel> channels = new LinkedHashSet<>();
+    private final ChannelFutureListener removeOnClose = closed -> channels.remove(closed.channel());
 
     void register(Channel channel) {
         if (channels.size() >= MAX_CONNECTIONS) {
@@ -24,12 +26,14 @@ public final class UnauthenticatedConnections {
             TlsEnforcer.closeImmediately(evicted);
         }
         channels.add(channel);
-        channel.closeFuture().addListener(closed -> channels.remove(channel));
+        channel.closeFuture().addListener(removeOnClose);
     }
 
     /** Stops tracking a connection that has authenticated as a client or peer. Other limits apply to it from now on. */
     void markAuthenticated(Channel channel) {
-        channels.remove(channel);
+        if (channels.remove(channel)) {
+            channel.closeFuture().removeListener(removeOnClose); // A peer's channel is closed on another event loop.
+        }
     }
 
     public int count() {

@@ -123,7 +123,7 @@ class InboxTest {
 
     @Test
     @Timeout(60)
-    void loopIsWokenOncePerBurstOfInput() throws Exception {
+    void loopIsWokenOncePerBurstOfRequests() throws Exception {
         Queue<Runnable> wakeUpTasks = new ArrayDeque<>();
         inbox.withWakeUpExecutor(wakeUpTasks::add);
         Thread loop = new Thread(() -> inbox.await(60_000));
@@ -131,7 +131,7 @@ class InboxTest {
         while (loop.getState() != Thread.State.TIMED_WAITING) {
             Thread.onSpinWait();
         }
-        inbox.offer(List.of(createVoteReply(1)));
+        inbox.offer(createRequest(10));
         inbox.offer(createRequest(10));
         assertThat(loop.getState()).isEqualTo(Thread.State.TIMED_WAITING);
         assertThat(wakeUpTasks).hasSize(1);
@@ -139,6 +139,21 @@ class InboxTest {
         loop.join();
         inbox.offer(createRequest(10));
         assertThat(wakeUpTasks).as("the loop is not waiting").isEmpty();
+    }
+
+    @Test
+    @Timeout(30)
+    void messageWakesLoopWhileWakeUpExecutorIsBusy() throws Exception {
+        inbox.withWakeUpExecutor(neverRuns -> {});
+        Thread loop = new Thread(() -> inbox.await(60_000));
+        loop.start();
+        while (loop.getState() != Thread.State.TIMED_WAITING) {
+            Thread.onSpinWait();
+        }
+        inbox.offer(createRequest(10));
+        inbox.offer(List.of(createVoteReply(1)));
+        loop.join();
+        assertThat(inbox.hasInput()).isTrue();
     }
 
     /**
