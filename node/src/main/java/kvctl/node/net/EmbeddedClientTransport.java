@@ -163,7 +163,10 @@ final class EmbeddedClientTransport implements Transport {
     public Link connect(String address, Supplier<Hello> hello, Listener listener) {
         return address.equals(localAddress)
                 ? new LoopbackLink(this, server, hello, listener, maxLocalResponseBytes)
-                : new RemoteNodeLink(this, hello, listener).startConnecting(address, tls, eventLoop, blockingExecutor);
+                : new RemoteNodeLinkPair(
+                        listener,
+                        each -> new RemoteNodeLink(this, hello, each)
+                                .startConnecting(address, tls, eventLoop, blockingExecutor));
     }
 
     @Override
