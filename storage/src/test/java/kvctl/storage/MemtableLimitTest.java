@@ -2,6 +2,7 @@ package kvctl.storage;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.lang.reflect.Proxy;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -37,6 +38,27 @@ class MemtableLimitTest {
             assertThat(seen).containsExactly((byte) i);
             assertThat(((StateStoreView) views.get(i)).memtableCount()).isZero();
         }
+    }
+
+    @Test
+    void memtablesThatViewsHaveFrozenAreFlushedInOneWrite() {
+        StorageEngine engine = new MemoryDisk().openEngine();
+        List<String> calls = new ArrayList<>();
+        StorageEngine recording = (StorageEngine) Proxy.newProxyInstance(
+                getClass().getClassLoader(), new Class<?>[] {StorageEngine.class}, (proxy, method, arguments) -> {
+                    calls.add(method.getName());
+                    return method.invoke(engine, arguments);
+                });
+        StateStore frequentlyViewed = new StateStore(recording, tasks::add, CONFIG);
+        for (byte i = 0; i < 10; i++) {
+            frequentlyViewed.put("table", KEY, new byte[] {i});
+            frequentlyViewed.commit();
+            frequentlyViewed.openView("table").close();
+        }
+        frequentlyViewed.flushAndWait();
+
+        assertThat(calls).containsOnlyOnce("write");
+        assertThat(engine.get("table", KEY)).containsExactly(9);
     }
 
     @Test
