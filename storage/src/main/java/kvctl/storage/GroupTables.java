@@ -2,6 +2,7 @@ package kvctl.storage;
 
 import java.util.HashMap;
 import java.util.Map;
+import java.util.function.Function;
 import kvctl.raft.StateMachine;
 import org.jspecify.annotations.Nullable;
 
@@ -172,6 +173,18 @@ public final class GroupTables {
         public void scan(byte[] from, RowVisitor visitor) {
             try {
                 storage.stateStore().scan(resolveQualifiedName(), from, visitor);
+            } catch (RuntimeException e) {
+                throw storage.recordFatalFailure(e);
+            }
+        }
+
+        /**
+         * Passes a source of cursors to {@code reader}, and returns its result. Each cursor starts at the given key
+         * (inclusive). The reader must not write, and must not keep a cursor.
+         */
+        public <T> T readWithCursors(Function<Function<byte[], RowCursor>, T> reader) {
+            try {
+                return reader.apply(from -> storage.stateStore().openCursor(resolveQualifiedName(), from));
             } catch (RuntimeException e) {
                 throw storage.recordFatalFailure(e);
             }

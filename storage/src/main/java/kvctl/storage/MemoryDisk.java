@@ -272,9 +272,6 @@ public final class MemoryDisk {
     private final class MemoryEngine implements StorageEngine, StorageEngine.WriteBatch {
         private final int createdEpoch;
 
-        /** The number of scans in progress. No background step may run meanwhile, because scans read the live tables. */
-        private int scanCount;
-
         MemoryEngine(int createdEpoch) {
             this.createdEpoch = createdEpoch;
         }
@@ -294,9 +291,7 @@ public final class MemoryDisk {
 
         @Override
         public int valueLength(String table, byte[] key) {
-            if (scanCount == 0) {
-                worker.maybePreemptLookup();
-            }
+            worker.maybePreemptLookup();
             return storedLength(table, key);
         }
 
@@ -306,23 +301,19 @@ public final class MemoryDisk {
         }
 
         @Override
-        public void scan(String table, byte[] from, RowVisitor visitor) {
+        public RowCursor openCursor(String table, byte[] from) {
             checkNotCrashed();
             NavigableMap<byte[], byte[]> rows = tables.get(table);
-            if (rows == null) {
-                return;
-            }
-            scanCount++;
-            try {
-                for (Map.Entry<byte[], byte[]> row : rows.tailMap(from, true).entrySet()) {
-                    scannedRows++;
-                    if (!visitor.visitRow(row.getKey(), row.getValue())) {
-                        return;
-                    }
-                }
-            } finally {
-                scanCount--;
-            }
+            return new EntryCursor(
+                    from,
+                    rows == null
+                            ? EntryCursor.NO_ROWS
+                            : (key, isInclusive) -> {
+                                Map.Entry<byte[], byte[]> row =
+                                        isInclusive ? rows.ceilingEntry(key) : rows.higherEntry(key);
+                                scannedRows += row == null ? 0 : 1;
+                                return row;
+                            });
         }
 
         @Override

@@ -80,20 +80,19 @@ final class MemoryTablesView implements StorageEngine.ReadView {
     }
 
     @Override
-    public void scan(String table, byte[] from, RowVisitor visitor) {
-        NavigableMap<byte[], byte[]> liveRows = tables.getOrDefault(table, NO_ROWS);
-        NavigableMap<byte[], byte[]> savedRows = originalValues.getOrDefault(table, NO_ROWS);
-        Map.Entry<byte[], byte[]> live = liveRows.ceilingEntry(from);
-        Map.Entry<byte[], byte[]> saved = savedRows.ceilingEntry(from);
-        while (live != null || saved != null) {
-            int order = live == null ? 1 : saved == null ? -1 : Arrays.compareUnsigned(live.getKey(), saved.getKey());
-            Map.Entry<byte[], byte[]> row = order < 0 ? live : saved;
-            if (row.getValue() != null && !visitor.visitRow(row.getKey(), row.getValue())) {
-                return;
-            }
-            live = order <= 0 ? liveRows.higherEntry(live.getKey()) : live;
-            saved = order >= 0 ? savedRows.higherEntry(saved.getKey()) : saved;
-        }
+    public RowCursor openCursor(String table, byte[] from) {
+        return new EntryCursor(from, (key, isInclusive) -> {
+            Map.Entry<byte[], byte[]> live = findNext(tables.getOrDefault(table, NO_ROWS), key, isInclusive);
+            Map.Entry<byte[], byte[]> saved = findNext(originalValues.getOrDefault(table, NO_ROWS), key, isInclusive);
+            return saved == null || live != null && Arrays.compareUnsigned(live.getKey(), saved.getKey()) < 0
+                    ? live
+                    : saved;
+        });
+    }
+
+    private static Map.@Nullable Entry<byte[], byte[]> findNext(
+            NavigableMap<byte[], byte[]> rows, byte[] key, boolean isInclusive) {
+        return isInclusive ? rows.ceilingEntry(key) : rows.higherEntry(key);
     }
 
     @Override

@@ -3,10 +3,12 @@ package kvctl.storage;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
@@ -61,6 +63,20 @@ final class Memtable {
             }
         }
         return null;
+    }
+
+    /**
+     * Returns the sorted table names after applying the tables that the memtables create and drop.
+     *
+     * @param changes the memtables, newest first
+     */
+    static List<String> mergeTableNames(List<Memtable> changes, List<String> baseNames) {
+        TreeSet<String> names = new TreeSet<>(baseNames);
+        for (int i = changes.size() - 1; i >= 0; i--) {
+            names.addAll(changes.get(i).changedTables());
+            names.removeAll(changes.get(i).droppedTables());
+        }
+        return List.copyOf(names);
     }
 
     /** Returns the length of a value from a memtable, or -1 for a tombstone. */

@@ -186,14 +186,17 @@ final class StateStore {
 
     /** Visits the table's rows in key order, starting at {@code from} (inclusive). The visitor must not write. */
     void scan(String table, byte[] from, RowVisitor visitor) {
+        openCursor(table, from).visitRemaining(visitor);
+    }
+
+    RowCursor openCursor(String table, byte[] from) {
         List<Memtable> changes = ledger.correctedMemtables(table, memtables(), engine::valueLength);
-        MemtableMergingVisitor.scanMerged(changes, table, from, visitor, engine::scan);
+        return MemtableCursor.merge(changes, table, from, engine.openCursor(table, from));
     }
 
     /** Returns the sorted names of all tables. */
     List<String> tableNames() {
-        return MemtableMergingVisitor.mergeTableNames(
-                List.of(active), MemtableMergingVisitor.mergeTableNames(frozen, engine.tableNames()));
+        return Memtable.mergeTableNames(memtables(), engine.tableNames());
     }
 
     /** Removes a table and its rows, which stay readable until the next flush. */

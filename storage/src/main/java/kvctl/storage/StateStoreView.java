@@ -54,8 +54,7 @@ final class StateStoreView implements StorageEngine.ReadView {
 
     @Override
     public List<String> tableNames() {
-        List<String> names =
-                new ArrayList<>(MemtableMergingVisitor.mergeTableNames(memtables, engineView.tableNames()));
+        List<String> names = new ArrayList<>(Memtable.mergeTableNames(memtables, engineView.tableNames()));
         names.removeIf(name -> !name.startsWith(prefix));
         return names;
     }
@@ -67,10 +66,15 @@ final class StateStoreView implements StorageEngine.ReadView {
             visited[0]++;
             return visitor.visitRow(key, value);
         });
-        MemtableMergingVisitor.scanMerged(correctedMemtables(table), table, from, countingVisitor, engineView::scan);
+        openCursor(table, from).visitRemaining(countingVisitor);
         // A snapshot ends with the summary rows, which need a lookup for every blind write. Doing one for each scanned
         // row spreads that work over the snapshot's chunks.
         ReplacedRowLedger.lookUpBlindWrites(table, memtables, visited[0], engineView::valueLength);
+    }
+
+    @Override
+    public RowCursor openCursor(String table, byte[] from) {
+        return MemtableCursor.merge(correctedMemtables(table), table, from, engineView.openCursor(table, from));
     }
 
     private List<Memtable> correctedMemtables(String table) {

@@ -16,8 +16,12 @@ interface StorageEngine extends AutoCloseable {
     /** Returns the length of the key's value in bytes without reading the value, or -1 if the row does not exist. */
     int valueLength(String table, byte[] key);
 
-    /** Visits the table's rows in key order, starting at {@code from} (inclusive). */
-    void scan(String table, byte[] from, RowVisitor visitor);
+    /** Opens a cursor over the table's rows, starting at {@code from} (inclusive). */
+    RowCursor openCursor(String table, byte[] from);
+
+    default void scan(String table, byte[] from, RowVisitor visitor) {
+        openCursor(table, from).visitRemaining(visitor);
+    }
 
     /** Returns the sorted names of all tables. */
     List<String> tableNames();
@@ -91,7 +95,11 @@ interface StorageEngine extends AutoCloseable {
         /** Returns the sorted names of the tables in this view. */
         List<String> tableNames();
 
-        void scan(String table, byte[] from, RowVisitor visitor);
+        RowCursor openCursor(String table, byte[] from);
+
+        default void scan(String table, byte[] from, RowVisitor visitor) {
+            openCursor(table, from).visitRemaining(visitor);
+        }
 
         @Override
         void close();

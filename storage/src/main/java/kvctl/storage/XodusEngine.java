@@ -49,8 +49,6 @@ final class XodusEngine implements StorageEngine {
 
     private static final long PAUSE_NS = 300_000;
 
-    private static final byte[] EMPTY = new byte[0];
-
     private final XodusLogFiles files;
     private final TreeRootEnvironment env;
     private final XodusCleaner cleaner;
@@ -147,11 +145,8 @@ final class XodusEngine implements StorageEngine {
     }
 
     @Override
-    public void scan(String table, byte[] from, RowVisitor visitor) {
-        translateErrors(() -> {
-            openTable(table).scan(from, visitor);
-            return null;
-        });
+    public RowCursor openCursor(String table, byte[] from) {
+        return translateErrors(() -> openTable(table).openCursor(from));
     }
 
     @Override
@@ -390,39 +385,57 @@ final class XodusEngine implements StorageEngine {
             return value == null ? -1 : value.length;
         }
 
-        void scan(byte[] from, RowVisitor visitor) {
+        RowCursor openCursor(byte[] from) {
             if (rootAddress != PatriciaNode.NO_ADDRESS) {
-                scanPatriciaTree(from, visitor);
-            } else if (store != null) {
-                scanWithCursor(from, visitor);
+                return new PatriciaCursor(rootAddress, from);
             }
+            return new EntryCursor(from, store == null ? EntryCursor.NO_ROWS : this::findNextInBTree);
         }
 
-        /** Xodus's cursor is not used here, because it reads the value of every node that it passes, however large. */
-        private void scanPatriciaTree(byte[] from, RowVisitor visitor) {
-            PatriciaTreeIterator nodes = new PatriciaTreeIterator(reader, rootAddress, 0);
-            for (boolean more = nodes.seek(from); more; more = nodes.advance()) {
-                if (nodes.node().valueLength() >= 0) {
-                    byte[] key = nodes.key();
-                    if (!visitor.visitRow(
-                            key, visitor.needsValue(key) ? nodes.node().readValue(reader) : EMPTY)) {
-                        return;
-                    }
+        private Map.@Nullable Entry<byte[], byte[]> findNextInBTree(byte[] key, boolean isInclusive) {
+            byte[] from = isInclusive ? key : Arrays.copyOf(key, key.length + 1);
+            return translateErrors(() -> {
+                try (Cursor cursor = store.openCursor(txn)) {
+                    boolean isFound = from.length == 0
+                            ? cursor.getNext()
+                            : cursor.getSearchKeyRange(new ArrayByteIterable(from)) != null;
+                    return isFound ? Map.entry(toByteArray(cursor.getKey()), toByteArray(cursor.getValue())) : null;
                 }
-            }
+            });
+        }
+    }
+
+    /** Replaces Xodus's cursor, which reads the value of every node that it passes, however large. */
+    private final class PatriciaCursor implements RowCursor {
+        private final PatriciaTreeIterator nodes;
+        private final byte[] from;
+        private byte @Nullable [] key;
+
+        PatriciaCursor(long rootAddress, byte[] from) {
+            this.nodes = new PatriciaTreeIterator(reader, rootAddress, 0);
+            this.from = from;
         }
 
-        private void scanWithCursor(byte[] from, RowVisitor visitor) {
-            try (Cursor cursor = store.openCursor(txn)) {
-                boolean more = from.length == 0
-                        ? cursor.getNext()
-                        : cursor.getSearchKeyRange(new ArrayByteIterable(from)) != null;
-                while (more) {
-                    byte[] key = toByteArray(cursor.getKey());
-                    more = visitor.visitRow(key, visitor.needsValue(key) ? toByteArray(cursor.getValue()) : EMPTY)
-                            && cursor.getNext();
+        @Override
+        public boolean advance() {
+            return translateErrors(() -> {
+                boolean isFound = key == null ? nodes.seek(from) : nodes.advance();
+                while (isFound && nodes.node().valueLength() < 0) {
+                    isFound = nodes.advance();
                 }
-            }
+                key = isFound ? nodes.key() : from;
+                return isFound;
+            });
+        }
+
+        @Override
+        public byte[] key() {
+            return key;
+        }
+
+        @Override
+        public byte[] value() {
+            return translateErrors(() -> nodes.node().readValue(reader));
         }
     }
 
@@ -473,11 +486,8 @@ final class XodusEngine implements StorageEngine {
         }
 
         @Override
-        public void scan(String table, byte[] from, RowVisitor visitor) {
-            translateErrors(() -> {
-                new TableReader(txn, table).scan(from, visitor);
-                return null;
-            });
+        public RowCursor openCursor(String table, byte[] from) {
+            return translateErrors(() -> new TableReader(txn, table).openCursor(from));
         }
 
         @Override

@@ -99,12 +99,8 @@ class MemtableTest {
             }
         });
         List<String> scanned = new ArrayList<>();
-        MemtableMergingVisitor.scanMerged(
-                List.of(memtable),
-                table,
-                from,
-                (key, value) -> scanned.add(describe(key) + describe(value)),
-                (name, start, visitor) -> {});
+        MemtableCursor.merge(List.of(memtable), table, from, new EntryCursor(from, EntryCursor.NO_ROWS))
+                .visitRemaining((key, value) -> scanned.add(describe(key) + describe(value)));
         assertThat(scanned).isEqualTo(expectedLive);
 
         List<byte[]> flushedKeys = new ArrayList<>();

@@ -15,19 +15,29 @@ class ScanValueSkippingTest {
         changes.put("t", new byte[] {2}, RowMap.hash("t", new byte[] {2}), new byte[] {20}, false);
         List<Byte> readKeys = new ArrayList<>();
         List<Byte> visitedValues = new ArrayList<>();
-        MemtableMergingVisitor.RowSource engine = (table, from, visitor) -> {
-            boolean more = true;
-            for (byte key = 0; more; key++) {
-                boolean isNeeded = visitor.needsValue(new byte[] {key});
-                if (isNeeded) {
-                    readKeys.add(key);
-                }
-                more = visitor.visitRow(new byte[] {key}, isNeeded ? new byte[] {key} : new byte[0]);
+        RowCursor engine = new RowCursor() {
+            private byte key = -1;
+
+            @Override
+            public boolean advance() {
+                key++;
+                return true;
+            }
+
+            @Override
+            public byte[] key() {
+                return new byte[] {key};
+            }
+
+            @Override
+            public byte[] value() {
+                readKeys.add(key);
+                return new byte[] {key};
             }
         };
 
         RowVisitor collector = RowVisitor.until(key -> key[0] >= 4, (key, value) -> visitedValues.add(value[0]));
-        MemtableMergingVisitor.scanMerged(List.of(changes), "t", new byte[0], collector, engine);
+        MemtableCursor.merge(List.of(changes), "t", new byte[0], engine).visitRemaining(collector);
 
         assertThat(readKeys).containsExactly((byte) 0, (byte) 3);
         assertThat(visitedValues).containsExactly((byte) 0, (byte) 20, (byte) 3);

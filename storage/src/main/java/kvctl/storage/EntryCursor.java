@@ -1,0 +1,46 @@
+package kvctl.storage;
+
+import java.util.Map;
+import java.util.function.BiFunction;
+import org.jspecify.annotations.Nullable;
+
+/** A {@link RowCursor} that searches for each row, so that its source may change between rows. */
+final class EntryCursor implements RowCursor {
+    static final BiFunction<byte[], Boolean, Map.@Nullable Entry<byte[], byte[]>> NO_ROWS = (key, inclusive) -> null;
+
+    private final BiFunction<byte[], Boolean, Map.@Nullable Entry<byte[], byte[]>> findNext;
+    private final byte[] from;
+    private Map.@Nullable Entry<byte[], byte[]> row;
+
+    /**
+     * Creates a cursor.
+     *
+     * @param findNext returns the first row after a key, or at the key if the second argument is true; a null value
+     *     marks a deleted row
+     */
+    EntryCursor(byte[] from, BiFunction<byte[], Boolean, Map.@Nullable Entry<byte[], byte[]>> findNext) {
+        this.from = from;
+        this.findNext = findNext;
+    }
+
+    @Override
+    public boolean advance() {
+        row = row == null ? findNext.apply(from, true) : findNext.apply(row.getKey(), false);
+        return row != null;
+    }
+
+    @Override
+    public byte[] key() {
+        return row.getKey();
+    }
+
+    @Override
+    public byte[] value() {
+        return row.getValue();
+    }
+
+    @Override
+    public boolean isDeleted() {
+        return row.getValue() == null;
+    }
+}
