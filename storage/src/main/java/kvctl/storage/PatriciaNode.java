@@ -137,6 +137,10 @@ final class PatriciaNode {
         return type >= NODE_WO_KEY_WO_VALUE_WO_CHILDREN && type <= MAX_VALID_LOGGABLE_TYPE;
     }
 
+    static boolean isInnerNodeType(int type) {
+        return isNodeType(type) && ((type - NODE_WO_KEY_WO_VALUE_WO_CHILDREN) & HAS_CHILDREN_BIT) != 0;
+    }
+
     static boolean isRootType(int type) {
         return isNodeType(type) && ((type - NODE_WO_KEY_WO_VALUE_WO_CHILDREN) & ROOT_BIT) != 0;
     }

@@ -3,7 +3,7 @@ package kvctl.storage;
 /**
  * The tuning parameters and limits of a {@link Storage}.
  *
- * @param cacheBytes the memory for cached rows and pages
+ * @param cacheBytes the memory for cached rows, tree nodes and pages
  * @param memtableBytes the memory for all memtables; at least 7/3 of {@code entryBytes}
  * @param entryBytes the memory that the changes of the largest log entry take in a memtable
  * @param lockWaitMs how long to wait for the directory lock, so that a restart right after a kill succeeds
@@ -86,7 +86,11 @@ public record StorageConfig(
     }
 
     long rowCacheBytes() {
-        return Math.max(cacheBytes * 3 / 4, cacheBytes - pageCacheBytes());
+        return cacheBytes * 3 / 4;
+    }
+
+    long innerNodeCacheBytes() {
+        return cacheBytes / 4 - pageCacheBytes();
     }
 
     /**
@@ -94,6 +98,6 @@ public record StorageConfig(
      * the cache is small enough that pages are evicted before they reach the old generation of the heap.
      */
     long pageCacheBytes() {
-        return Math.max(1 << 20, cacheBytes / 10);
+        return Math.max(1 << 20, cacheBytes / 16);
     }
 }

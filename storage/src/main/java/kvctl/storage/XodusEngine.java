@@ -84,7 +84,7 @@ final class XodusEngine implements StorageEngine {
             EnvironmentConfig settings = createSettings(config);
             Log log = Environments.newLogInstance(LogConfig.create(files, files), settings);
             env = new TreeRootEnvironment(log, settings);
-            reader = new XodusLogReader(log);
+            reader = new XodusLogReader(log, new InnerNodeCache(config.innerNodeCacheBytes()));
             cleaner = new XodusCleaner(env, files, this::scheduleCleaning);
             files.freeBytes(); // Creates the ballast file.
         } catch (RuntimeException e) {

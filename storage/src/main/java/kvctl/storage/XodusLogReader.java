@@ -2,6 +2,7 @@ package kvctl.storage;
 
 import jetbrains.exodus.ExodusException;
 import jetbrains.exodus.log.Log;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A cursor that reads the Xodus log through its page cache. Unlike Xodus's own iterators, it does not read the pages
@@ -27,12 +28,24 @@ final class XodusLogReader {
 
     private final Log log;
     private final XodusLogFiles files;
-    private byte[] page = new byte[0];
-    private long pageAddress = -1;
+    private final @Nullable InnerNodeCache innerNodes;
+
+    /** The array that holds the addresses from {@link #windowStart} to {@link #windowEnd}: a page or a cached record. */
+    private byte[] window = new byte[0];
+
+    private int windowOffset;
+    private long windowStart;
+    private long windowEnd;
     private long position;
     private long recordEnd;
 
     XodusLogReader(Log log) {
+        this(log, null);
+    }
+
+    /** Creates a reader that keeps the inner nodes that it opens in the given cache, which no other reader may use. */
+    XodusLogReader(Log log, @Nullable InnerNodeCache innerNodes) {
+        this.innerNodes = innerNodes;
         this.log = log;
         this.files = (XodusLogFiles) log.getConfig().getReader();
     }
@@ -47,6 +60,7 @@ final class XodusLogReader {
 
     /** Reads the header of the record at an address, and returns its type. The cursor is then at the record's data. */
     int openRecord(long address) {
+        boolean isUncached = innerNodes != null && !moveWindowToCachedRecord(address);
         position = address;
         int type = readByte() ^ HIGH_BIT;
         int dataLength = 0;
@@ -55,7 +69,34 @@ final class XodusLogReader {
             dataLength = readLength();
         }
         recordEnd = position + dataLength;
+        if (isUncached
+                && PatriciaNode.isInnerNodeType(type)
+                && recordEnd - address <= InnerNodeCache.MAX_RECORD_BYTES) {
+            long dataStart = position;
+            position = address;
+            innerNodes.add(address, readBytes((int) (recordEnd - address)));
+            position = dataStart;
+        }
         return type;
+    }
+
+    /** Returns false if the record is not cached. The window is then not in the cache either, which may change. */
+    private boolean moveWindowToCachedRecord(long address) {
+        boolean isWindowInCache = window == innerNodes.array();
+        int offset = innerNodes.find(address);
+        if (offset != InnerNodeCache.NOT_FOUND) {
+            setWindow(innerNodes.array(), offset, address, innerNodes.lengthAt(offset));
+        } else if (isWindowInCache) {
+            windowEnd = windowStart;
+        }
+        return offset != InnerNodeCache.NOT_FOUND;
+    }
+
+    private void setWindow(byte[] array, int offset, long address, int length) {
+        window = array;
+        windowOffset = offset;
+        windowStart = address;
+        windowEnd = address + length;
     }
 
     /** Returns the address after the record that was opened last. */
@@ -65,9 +106,9 @@ final class XodusLogReader {
 
     /** Reads an unsigned byte. */
     int readByte() {
-        int offset = loadPage();
+        int offset = loadWindow();
         position++;
-        return page[offset] & 0xff;
+        return window[offset] & 0xff;
     }
 
     /** Reads a number that is stored in groups of seven bits, least significant first. */
@@ -116,9 +157,9 @@ final class XodusLogReader {
                             position, target, targetOffset + copied, Math.min(remaining, MAX_DIRECT_READ_BYTES))
                     : 0;
             if (count == 0) {
-                int offset = loadPage();
-                count = Math.min(remaining, PAGE_BYTES - offset);
-                System.arraycopy(page, offset, target, targetOffset + copied, count);
+                int offset = loadWindow();
+                count = (int) Math.min(remaining, windowEnd - position);
+                System.arraycopy(window, offset, target, targetOffset + copied, count);
             }
             copied += count;
             position += count;
@@ -129,13 +170,12 @@ final class XodusLogReader {
         return new ExodusException("invalid record near address " + position);
     }
 
-    /** Loads the page that contains the current position, and returns the offset of the position in that page. */
-    private int loadPage() {
-        int offset = (int) position & (PAGE_BYTES - 1);
-        if (position - offset != pageAddress) {
-            page = log.getCachedPage(position - offset);
-            pageAddress = position - offset;
+    /** Makes the window contain the current position, and returns the offset of that position in its array. */
+    private int loadWindow() {
+        if (position < windowStart || position >= windowEnd) {
+            long pageAddress = position & -PAGE_BYTES;
+            setWindow(log.getCachedPage(pageAddress), 0, pageAddress, PAGE_BYTES);
         }
-        return offset;
+        return windowOffset + (int) (position - windowStart);
     }
 }

@@ -10,7 +10,7 @@
  *   <dt>Entry points
  *   <dd>{@link kvctl.storage.Storage} is the whole storage of a node, set up with {@code StorageConfig} and
  *       {@code StorageIdentity}. It reports {@code DiskUsage} and fails with {@code StorageException}.
- *       {@code GroupTables} and {@code TablesView} give a state machine its rows, which a {@code RowVisitor} scans and
+ *       {@code GroupTables} and {@code TablesView} give a state machine its rows, which a {@code RowCursor} iterates, a {@code RowVisitor} scans and
  *       {@code RowChecksum} protects. {@code StoredGroup} and {@code RecordCodec} hold and encode what the storage
  *       knows about a group.
  *   <dt>Data directory
@@ -23,7 +23,7 @@
  *   <dt>Memtables and caches
  *   <dd>{@code StateStore} owns the {@code RowCache} and each {@code Memtable}, and runs a {@code MemtableFlush} as a
  *       {@code BackgroundTask}. Rows are held in a {@code RowMap}, whose arrays come from a {@code ChunkPool}, and
- *       sorted by a {@code MemtablePartition}. {@code StateStoreView} and {@code MemtableMergingVisitor} merge
+ *       sorted by a {@code MemtablePartition}. {@code StateStoreView} and {@code MemtableCursor} merge
  *       memtables with the engine's rows.
  *   <dt>Row counts
  *   <dd>{@code CountedTable} keeps counts exact although puts do not read. {@code BlindWrites} tracks those puts in one
@@ -34,7 +34,8 @@
  *   <dt>Storage engine
  *   <dd>{@code XodusEngine} implements {@code StorageEngine}. An {@code XodusTransaction} writes trees of
  *       {@code PatriciaNode}s with {@code PatriciaTreeWriter} and {@code XodusLogAppender}; {@code XodusLogReader} and
- *       {@code PatriciaTreeIterator} read them. {@code XodusLogFiles} does the file I/O, and verifies it with
+ *       {@code PatriciaTreeIterator} read them, with an {@code InnerNodeCache}.
+ *       {@code XodusLogFiles} does the file I/O, and verifies it with
  *       {@code ChecksumTrailer} and {@code CachePageChecksums}.
  *   <dt>Cleaner
  *   <dd>{@code XodusCleaner} uses {@code FileUtilization} to make a {@code CleaningPlan}, and runs it as a
@@ -44,7 +45,7 @@
  *       directory at startup.
  *   <dt>Simulation and fault injection
  *   <dd>{@link kvctl.storage.MemoryDisk} replaces the files and the engine, with {@code MemoryWalSegments},
- *       {@code MemoryTablesView} and {@code SimulatedWorker}. {@code CodeProbe} records the rare branches that a
+ *       {@code MemoryTablesView}, {@code EntryCursor} and {@code SimulatedWorker}. {@code CodeProbe} records the rare branches that a
  *       simulation reaches. {@code DiskFaultHook} injects faults into real files.
  * </dl>
  */

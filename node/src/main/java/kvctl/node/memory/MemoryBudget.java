@@ -128,9 +128,9 @@ public final class MemoryBudget {
                 .toList();
     }
 
-    /** Returns the part of {@link Share#CACHES} for the storage's rows and pages. */
+    /** Returns the part of {@link Share#CACHES} for the storage's rows, tree nodes and pages. */
     public long storageCacheBytes() {
-        return limitBytes(Share.CACHES) * 2 / 3;
+        return limitBytes(Share.CACHES) * 4 / 5;
     }
 
     /** Returns the limits for the node's core. */
