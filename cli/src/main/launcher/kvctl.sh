@@ -121,6 +121,7 @@ for each in "$@"; do
     --prefix) plain="" heap="" ;; # May scan, so it needs the same heap as scan.
     -*) plain= ;;
     run | check | nemesis | simulate | verify | bench) startup_opts="" heap="" ;;
+    import) startup_opts= ;;
     scan | keys | export) heap= ;; # These buffer one page per shard, with values of up to 4 MiB.
   esac
 done

@@ -88,6 +88,21 @@ public class SourceReader implements Closeable {
         return c;
     }
 
+    /**
+     * Consumes the buffered characters up to the next control character, backslash or delimiter, and appends at most
+     * {@code maxChars} of them. This is faster than {@link #next}, but may stop early.
+     */
+    protected final void appendPlainCharacters(StringBuilder target, char delimiter, int maxChars) {
+        int limit = from + Math.min(to - from, maxChars);
+        int end = from;
+        while (end < limit && buffer[end] >= ' ' && buffer[end] != delimiter && buffer[end] != '\\') {
+            end++;
+        }
+        target.append(buffer, from, end - from);
+        column += end - from;
+        from = end;
+    }
+
     /** Returns whether a line terminator or the end of the input is next. */
     public final boolean isAtLineEnd() throws IOException {
         int c = peek();

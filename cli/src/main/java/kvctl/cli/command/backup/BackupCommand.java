@@ -14,6 +14,7 @@ import kvctl.cli.core.options.ReadOptions;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.ClusterConnection;
+import kvctl.cli.core.shell.KeyProgress;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.KvException;
 import kvctl.client.Reads;
@@ -82,7 +83,7 @@ public final class BackupCommand implements Callable<Integer> {
      */
     private Map<Integer, Integer> sourceNodeByGroup;
 
-    private BackupProgress progress;
+    private KeyProgress progress;
     private long totalKeys;
     private long savedKeys;
 
@@ -115,7 +116,7 @@ public final class BackupCommand implements Callable<Integer> {
                 .mapToLong(keys -> keys)
                 .sum();
         warnAboutUnappliedEntries(view);
-        progress = new BackupProgress(shell, "saved");
+        progress = new KeyProgress(shell, "saved");
         savedKeys = 0;
         long bytes;
         try (BackupWriter out = piped ? new BackupWriter(openStdout()) : BackupWriter.forFile(Path.of(file))) {

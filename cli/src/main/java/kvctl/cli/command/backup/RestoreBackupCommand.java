@@ -15,6 +15,7 @@ import java.util.stream.IntStream;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.ClusterConnection;
+import kvctl.cli.core.shell.KeyProgress;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.KvException;
 import kvctl.client.Reads;
@@ -75,7 +76,7 @@ public final class RestoreBackupCommand implements Callable<Integer> {
     private boolean onlyMissing;
 
     private ClusterConnection connection;
-    private BackupProgress progress;
+    private KeyProgress progress;
     private BackupSummary summary;
     private int shards;
     private long versionFloor;
@@ -112,7 +113,7 @@ public final class RestoreBackupCommand implements Callable<Integer> {
             checkClusterReadyForRestore();
             versionFloor = KeyVersionFloor.computeForRestore(summary.maxVersion(), System.currentTimeMillis());
             raiseShardVersions();
-            progress = new BackupProgress(shell, "restored");
+            progress = new KeyProgress(shell, "restored");
             sentKeys = 0;
             restoredKeys = 0;
             pendingBatches.clear(); // Discard batches left over from an interrupted earlier run of this command object.

@@ -10,6 +10,7 @@ import java.util.concurrent.Callable;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.ClusterConnection;
+import kvctl.cli.core.shell.KeyProgress;
 import kvctl.cli.core.shell.Shell;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
@@ -78,7 +79,7 @@ public final class VerifyReplicasCommand implements Callable<Integer> {
         errorsByNode.clear();
         long totalKeys = connection.sendAndAwait(
                 client -> client.scan(new byte[0], new byte[0], Long.MAX_VALUE).count());
-        BackupProgress progress = new BackupProgress(shell, "compared");
+        KeyProgress progress = new KeyProgress(shell, "compared");
         try (RowWriter rows = shell.openRowWriter(
                 "cluster-verify",
                 Column.ofText("group"),
@@ -117,7 +118,7 @@ public final class VerifyReplicasCommand implements Callable<Integer> {
 
     private record ShardPlacement(ShardMap map, ShardMap.Group group, int shard) {}
 
-    private void compareShard(ShardPlacement location, RowWriter rows, BackupProgress progress, long totalKeys) {
+    private void compareShard(ShardPlacement location, RowWriter rows, KeyProgress progress, long totalKeys) {
         List<ReplicaCursor> replicas = new ArrayList<>();
         for (int nodeId : location.group().nodeIds()) {
             int attempts = errorsByNode.containsKey(location.map().nodeName(nodeId)) ? 1 : MAX_OPEN_ATTEMPTS;

@@ -8,6 +8,7 @@ import kvctl.cli.core.output.KeyTextCodec;
 import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.ClusterConnection;
+import kvctl.cli.core.shell.KeyProgress;
 import kvctl.cli.core.shell.RequestPipeline;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.WriteRequest;
@@ -85,9 +86,12 @@ final class MultiKeyDelete {
                     ExitCode.UNSAFE, "Not confirmed: nothing was deleted.", "--yes deletes without asking");
         }
         Scan scan = startScan(prefix);
-        for (var page = connection.await(scan.next()); !page.isEmpty(); page = connection.await(scan.next())) {
-            for (Response.Row row : page) {
-                sendDelete(row.key());
+        try (KeyProgress progress = new KeyProgress(shell, "deleted")) {
+            for (var page = connection.await(scan.next()); !page.isEmpty(); page = connection.await(scan.next())) {
+                for (Response.Row row : page) {
+                    sendDelete(row.key());
+                }
+                progress.updateOnTerminal(deleted, count);
             }
         }
         return awaitDeletesAndReport(true);

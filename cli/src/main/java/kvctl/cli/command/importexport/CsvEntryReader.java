@@ -141,6 +141,7 @@ final class CsvEntryReader implements EntryReader {
         while (!text.isAtLineEnd() && text.peek() != dialect.separator()) {
             int c = text.next();
             text.appendToCell(cell, dialect.hasBorders() && c == '\\' && text.peek() == '|' ? text.next() : c, start);
+            text.appendPlainRunToCell(cell, dialect.separator());
         }
         String plain = dialect.isPadded() ? ImportLexer.stripSpaces(cell.toString()) : cell.toString();
         if (plain.stripLeading().startsWith("\"") && !dialect.hasBorders()) {

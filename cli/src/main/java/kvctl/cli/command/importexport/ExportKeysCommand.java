@@ -15,6 +15,7 @@ import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.OutputOptions;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.ClusterConnection;
+import kvctl.cli.core.shell.KeyProgress;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.client.Scan;
@@ -164,25 +165,33 @@ public final class ExportKeysCommand implements Callable<Integer> {
         };
         RowWriter rows = shell.openRowWriter("scan", Arrays.copyOf(columns, ttlMode == TtlOutputMode.COLUMN ? 4 : 3));
         long keys = 0;
-        while (!page.isEmpty()) {
-            if (ttlMode == TtlOutputMode.RESTART_ON_TTL && Response.Row.anyEnds(page)) {
-                return RESTART_NEEDED;
-            }
-            for (Response.Row row : page) {
-                if (ttlMode == TtlOutputMode.COLUMN) {
-                    rows.writeRow(row.key(), row.version(), row.value(), Column.ttlCellValue(row.ttlMs()));
-                } else if (row.ttlMs() == 0) {
-                    rows.writeRow(row.key(), row.version(), row.value());
-                } else {
-                    rows.writeRowWithExtraCells(
-                            row.key(), row.version(), row.value(), ImportEntry.TTL_CELL_PREFIX + row.ttlMs());
+        try (KeyProgress progress = new KeyProgress(shell, "exported")) {
+            while (!page.isEmpty()) {
+                if (ttlMode == TtlOutputMode.RESTART_ON_TTL && Response.Row.anyEnds(page)) {
+                    return RESTART_NEEDED;
                 }
+                page.forEach(row -> writeRow(rows, row, ttlMode));
+                keys += page.size();
+                // A pipe may end on the same terminal, where the redrawn line would erase the other program's output.
+                if (out != null) {
+                    progress.updateOnTerminal(keys, KeyProgress.UNKNOWN_TOTAL);
+                }
+                page = connection.await(scan.next());
             }
-            keys += page.size();
-            page = connection.await(scan.next());
         }
         rows.close();
         connection.printHintIfScanEmpty(keys, prefix);
         return keys;
+    }
+
+    private static void writeRow(RowWriter rows, Response.Row row, TtlOutputMode ttlMode) {
+        if (ttlMode == TtlOutputMode.COLUMN) {
+            rows.writeRow(row.key(), row.version(), row.value(), Column.ttlCellValue(row.ttlMs()));
+        } else if (row.ttlMs() == 0) {
+            rows.writeRow(row.key(), row.version(), row.value());
+        } else {
+            rows.writeRowWithExtraCells(
+                    row.key(), row.version(), row.value(), ImportEntry.TTL_CELL_PREFIX + row.ttlMs());
+        }
     }
 }

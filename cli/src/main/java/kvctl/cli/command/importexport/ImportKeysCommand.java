@@ -18,6 +18,7 @@ import kvctl.cli.core.output.KeyTextCodec;
 import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.ClusterConnection;
+import kvctl.cli.core.shell.KeyProgress;
 import kvctl.cli.core.shell.RequestPipeline;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.WriteRequest;
@@ -125,7 +126,7 @@ public final class ImportKeysCommand implements Callable<Integer> {
             found = readEntries(options, entry -> true);
         }
         if (!dryRun) {
-            writeEntries(options, isFile);
+            writeEntries(options, isFile, isFile ? found : KeyProgress.UNKNOWN_TOTAL);
         }
         printSummary(dryRun ? found : written);
         return 0;
@@ -150,15 +151,17 @@ public final class ImportKeysCommand implements Callable<Integer> {
      * @param isValidated whether the input has already been parsed once, so that no syntax error can interrupt the
      *     writes
      */
-    private void writeEntries(FormatDetector.FormatOptions options, boolean isValidated) throws IOException {
+    private void writeEntries(FormatDetector.FormatOptions options, boolean isValidated, long totalKeys)
+            throws IOException {
         shell.applySettings(
                 shell.settings().withTimeout(shell.settings().timeoutOrDefault(DEFAULT_REQUEST_TIMEOUT_MS)));
         ClusterConnection connection = shell.keyValueConnection();
         RequestPipeline<Integer> pipeline = new RequestPipeline<>(connection, (line, result) -> written++);
         Ack ack = shell.settings().ack();
         shell.setInFlightWrite("import of " + options.file());
-        try {
+        try (KeyProgress progress = new KeyProgress(shell, "written")) {
             readEntries(options, entry -> {
+                progress.updateOnTerminal(written, totalKeys);
                 WriteRequest write = new WriteRequest(Op.PUT, entry.key(), 0, entry.value(), null, ack, entry.ttlMs());
                 return pipeline.send(
                         entry.line(), entry.key(), entry.value().length, () -> connection.sendWrite(write));

@@ -134,6 +134,11 @@ final class ImportLexer extends SourceReader {
         cell.append((char) c);
     }
 
+    /** Appends some or all of the following characters that have no special meaning in an unquoted cell. */
+    void appendPlainRunToCell(StringBuilder cell, char separator) {
+        appendPlainCharacters(cell, separator, MAX_CELL_CHARS - cell.length());
+    }
+
     UserException syntaxError(Position position, String message, @Nullable String hint) {
         return UserException.usage(fileName + ":" + position.line() + ":" + position.column() + ": " + message, hint);
     }
@@ -194,8 +199,10 @@ final class ImportLexer extends SourceReader {
      */
     static int indexOfInvisibleCharacter(String cell, int from) {
         for (int i = from; i < cell.length(); i++) {
-            if (Confusables.isConfusableAt(cell, i)
-                    && Confusables.asciiReplacement(cell.charAt(i)).isBlank()) {
+            char c = cell.charAt(i);
+            if ((c < ' ' || c > '~')
+                    && Confusables.isConfusableAt(cell, i)
+                    && Confusables.asciiReplacement(c).isBlank()) {
                 return i;
             }
         }

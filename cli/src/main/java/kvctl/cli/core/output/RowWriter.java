@@ -255,6 +255,9 @@ public final class RowWriter implements AutoCloseable {
      * @param isTerminal whether to also escape all other control characters, which a terminal would interpret
      */
     private static String formatTsvCell(Object cell, boolean isTerminal) {
+        if (cell instanceof byte[] bytes && needsNoEscaping(bytes)) {
+            return new String(bytes, StandardCharsets.ISO_8859_1);
+        }
         String text = cell instanceof byte[] bytes ? Bytes.toText(bytes) : toPlainText(cell);
         StringBuilder out = new StringBuilder(text.length());
         for (int i = 0; i < text.length(); i++) {
@@ -278,6 +281,16 @@ public final class RowWriter implements AutoCloseable {
             }
         }
         return out.toString();
+    }
+
+    /** Returns whether the bytes are printable ASCII without a backslash, as most keys and values are. */
+    private static boolean needsNoEscaping(byte[] bytes) {
+        for (byte each : bytes) {
+            if (each < ' ' || each > '~' || each == '\\') {
+                return false;
+            }
+        }
+        return true;
     }
 
     private static String toPlainText(@Nullable Object cell) {
