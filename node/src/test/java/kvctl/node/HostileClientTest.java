@@ -285,6 +285,31 @@ class HostileClientTest {
     }
 
     @Test
+    void mergedScanRequiresValidShardsAndPageSize() throws Exception {
+        byte[] all = new byte[0];
+        try (RawClient client = connect()) {
+            for (List<Integer> shardIds : List.of(List.<Integer>of(), List.of(1, 1), List.of(2, 1))) {
+                assertRejected(
+                        client.call(new Request.MergedScan(shardIds, all, all, 10)),
+                        Code.BAD_REQUEST,
+                        "A merged scan needs shards");
+            }
+            assertRejected(
+                    client.call(new Request.MergedScan(List.of(0, 8), all, all, 10)),
+                    Code.BAD_REQUEST,
+                    "There is no shard 8");
+            for (int limit : new int[] {0, 1001, Request.Scan.COUNT}) {
+                assertRejected(
+                        client.call(new Request.MergedScan(List.of(0, 1), all, all, limit)),
+                        Code.BAD_REQUEST,
+                        "A page must have 1 to");
+            }
+            assertThat(client.call(new Request.MergedScan(List.of(0, 1), all, all, 10)))
+                    .isInstanceOf(Response.MergedPage.class);
+        }
+    }
+
+    @Test
     void A4_expiredRequestIsNotExecuted() throws Exception {
         try (RawClient client = connect()) {
             Request put = new Request.Put(nextRequestId(), utf8Bytes("late"), utf8Bytes("1"));

@@ -283,7 +283,7 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener {
                             0));
             return;
         }
-        connections.advanceSessionWatermark(result);
+        connections.advanceSessionWatermark(call.request, result);
         int groupId = result.groupId() == Result.NO_GROUP ? attempt.groupId : result.groupId();
         if (response instanceof Response.MapReply reply) {
             result = Result.fromResponse(connections.updateShardMap(reply), call, node);

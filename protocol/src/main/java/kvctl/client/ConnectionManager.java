@@ -9,6 +9,8 @@ import java.util.TreeMap;
 import kvctl.protocol.Frame;
 import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
+import kvctl.protocol.Op;
+import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
 import org.jspecify.annotations.Nullable;
@@ -49,7 +51,7 @@ final class ConnectionManager {
     private final Map<Integer, ShardMap.Group> groups = new TreeMap<>();
     private final Map<Integer, Integer> leaders = new TreeMap<>();
     private final List<NodeLink> endpoints = new ArrayList<>();
-    private @Nullable ShardMap map;
+    private volatile @Nullable ShardMap map;
 
     /**
      * The newest state of each shard that this client has seen (its session watermark), indexed by shard id. The array
@@ -115,10 +117,18 @@ final class ConnectionManager {
         return shardId < 0 || watermarks == null || watermarks[shardId] == null ? Seen.INITIAL : watermarks[shardId];
     }
 
-    void advanceSessionWatermark(Result result) {
-        if (result.shardId() >= 0) {
-            watermarks = watermarks == null ? new Seen[map.shardGroups().length] : watermarks;
-            watermarks[result.shardId()] = sessionWatermark(result.shardId()).advanceWatermark(result);
+    void advanceSessionWatermark(Request request, Result result) {
+        if (result.shardId() < 0) {
+            return;
+        }
+        watermarks = watermarks == null ? new Seen[map.shardGroups().length] : watermarks;
+        watermarks[result.shardId()] = sessionWatermark(result.shardId()).advanceWatermark(result);
+        if (request.op() == Op.SCAN && result.response() instanceof Response.MergedPage page) {
+            List<Integer> shardIds = ((Request.MergedScan) request).shardIds();
+            for (int i = 0; i < shardIds.size(); i++) {
+                watermarks[shardIds.get(i)] = sessionWatermark(shardIds.get(i))
+                        .advanceTo(page.shardVersions().get(i));
+            }
         }
     }
 

@@ -2,22 +2,17 @@ package kvctl.client;
 
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Iterator;
 import java.util.List;
 import java.util.NoSuchElementException;
-import java.util.PriorityQueue;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
-import kvctl.protocol.Request;
 import kvctl.protocol.Response;
-import kvctl.protocol.Shards;
 import org.jspecify.annotations.Nullable;
 
 /**
  * A cursor over a range of keys and their values, merged from all shards in unsigned byte order of the keys. Rows are
- * fetched on demand, and at most one page per shard is held in memory. A scan is not a snapshot, so it may or may not
+ * fetched on demand, and at most 16 MiB of them are buffered. A scan is not a snapshot, so it may or may not
  * include concurrent writes. It holds no resources on the nodes and need not be closed.
  *
  * <pre>{@code
@@ -36,30 +31,8 @@ import org.jspecify.annotations.Nullable;
  * complete on the client's I/O thread, so their callbacks must not block.
  */
 public final class Scan implements Iterable<Response.Row> {
-    /** The approximate total number of rows to prefetch across all shards. */
-    private static final int PREFETCH_ROWS = 2048;
-
-    /**
-     * The buffer limit. Above it, the rows with the highest keys are evicted, and fetched again when the merge reaches
-     * them.
-     */
-    private static final int MAX_BUFFERED_BYTES = 16 << 20;
-
-    private static final int MIN_PAGE_ROWS = 16;
-    private static final int MAX_PAGE_ROWS = 256;
-
     private final KvClient client;
-    private final byte[] prefix;
-    private final byte[] from;
-
-    /** The only shard to read, or -1 to read every shard that can contain the prefix. */
-    private final int selectedShardId;
-
-    private long remainingLimit;
-    private @Nullable List<ShardCursor> cursors;
-    private int pageRows;
-    private long bufferedBytes;
-    private @Nullable Result oldest;
+    private final ScanMerger merger;
 
     /** Merged rows that the caller has not received yet. */
     private List<Response.Row> merged = new ArrayList<>();
@@ -84,43 +57,8 @@ public final class Scan implements Iterable<Response.Row> {
     }
 
     Scan(KvClient client, int selectedShardId, byte[] prefix, byte[] from, long limit) {
-        this.selectedShardId = selectedShardId;
         this.client = client;
-        this.prefix = prefix;
-        this.from = from;
-        this.remainingLimit = limit;
-    }
-
-    /** The scan position and the buffered rows of one shard. */
-    private static final class ShardCursor {
-        final int shardId;
-        final ArrayDeque<Response.Row> rows = new ArrayDeque<>();
-        byte[] from;
-        boolean hasMore = true;
-
-        /** Whether the row with the key {@link #from} was evicted from the buffer and must be fetched again. */
-        boolean hasEvicted;
-
-        /**
-         * Whether rows must be fetched and counted in the client, because the shard's node runs a release that cannot
-         * count them.
-         */
-        boolean countInClient;
-
-        ShardCursor(int shardId, byte[] from) {
-            this.shardId = shardId;
-            this.from = from;
-        }
-
-        /**
-         * Returns a new cursor for the same shard, with an empty buffer and positioned after the rows that this cursor
-         * has buffered.
-         */
-        ShardCursor copyWithEmptyBuffer() {
-            ShardCursor rest = new ShardCursor(shardId, from);
-            rest.hasMore = hasMore;
-            return rest;
-        }
+        this.merger = new ScanMerger(client, selectedShardId, prefix, from, limit);
     }
 
     /**
@@ -180,7 +118,9 @@ public final class Scan implements Iterable<Response.Row> {
             merged = new ArrayList<>(iteratorRows);
             iteratorRows.clear();
             total = null;
-            remainingLimit = readerCounts ? 0 : remainingLimit;
+            if (readerCounts) {
+                merger.skipRemainingRows();
+            }
         }
         CursorReadFuture<T> next = new CursorReadFuture<>(() -> {});
         reader = next;
@@ -203,11 +143,7 @@ public final class Scan implements Iterable<Response.Row> {
      * if no rows are left.
      */
     private CompletableFuture<Boolean> mergeNextRows() {
-        return remainingLimit <= 0
-                ? CompletableFuture.completedFuture(false)
-                : ensureShardCursorsCreated()
-                        .thenCompose(ignored -> fillBuffers())
-                        .thenApply(ignored -> merged.addAll(drainInKeyOrder()));
+        return merger.nextRows().thenApply(rows -> merged.addAll(rows));
     }
 
     /**
@@ -223,63 +159,10 @@ public final class Scan implements Iterable<Response.Row> {
     }
 
     private CompletableFuture<Long> countRemainingRows() {
-        if (remainingLimit <= 0) {
-            return CompletableFuture.completedFuture((long) merged.size());
-        }
-        return ensureShardCursorsCreated().thenCompose(ignored -> {
-            AtomicLong counted = new AtomicLong();
-            CompletableFuture<?>[] all = new CompletableFuture<?>[cursors.size()];
-            for (int i = 0; i < all.length; i++) {
-                counted.addAndGet(cursors.get(i).rows.size());
-                all[i] = countShardRows(cursors.get(i).copyWithEmptyBuffer(), counted);
-            }
-            return CompletableFuture.allOf(all).thenApply(ready -> {
-                total = merged.size() + Math.min(counted.get(), remainingLimit);
-                return total;
-            });
+        return merger.countRemainingRows().thenApply(rows -> {
+            total = merged.size() + rows;
+            return total;
         });
-    }
-
-    /** Counts a shard's rows chunk by chunk, until the shard is exhausted or the scan's limit is reached. */
-    private CompletableFuture<Void> countShardRows(ShardCursor cursor, AtomicLong counted) {
-        if (!cursor.hasMore || counted.get() >= remainingLimit) {
-            return completedVoidFuture();
-        }
-        return (cursor.countInClient ? countRowsInClient(cursor) : countRowsOnServer(cursor)).thenCompose(rows -> {
-            counted.addAndGet(rows);
-            return countShardRows(cursor, counted);
-        });
-    }
-
-    private CompletableFuture<Long> countRowsOnServer(ShardCursor cursor) {
-        return client.admin()
-                .scanPageAsync(cursor.shardId, prefix, cursor.from, Request.Scan.COUNT)
-                .handle((result, thrown) -> {
-                    if (thrown == null) {
-                        trackStalestResult(result);
-                        Response.Counted counted = (Response.Counted) result.response();
-                        cursor.from = counted.next();
-                        cursor.hasMore = cursor.from.length > 0;
-                        return counted.rows();
-                    }
-                    KvException failure = KvClient.failure(thrown);
-                    if (failure.code() != KvException.Code.BAD_REQUEST) {
-                        throw failure;
-                    }
-                    cursor.countInClient = true;
-                    return 0L;
-                });
-    }
-
-    private CompletableFuture<Long> countRowsInClient(ShardCursor cursor) {
-        return client.admin()
-                .scanPageAsync(cursor.shardId, prefix, cursor.from, pageRows)
-                .thenApply(page -> {
-                    appendPageToCursor(cursor, page);
-                    long rows = cursor.rows.size();
-                    cursor.rows.clear();
-                    return rows;
-                });
     }
 
     /**
@@ -298,152 +181,9 @@ public final class Scan implements Iterable<Response.Row> {
                 .thenCompose(found -> found ? mergeRemainingRows() : CompletableFuture.completedFuture(merged));
     }
 
-    private CompletableFuture<Void> ensureShardCursorsCreated() {
-        return cursors == null
-                ? client.admin().shardMapAsync().thenAccept(this::createShardCursors)
-                : completedVoidFuture();
-    }
-
-    private void createShardCursors(kvctl.protocol.ShardMap map) {
-        int shards = map.shardGroups().length;
-        int onlyShardId = selectedShardId >= 0 ? selectedShardId : Shards.forPrefix(prefix, shards);
-        cursors = new ArrayList<>();
-        for (int shardId = 0; shardId < shards; shardId++) {
-            if (onlyShardId < 0 || onlyShardId == shardId) {
-                cursors.add(new ShardCursor(shardId, from));
-            }
-        }
-        pageRows = Math.max(MIN_PAGE_ROWS, Math.min(MAX_PAGE_ROWS, PREFETCH_ROWS / Math.max(1, cursors.size())));
-    }
-
-    /**
-     * Fetches a page for each shard that has no buffered rows, then fetches again any rows that were evicted from the
-     * buffer and come next in key order.
-     */
-    private CompletableFuture<Void> fillBuffers() {
-        List<ShardCursor> needed = cursors.stream()
-                .filter(cursor -> cursor.rows.isEmpty() && cursor.hasMore && !cursor.hasEvicted)
-                .toList();
-        return CompletableFuture.allOf(needed.stream().map(this::fetchPage).toArray(CompletableFuture<?>[]::new))
-                .thenCompose(ignored -> refetchEvictedRows());
-    }
-
-    private CompletableFuture<Void> refetchEvictedRows() {
-        ShardCursor evicted = cursorWithLowestEvictedKey();
-        return evicted == null
-                        || cursors.stream().anyMatch(cursor -> hasBufferedRowBeforeRefetchPosition(cursor, evicted))
-                ? completedVoidFuture()
-                : fetchPage(evicted).thenCompose(ignored -> refetchEvictedRows());
-    }
-
-    private CompletableFuture<Void> fetchPage(ShardCursor cursor) {
-        return client.admin()
-                .scanPageAsync(cursor.shardId, prefix, cursor.from, (int) Math.min(remainingLimit, pageRows))
-                .thenAccept(page -> bufferPageAndEvictExcess(cursor, page));
-    }
-
-    /**
-     * Buffers a page, and evicts the highest keys if the buffer is then over its limit. Synchronized because pages
-     * arrive on the client's thread, or on the caller's if their future is already complete.
-     */
-    private synchronized void bufferPageAndEvictExcess(ShardCursor cursor, Result page) {
-        appendPageToCursor(cursor, page);
-        cursor.hasEvicted = false;
-        cursor.rows.forEach(row -> bufferedBytes += rowSizeBytes(row));
-        while (bufferedBytes > MAX_BUFFERED_BYTES) {
-            ShardCursor highest = cursors.stream()
-                    .filter(each -> !each.rows.isEmpty())
-                    .max((a, b) -> Arrays.compareUnsigned(
-                            a.rows.getLast().key(), b.rows.getLast().key()))
-                    .orElseThrow();
-            Response.Row row = highest.rows.removeLast();
-            bufferedBytes -= rowSizeBytes(row);
-            highest.from = row.key();
-            highest.hasMore = true;
-            highest.hasEvicted = true;
-        }
-    }
-
-    private static int rowSizeBytes(Response.Row row) {
-        return row.key().length + row.value().length;
-    }
-
-    /**
-     * Rows that were dropped from a full buffer must be fetched again. Returns the cursor of the shard whose dropped
-     * rows come first in key order, or null if there are none.
-     */
-    private @Nullable ShardCursor cursorWithLowestEvictedKey() {
-        return cursors.stream()
-                .filter(cursor -> cursor.hasEvicted)
-                .min((a, b) -> Arrays.compareUnsigned(a.from, b.from))
-                .orElse(null);
-    }
-
-    private static boolean hasBufferedRowBeforeRefetchPosition(ShardCursor cursor, ShardCursor evicted) {
-        return !cursor.rows.isEmpty()
-                && Arrays.compareUnsigned(cursor.rows.peek().key(), evicted.from) < 0;
-    }
-
     /** Returns the stalest of the non-linearizable pages fetched so far, or null if all pages were linearizable. */
     public @Nullable Result oldest() {
-        return oldest;
-    }
-
-    private void trackStalestResult(Result result) {
-        Response.Relaxed relaxed = result.relaxed();
-        if (relaxed != null && (oldest == null || stalenessMs(relaxed) > stalenessMs(oldest.relaxed()))) {
-            oldest = result;
-        }
-    }
-
-    private void appendPageToCursor(ShardCursor cursor, Result result) {
-        trackStalestResult(result);
-        Response.Page page = (Response.Page) result.response();
-        if (page.more() && page.rows().isEmpty()) {
-            throw KvException.notAppliedError(
-                    KvException.Code.INTERNAL,
-                    "Node " + result.node() + " returned an empty page but reported more rows.");
-        }
-        cursor.rows.addAll(page.rows());
-        cursor.hasMore = page.more();
-        if (cursor.hasMore) {
-            byte[] last = cursor.rows.peekLast().key();
-            cursor.from = Arrays.copyOf(last, last.length + 1);
-        }
-    }
-
-    private static long stalenessMs(Response.Relaxed page) {
-        return page.heardMs() < 0 ? Long.MAX_VALUE : page.heardMs();
-    }
-
-    /**
-     * Removes buffered rows in key order and returns them, stopping as soon as a shard that may have more rows has none
-     * buffered.
-     */
-    private List<Response.Row> drainInKeyOrder() {
-        PriorityQueue<ShardCursor> heads = new PriorityQueue<>((a, b) ->
-                Arrays.compareUnsigned(a.rows.peek().key(), b.rows.peek().key()));
-        for (ShardCursor cursor : cursors) {
-            if (!cursor.rows.isEmpty()) {
-                heads.add(cursor);
-            }
-        }
-        List<Response.Row> taken = new ArrayList<>();
-        ShardCursor evicted = cursorWithLowestEvictedKey();
-        while (remainingLimit > 0
-                && !heads.isEmpty()
-                && (evicted == null || hasBufferedRowBeforeRefetchPosition(heads.peek(), evicted))) {
-            ShardCursor cursor = heads.poll();
-            bufferedBytes -= rowSizeBytes(cursor.rows.peek());
-            taken.add(cursor.rows.poll());
-            remainingLimit--;
-            if (!cursor.rows.isEmpty()) {
-                heads.add(cursor);
-            } else if (cursor.hasMore && !cursor.hasEvicted) {
-                break;
-            }
-        }
-        return taken;
+        return merger.stalestResult();
     }
 
     private static CompletableFuture<Void> completedVoidFuture() {

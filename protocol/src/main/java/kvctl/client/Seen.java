@@ -21,7 +21,11 @@ public record Seen(long version, Response.@Nullable Accepted accepted) {
                         isPositionBeforeLeaderAckedWrite(write.groupId(), write.term(), write.index())
                                 ? accepted
                                 : write)
-                : new Seen(Math.max(version, result.shardVersion()), accepted);
+                : advanceTo(result.shardVersion());
+    }
+
+    Seen advanceTo(long shardVersion) {
+        return new Seen(Math.max(version, shardVersion), accepted);
     }
 
     /** Returns whether a stale read is older than this watermark and must be rejected (HAZARDS C10). */

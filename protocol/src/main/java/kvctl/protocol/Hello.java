@@ -32,7 +32,7 @@ public record Hello(
         String token)
         implements Frame {
     /** The newest protocol version that this build supports. */
-    public static final int VERSION = 7;
+    public static final int VERSION = 8;
 
     /** The first protocol version that supports group membership changes and the log entries that record them. */
     public static final int CHANGES_MEMBERS = 2;
@@ -69,6 +69,9 @@ public record Hello(
 
     /** The first protocol version in which one log entry can contain several puts. */
     public static final int PUT_BATCH_VERSION = 7;
+
+    /** The first protocol version in which a node merges the shards of a group for a scan. */
+    static final int MERGED_SCAN_VERSION = 8;
 
     /** The oldest protocol version that this build still supports. */
     public static final int OLDEST_VERSION = 1;

@@ -250,6 +250,39 @@ public sealed interface Request {
         }
     }
 
+    /**
+     * Reads one page of the keys of several shards linearizably, merged in unsigned byte order. The group that serves
+     * the first shard responds with a {@link Response.MergedPage} of all requested shards that it serves. A cluster
+     * whose default read consistency is weaker rejects the request with BAD_REQUEST. This type is internal to the client
+     * and the node.
+     *
+     * @param shardIds 1 to {@value #MAX_SHARDS} shards, in ascending order
+     * @param from the first key to return (inclusive), or empty to start at the beginning
+     */
+    record MergedScan(List<Integer> shardIds, byte[] prefix, byte[] from, int limit) implements Request {
+        /** Limits the work of one request, which has to seek in every shard. */
+        public static final int MAX_SHARDS = 256;
+
+        public MergedScan {
+            shardIds = List.copyOf(shardIds);
+        }
+
+        @Override
+        public Op op() {
+            return Op.SCAN;
+        }
+
+        @Override
+        public int payloadBytes() {
+            return prefix.length + from.length;
+        }
+
+        @Override
+        public int leastVersion() {
+            return Hello.MERGED_SCAN_VERSION;
+        }
+    }
+
     /** Wraps a {@link Get}, {@link Scan} or {@link ReadView} with an explicit consistency requirement. */
     record ReadAs(Request read, Freshness freshness) implements Request {
         @Override

@@ -23,6 +23,7 @@ final class RequestCodec {
     private static final int WRITE_WITH_ACK = 20;
     private static final int TRANSACT = 21;
     private static final int WATCH = 22;
+    private static final int MERGED_SCAN = 23;
     private static final int GET_VERSION = 31;
     private static final int READ_SNAPSHOT = 32;
     private static final int RESTORE = 33;
@@ -61,6 +62,8 @@ final class RequestCodec {
             out.bytes(scan.prefix());
             out.bytes(scan.from());
             out.varint(scan.limit());
+        } else if (request instanceof Request.MergedScan scan) {
+            writeMergedScan(out, scan);
         } else if (request instanceof Request.ReadAs readAs) {
             out.u8(READ_WITH_FRESHNESS);
             out.u8(readAs.freshness().level().ordinal());
@@ -105,6 +108,22 @@ final class RequestCodec {
         } else {
             writeAdminRequest(out, request);
         }
+    }
+
+    private static void writeMergedScan(BytesWriter out, Request.MergedScan scan) {
+        out.u8(MERGED_SCAN);
+        out.writeList(scan.shardIds(), (writer, shardId) -> writer.varint(shardId));
+        out.bytes(scan.prefix());
+        out.bytes(scan.from());
+        out.varint(scan.limit());
+    }
+
+    private static Request.MergedScan readMergedScan(BytesReader in) throws ProtocolException {
+        return new Request.MergedScan(
+                in.readList(1, Request.MergedScan.MAX_SHARDS, reader -> reader.varint(Limits.MAX_SHARDS - 1)),
+                in.bytes(),
+                in.bytes(),
+                in.varintAsInt());
     }
 
     private static void writeWatchRequest(BytesWriter out, Request.Watch watch) {
@@ -246,6 +265,7 @@ final class RequestCodec {
             case READ_SNAPSHOT -> new Request.ReadView(in.varint(Limits.MAX_SHARDS - 1), in.u64(), in.bytes());
             case TRANSACT -> new Request.Transact(readRequestId(in), Txn.read(in));
             case WATCH -> readWatchRequest(in);
+            case MERGED_SCAN -> readMergedScan(in);
             case RESTORE, RESTORE_WITH_TTLS ->
                 new Request.Restore(
                         readRequestId(in),

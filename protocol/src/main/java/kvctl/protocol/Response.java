@@ -132,6 +132,19 @@ public sealed interface Response {
     }
 
     /**
+     * The response to a {@link Request.MergedScan}. This type is internal to the client and the node.
+     *
+     * @param rows the rows in key order; there may be none even if the scan is not complete
+     * @param next the key at which the next page starts, or empty if the served shards have no more keys
+     * @param shardVersions the version of each requested shard, or {@link #NOT_SERVED}
+     */
+    record MergedPage(List<Row> rows, byte[] next, List<Long> shardVersions, int groupId, long index)
+            implements Response {
+        /** The version of a shard that the group does not serve, and that the page therefore does not cover. */
+        public static final long NOT_SERVED = -1;
+    }
+
+    /**
      * The response to a {@linkplain Request.Scan#COUNT counting scan}, with the number of rows found.
      *
      * @param next the key at which another request must continue counting, or empty if the count is complete

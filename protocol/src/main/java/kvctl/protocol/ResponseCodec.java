@@ -36,6 +36,7 @@ final class ResponseCodec {
     private static final int COMMITTED = 20;
     private static final int CONDITION_FAILED = 21;
     private static final int EVENTS = 22;
+    private static final int MERGED_PAGE = 23;
     private static final int VERSION = 31;
     private static final int SNAPSHOT_PAGE = 32;
     private static final int SNAPSHOT_PAGE_WITH_TTLS = 33;
@@ -75,6 +76,8 @@ final class ResponseCodec {
         } else if (response instanceof Response.Page page) {
             out.u8(Response.Row.anyEnds(page.rows()) ? PAGE_WITH_TTLS : PAGE);
             writeScanPage(out, page);
+        } else if (response instanceof Response.MergedPage page) {
+            writeMergedPage(out, page);
         } else if (response instanceof Response.ViewPage view) {
             out.u8(Response.Row.anyEnds(view.page().rows()) ? SNAPSHOT_PAGE_WITH_TTLS : SNAPSHOT_PAGE);
             out.u64(view.viewId());
@@ -206,6 +209,7 @@ final class ResponseCodec {
             case PAGE, PAGE_WITH_TTLS -> readScanPage(in, kind == PAGE_WITH_TTLS);
             case SNAPSHOT_PAGE, SNAPSHOT_PAGE_WITH_TTLS ->
                 new Response.ViewPage(in.u64(), readScanPage(in, kind == SNAPSHOT_PAGE_WITH_TTLS));
+            case MERGED_PAGE -> readMergedPage(in);
             case SHARD_MAP -> new Response.MapReply(ShardMapCodec.read(in));
             case STATUS -> new Response.StatusReply(readNodeStatus(in));
             case VERSION -> new Response.VersionReply(in.string());
@@ -258,6 +262,26 @@ final class ResponseCodec {
 
     private static Response.Page readScanPage(BytesReader in, boolean withTtls) throws ProtocolException {
         return new Response.Page(readRows(in, withTtls), in.bool(), in.varint(), in.varintAsInt(), in.varint());
+    }
+
+    private static void writeMergedPage(BytesWriter out, Response.MergedPage page) {
+        boolean withTtls = Response.Row.anyEnds(page.rows());
+        out.u8(MERGED_PAGE);
+        out.bool(withTtls);
+        writeRows(out, page.rows(), withTtls);
+        out.bytes(page.next());
+        out.writeList(page.shardVersions(), (writer, version) -> writer.varint(version + 1));
+        out.varint(page.groupId());
+        out.varint(page.index());
+    }
+
+    private static Response.MergedPage readMergedPage(BytesReader in) throws ProtocolException {
+        return new Response.MergedPage(
+                readRows(in, in.bool()),
+                in.bytes(),
+                in.readList(1, Request.MergedScan.MAX_SHARDS, reader -> reader.varint() - 1),
+                in.varintAsInt(),
+                in.varint());
     }
 
     static void writeRows(BytesWriter out, List<Response.Row> rows, boolean withTtls) {

@@ -11,6 +11,7 @@ import java.util.TreeMap;
 import java.util.function.Function;
 import kvctl.protocol.Ack;
 import kvctl.protocol.Freshness;
+import kvctl.protocol.Limits;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
@@ -50,6 +51,9 @@ class FakeCluster {
 
     /** Whether the nodes support counting rows on the server. */
     boolean supportsCount = true;
+
+    boolean supportsMergedScan = true;
+    int mergedRowsSent;
 
     int appliedWrites;
     int duplicateWrites;
@@ -254,6 +258,9 @@ class FakeCluster {
         if (request.key() != null) {
             return Shards.forKey(request.key(), shards);
         }
+        if (request instanceof Request.MergedScan scan) {
+            return scan.shardIds().get(0);
+        }
         return request instanceof Request.Scan scan ? scan.shardId() : -1;
     }
 
@@ -275,6 +282,9 @@ class FakeCluster {
         }
         if (request instanceof Request.Scan scan) {
             return scan.limit() == Request.Scan.COUNT ? countRows(scan) : scanPage(scan);
+        }
+        if (request instanceof Request.MergedScan scan) {
+            return mergedPage(scan);
         }
         if (request instanceof Request.Write write) {
             Request.Tag tag = write.tag();
@@ -336,6 +346,33 @@ class FakeCluster {
         byte[] last = rows == 0 ? new byte[0] : page.rows().get(rows - 1).key();
         byte[] next = page.more() ? Arrays.copyOf(last, last.length + 1) : new byte[0];
         return new Response.Counted(rows, next, version, respondingGroupId, version);
+    }
+
+    private Response mergedPage(Request.MergedScan scan) {
+        if (!supportsMergedScan) {
+            return new Response.Refused(Response.Code.BAD_REQUEST, "A merged scan needs linearizable reads.", 0);
+        }
+        List<Response.Row> found = scan.shardIds().stream()
+                .filter(shardId -> serving[shardId] == respondingGroupId)
+                .map(shardId -> scanPage(new Request.Scan(shardId, scan.prefix(), scan.from(), scan.limit() + 1)))
+                .flatMap(page -> ((Response.Page) page).rows().stream())
+                .sorted((a, b) -> Arrays.compareUnsigned(a.key(), b.key()))
+                .toList();
+        List<Response.Row> page = new ArrayList<>();
+        long bytes = 0;
+        while (page.size() < Math.min(found.size(), scan.limit()) && bytes < Limits.TARGET_PAGE_BYTES) {
+            bytes += found.get(page.size()).value().length;
+            page.add(found.get(page.size()));
+        }
+        mergedRowsSent += page.size();
+        return new Response.MergedPage(
+                page,
+                page.size() < found.size() ? found.get(page.size()).key() : new byte[0],
+                scan.shardIds().stream()
+                        .map(id -> serving[id] == respondingGroupId ? version : Response.MergedPage.NOT_SERVED)
+                        .toList(),
+                respondingGroupId,
+                version);
     }
 
     private Response scanPage(Request.Scan scan) {

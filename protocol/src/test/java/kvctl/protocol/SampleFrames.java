@@ -52,6 +52,8 @@ final class SampleFrames {
         }
         requests.addAll(List.of(
                 new Request.Scan(random.nextInt(Limits.MAX_SHARDS), randomBytes(), randomBytes(), randomInt()),
+                new Request.MergedScan(
+                        List.of(0, random.nextInt(Limits.MAX_SHARDS)), randomBytes(), randomBytes(), randomInt()),
                 new Request.ReadAs(new Request.Get(randomBytes()), randomReadConsistency()),
                 new Request.ReadAs(
                         new Request.Scan(random.nextInt(Limits.MAX_SHARDS), randomBytes(), randomBytes(), randomInt()),
@@ -120,6 +122,8 @@ final class SampleFrames {
                         randomLong(), random.nextInt(Limits.MAX_VALUE_BYTES + 1), randomInt(), randomLong()),
                 new Response.Unchanged(randomLong(), randomLong(), randomInt(), randomLong()),
                 new Response.Page(List.of(row(), row()), random.nextBoolean(), randomLong(), randomInt(), randomLong()),
+                new Response.MergedPage(List.of(row()), randomBytes(), List.of(7L, -1L), randomInt(), randomLong()),
+                new Response.MergedPage(List.of(row(), rowWithTtl()), new byte[0], List.of(0L), randomInt(), 0),
                 new Response.ViewPage(
                         random.nextLong(),
                         new Response.Page(List.of(row()), true, randomLong(), randomInt(), randomLong())),

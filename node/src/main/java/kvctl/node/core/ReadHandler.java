@@ -1,10 +1,13 @@
 package kvctl.node.core;
 
+import java.util.List;
+import java.util.stream.IntStream;
 import kvctl.node.kv.KvStateMachine;
 import kvctl.protocol.Freshness;
 import kvctl.protocol.Hello;
 import kvctl.protocol.LatencyEstimate;
 import kvctl.protocol.Limits;
+import kvctl.protocol.Op;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.Response.Code;
@@ -74,16 +77,42 @@ final class ReadHandler implements RequestCallback.Handler {
     }
 
     void handleScan(PendingRequest pending, Request.Scan scan) {
-        int shardCount = groups.shardCount();
-        if (scan.shardId() < 0 || scan.shardId() >= shardCount) {
-            String message = "There is no shard %d; shards are 0 to %d.".formatted(scan.shardId(), shardCount - 1);
-            pending.respond(new Refused(Code.BAD_REQUEST, message, 0));
-        } else if (scan.limit() < 1 || scan.limit() > Limits.MAX_PAGE_ROWS && scan.limit() != Request.Scan.COUNT) {
-            String message = "A page must have 1 to %d rows, not %d.".formatted(Limits.MAX_PAGE_ROWS, scan.limit());
-            pending.respond(new Refused(Code.BAD_REQUEST, message, 0));
-        } else {
+        String problem = findScanProblem(scan.shardId(), scan.limit() == Request.Scan.COUNT ? 1 : scan.limit());
+        if (problem == null) {
             startRead(pending, scan.shardId());
+        } else {
+            pending.respond(new Refused(Code.BAD_REQUEST, problem, 0));
         }
+    }
+
+    void handleMergedScan(PendingRequest pending, Request.MergedScan scan) {
+        List<Integer> shardIds = scan.shardIds();
+        String problem;
+        if (shardIds.isEmpty() || !isStrictlyAscending(shardIds)) {
+            problem = "A merged scan needs shards in ascending order.";
+        } else if (!consistency.isLinearizableLeaderRead(pending)) {
+            problem = "A merged scan needs linearizable reads.";
+        } else {
+            problem = findScanProblem(shardIds.get(shardIds.size() - 1), scan.limit());
+        }
+        if (problem == null) {
+            startRead(pending, shardIds.get(0));
+        } else {
+            pending.respond(new Refused(Code.BAD_REQUEST, problem, 0));
+        }
+    }
+
+    private static boolean isStrictlyAscending(List<Integer> numbers) {
+        return IntStream.range(1, numbers.size()).allMatch(i -> numbers.get(i - 1) < numbers.get(i));
+    }
+
+    private @Nullable String findScanProblem(int shardId, int limit) {
+        if (shardId < 0 || shardId >= groups.shardCount()) {
+            return "There is no shard %d; shards are 0 to %d.".formatted(shardId, groups.shardCount() - 1);
+        }
+        return limit < 1 || limit > Limits.MAX_PAGE_ROWS
+                ? "A page must have 1 to %d rows, not %d.".formatted(Limits.MAX_PAGE_ROWS, limit)
+                : null;
     }
 
     private void startRead(PendingRequest pending, int shardId) {
@@ -181,7 +210,7 @@ final class ReadHandler implements RequestCallback.Handler {
         }
         return pending.request() instanceof Request.Get get
                 ? machine.reader().storedBytes(shardIdOfRead(get), get.key()) <= smallValueBytes
-                : !(pending.request() instanceof Request.Scan || pending.request() instanceof Request.ReadView);
+                : !(pending.request().op() == Op.SCAN || pending.request() instanceof Request.ReadView);
     }
 
     /**
@@ -216,6 +245,8 @@ final class ReadHandler implements RequestCallback.Handler {
             watches.add(pending, watch, callback.groupId(), replicaManager.nowMs());
         } else if (request instanceof Request.Scan scan) {
             serveScan(callback, scan, machine);
+        } else if (request instanceof Request.MergedScan scan) {
+            serveMergedScan(callback, scan, machine);
         } else if (request instanceof Request.ReadView view) {
             pending.respond(views.open(machine, view.shardId(), replicaManager.nowMs()));
         } else if (request instanceof Request.GetConfiguration get) {
@@ -238,6 +269,16 @@ final class ReadHandler implements RequestCallback.Handler {
                 isCount ? machine.reader().countKeys(scan) : machine.reader().scan(scan);
         callback.pending()
                 .respond(consistency.finishRelaxedRead(callback, scan.shardId(), result, replicaManager.nowMs()));
+    }
+
+    private void serveMergedScan(RequestCallback callback, Request.MergedScan scan, KvStateMachine machine) {
+        for (int shardId : scan.shardIds()) {
+            if (versionFloor.isVersionRaisePending(callback.groupId(), shardId)) {
+                callback.pending().respond(KeyVersionFloorEnforcer.restoreInProgressRejection(shardId));
+                return;
+            }
+        }
+        callback.pending().respond(machine.reader().scan(scan));
     }
 
     /**

@@ -91,6 +91,8 @@ final class RequestRouter {
             reads.handleWatch(pending, watch);
         } else if (request instanceof Request.Scan scan) {
             reads.handleScan(pending, scan);
+        } else if (request instanceof Request.MergedScan scan) {
+            reads.handleMergedScan(pending, scan);
         } else if (request instanceof Request.ReadView view) {
             reads.handleSnapshotRead(pending, view);
         } else {

@@ -5,6 +5,7 @@ import java.util.Arrays;
 import java.util.List;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Response;
+import kvctl.storage.RowCursor;
 import kvctl.storage.RowVisitor;
 
 /**
@@ -24,11 +25,8 @@ final class ScanPageReader implements RowVisitor {
     byte[] nextKey = EMPTY;
 
     private final KvRowCodec rows;
-    private final byte[] prefix;
     private final PageLimits bounds;
-    private final long expiryCutoffMs;
-    private final long timeMs;
-    private final long versionFloor;
+    private ShardRange range;
     private long bytes;
     private long skippedBytes;
 
@@ -41,20 +39,32 @@ final class ScanPageReader implements RowVisitor {
     record PageLimits(int maxRows, long maxSkippedBytes, boolean countOnly) {}
 
     /**
-     * Creates a reader for one scan page.
+     * The keys of one shard that a page may contain, and the state of the shard that their rows depend on.
      *
      * @param prefix the key prefix, including the shard prefix
      * @param expiryCutoffMs keys whose expiry time is at or before this time are skipped
      * @param timeMs the shard time from which remaining TTLs are calculated
      */
-    ScanPageReader(
-            KvRowCodec rows, byte[] prefix, PageLimits bounds, long expiryCutoffMs, long timeMs, long versionFloor) {
+    record ShardRange(byte[] prefix, long expiryCutoffMs, long timeMs, long versionFloor) {
+        boolean contains(byte[] key) {
+            return key.length >= prefix.length && Arrays.equals(key, 0, prefix.length, prefix, 0, prefix.length);
+        }
+    }
+
+    ScanPageReader(KvRowCodec rows, ShardRange range, PageLimits bounds) {
         this.rows = rows;
-        this.prefix = prefix;
+        this.range = range;
         this.bounds = bounds;
-        this.expiryCutoffMs = expiryCutoffMs;
-        this.timeMs = timeMs;
-        this.versionFloor = versionFloor;
+    }
+
+    /** Visits the current row of a cursor over any shard, and returns false if the page has ended before that row. */
+    boolean visitRowOf(ShardRange shard, RowCursor cursor) {
+        range = shard;
+        if (cursor.isDeleted() && !isFull()) {
+            skippedBytes += ROW_OVERHEAD_BYTES;
+            return true;
+        }
+        return visitRow(cursor.key(), isFull() ? EMPTY : cursor.value());
     }
 
     @Override
@@ -66,7 +76,7 @@ final class ScanPageReader implements RowVisitor {
             nextKey = Arrays.copyOfRange(key, ShardMetadata.PREFIX_BYTES, key.length);
             return false;
         }
-        if (KvRowCodec.expiryMs(rows.verifyChecksum(key, row)) <= expiryCutoffMs) {
+        if (KvRowCodec.expiryMs(rows.verifyChecksum(key, row)) <= range.expiryCutoffMs) {
             skippedBytes += ROW_OVERHEAD_BYTES + row.length;
             return true;
         }
@@ -77,8 +87,8 @@ final class ScanPageReader implements RowVisitor {
             pageRows.add(new Response.Row(
                     plainKey,
                     KvRowCodec.value(row),
-                    KvRowCodec.version(row, versionFloor),
-                    KvRowCodec.remainingTtlMs(row, timeMs)));
+                    KvRowCodec.version(row, range.versionFloor),
+                    KvRowCodec.remainingTtlMs(row, range.timeMs)));
         }
         return true;
     }
@@ -94,7 +104,7 @@ final class ScanPageReader implements RowVisitor {
 
     @Override
     public boolean isPastEnd(byte[] key) {
-        return !startsWith(key, prefix);
+        return !range.contains(key);
     }
 
     /** Returns the work that reading the page took, in bytes. */
@@ -104,9 +114,5 @@ final class ScanPageReader implements RowVisitor {
 
     boolean hasMore() {
         return nextKey.length > 0;
-    }
-
-    private static boolean startsWith(byte[] key, byte[] prefix) {
-        return key.length >= prefix.length && Arrays.equals(key, 0, prefix.length, prefix, 0, prefix.length);
     }
 }

@@ -1,7 +1,10 @@
 package kvctl.node.kv;
 
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.List;
 import java.util.function.LongSupplier;
+import kvctl.node.kv.ScanPageReader.ShardRange;
 import kvctl.protocol.KeyEvent;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Request;
@@ -15,6 +18,9 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ShardReader {
     private static final byte[] EMPTY = new byte[0];
+
+    /** The work of positioning a cursor in one shard of a merged scan, expressed in bytes. */
+    private static final long SEEK_COST_BYTES = 4 << 10;
 
     private final int groupId;
     private final GroupTables tables;
@@ -102,15 +108,63 @@ public final class ShardReader {
                 : new Response.Page(page.pageRows, page.hasMore(), shard.version, groupId, tables.lastApplied());
     }
 
+    /**
+     * Reads one page of the requested shards that this group serves, merged in key order.
+     *
+     * @return {@link Response.MergedPage}, or {@link Response.Refused} with WRONG_GROUP if this group does not serve the
+     *     first shard (HAZARDS G5)
+     */
+    public Response scan(Request.MergedScan scan) {
+        ShardMetadata first = shards.getOrDefault(scan.shardIds().get(0));
+        if (!first.isServed()) {
+            return first.wrongGroupResponse(groupId);
+        }
+        List<ShardRange> ranges = new ArrayList<>();
+        List<Long> versions = new ArrayList<>();
+        for (int shardId : scan.shardIds()) {
+            ShardMetadata shard = shards.getOrDefault(shardId);
+            if (shard.isServed()) {
+                shard.local.reads++;
+                ranges.add(rangeOf(shard, scan.prefix()));
+                versions.add(shard.version);
+            } else {
+                versions.add(Response.MergedPage.NOT_SERVED);
+            }
+        }
+        ScanPageReader page = kv.readWithCursors(openCursor -> MergedPageReader.fill(
+                newPage(ranges.get(0), scan.limit(), false),
+                ranges,
+                range -> openCursor.apply(firstKey(range, scan.from()))));
+        totalBytesServed += page.costBytes() + ranges.size() * SEEK_COST_BYTES;
+        return new Response.MergedPage(page.pageRows, page.nextKey, versions, groupId, tables.lastApplied());
+    }
+
     private ScanPageReader readPage(ShardMetadata shard, Request.Scan scan, int limit, boolean countOnly) {
-        byte[] prefix = ShardMetadata.rowKey(shard.id, scan.prefix());
-        byte[] from = ShardMetadata.rowKey(shard.id, scan.from());
-        ScanPageReader.PageLimits bounds = new ScanPageReader.PageLimits(limit, Limits.TARGET_PAGE_BYTES, countOnly);
-        ScanPageReader page = new ScanPageReader(
-                rows, prefix, bounds, shard.timeMs, shard.estimateShardClockMs(nowMs.getAsLong()), shard.versionFloor);
-        kv.scan(Arrays.compareUnsigned(from, prefix) < 0 ? prefix : from, page);
+        ShardRange range = rangeOf(shard, scan.prefix());
+        ScanPageReader page = newPage(range, limit, countOnly);
+        kv.scan(firstKey(range, scan.from()), page);
         totalBytesServed += page.costBytes();
         return page;
+    }
+
+    private ScanPageReader newPage(ShardRange range, int limit, boolean countOnly) {
+        return new ScanPageReader(
+                rows, range, new ScanPageReader.PageLimits(limit, Limits.TARGET_PAGE_BYTES, countOnly));
+    }
+
+    private ShardRange rangeOf(ShardMetadata shard, byte[] prefix) {
+        return new ShardRange(
+                ShardMetadata.rowKey(shard.id, prefix),
+                shard.timeMs,
+                shard.estimateShardClockMs(nowMs.getAsLong()),
+                shard.versionFloor);
+    }
+
+    /** Returns the row key at which a scan starts, which is not before its range. */
+    private static byte[] firstKey(ShardRange range, byte[] from) {
+        byte[] key = Arrays.copyOf(range.prefix(), ShardMetadata.PREFIX_BYTES + from.length);
+        System.arraycopy(from, 0, key, ShardMetadata.PREFIX_BYTES, from.length);
+        return Arrays.compareUnsigned(key, range.prefix()) < 0 ? range.prefix() : key;
     }
 
     /**

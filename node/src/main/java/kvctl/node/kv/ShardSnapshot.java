@@ -52,7 +52,10 @@ public final class ShardSnapshot implements AutoCloseable {
      */
     public Response.Page readPage(byte[] from) {
         ScanPageReader page = new ScanPageReader(
-                rows, ShardMetadata.rowKey(shardId, EMPTY), PAGE_BOUNDS, expiryCutoffMs, timeMs, versionFloor);
+                rows,
+                new ScanPageReader.ShardRange(
+                        ShardMetadata.rowKey(shardId, EMPTY), expiryCutoffMs, timeMs, versionFloor),
+                PAGE_BOUNDS);
         tables.scan("kv", ShardMetadata.rowKey(shardId, from), page);
         return new Response.Page(page.pageRows, page.hasMore(), version, groupId, index);
     }

@@ -81,15 +81,21 @@ final class LoopbackLink implements Transport.Link, PendingRequest.ResponseSink 
         if (response instanceof Response.Relaxed relaxed) {
             return payloadBytes(relaxed.answer());
         } else if (response instanceof Response.Page page) {
-            return page.rows().stream()
-                    .mapToInt(row -> row.key().length + row.value().length)
-                    .sum();
+            return payloadBytes(page.rows());
+        } else if (response instanceof Response.MergedPage page) {
+            return payloadBytes(page.rows());
         } else if (response instanceof Response.Events found) {
             return found.events().stream()
                     .mapToInt(event -> event.key().length + event.value().length)
                     .sum();
         }
         return response instanceof Response.Value value ? value.value().length : 0;
+    }
+
+    private static int payloadBytes(List<Response.Row> rows) {
+        return rows.stream()
+                .mapToInt(row -> row.key().length + row.value().length)
+                .sum();
     }
 
     @Override
