@@ -104,7 +104,8 @@ public final class ClusterSimulationRun {
                 simulation, swarm.topology().withPlacement(options.size().placement()), limits, true);
         cluster.withClientTimeout(swarm.patienceMs());
         this.load = new SimWorkload(cluster, swarm.load())
-                .withDirectReads(swarm.faults().areLeasesSafe());
+                .withDirectReads(swarm.faults().areLeasesSafe())
+                .withScans();
         this.txnWorkload = options.txn() ? new SimTxnWorkload(cluster, swarm, load.clients()) : null;
         this.bursts = options.txn() ? null : new SimBurstWorkload(cluster);
         this.chaos = new ClusterFaultInjector(

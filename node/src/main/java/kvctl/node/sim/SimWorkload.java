@@ -50,6 +50,9 @@ public final class SimWorkload {
     /** Sends reads directly to individual nodes. Null if all reads go through the client library. */
     private @Nullable DirectReadChecker directReads;
 
+    /** Scans the keys. Null if the workload has no scans. */
+    private @Nullable SimScanChecker scans;
+
     private final List<SimKvCluster.Client> clients = new ArrayList<>();
     private final Map<String, Long> versions = new HashMap<>();
     private final Map<String, Integer> unknownWrites = new HashMap<>();
@@ -73,6 +76,12 @@ public final class SimWorkload {
     /** Makes the clients send half of their reads directly to a randomly chosen node. */
     SimWorkload withDirectReads(boolean useLeases) {
         directReads = new DirectReadChecker(cluster, useLeases);
+        return this;
+    }
+
+    /** Adds a client that scans the keys, and whose results are checked with the history. */
+    SimWorkload withScans() {
+        scans = new SimScanChecker(cluster);
         return this;
     }
 
@@ -122,12 +131,18 @@ public final class SimWorkload {
     public SimWorkload start() {
         round++;
         clients.forEach(client -> scheduleNextRequest(client, ++lastProcessId, round));
+        if (scans != null) {
+            scans.start();
+        }
         return this;
     }
 
     /** Stops sending new requests. Requests in flight still complete. */
     public void stop() {
         round++;
+        if (scans != null) {
+            scans.stop();
+        }
     }
 
     /** Returns true if no client has a request in flight. */
@@ -289,6 +304,9 @@ public final class SimWorkload {
         if (directReads != null) {
             directReads.verifyStaleReads(history);
             history = directReads.mergeReadsIntoHistory(history);
+        }
+        if (scans != null) {
+            history = scans.mergeReadsIntoHistory(history);
         }
         Verdict verdict = Linearizability.check(history, MAX_SEARCH_STEPS);
         RuleViolationException.throwUnless(verdict.kind() == Verdict.Kind.OK, ClusterRule.LINEARIZABLE, "%s", verdict);
