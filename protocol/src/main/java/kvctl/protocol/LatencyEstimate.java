@@ -27,11 +27,11 @@ public final class LatencyEstimate {
     }
 
     /**
-     * Returns how long a request may wait in a queue. This leaves the request more than its usual latency, and lets a
-     * rejection reach the client while the client still waits. The latency may be outdated, so a request may always
-     * wait for a quarter of its time.
+     * Returns how long a request may wait in a queue. This leaves the request more than its usual latency, and in
+     * addition a tenth of its time for the way to the queue and back, which the latency does not include. The latency
+     * may be outdated, so a request may always wait for a quarter of its time.
      */
     public static long maxWaitMs(long timeoutMs, long latencyMs) {
-        return Math.max(timeoutMs / 4, timeoutMs - Math.max(timeoutMs / 16, latencyMs * 3 / 2));
+        return Math.max(timeoutMs / 4, timeoutMs - timeoutMs / 10 - latencyMs * 3 / 2);
     }
 }

@@ -79,7 +79,9 @@ final class AdmissionController {
         @Override
         public void respond(PendingRequest admitted, Response response) {
             leaveWindow();
-            if (!(response instanceof Response.Refused)) {
+            // A write that turns out to exceed a limit when it is applied has taken as long as one that succeeds.
+            if (!(response instanceof Response.Refused refused)
+                    || refused.code() == Response.Code.BAD_REQUEST && nowMs > startMs) {
                 latency.record(startMs, nowMs);
             }
             pending.respond(response);

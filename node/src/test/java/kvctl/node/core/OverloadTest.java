@@ -12,6 +12,7 @@ import java.util.stream.IntStream;
 import kvctl.node.control.ControlMessage;
 import kvctl.node.memory.MemoryBudget;
 import kvctl.node.topology.Topology;
+import kvctl.protocol.Limits;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.Txn;
@@ -119,6 +120,21 @@ class OverloadTest {
         assertThat(late.atMs).isLessThanOrEqualTo(deadlineMs);
         await(send(put("k", largeValue)));
         assertThat(await(send(new Request.Get(bytes("late")))).response).isInstanceOf(Response.NotFound.class);
+    }
+
+    @Test
+    void A4_waitingWriteKeepsTimeForItsLatencyAndTransitEvenIfEarlierOnesFail() {
+        await(send(put("full", new byte[Limits.MAX_VALUE_BYTES])));
+        List<Reply> appends = IntStream.range(0, 60)
+                .mapToObj(i -> send(new Request.Append(nextRequestId(), bytes("full"), new byte[1])))
+                .toList();
+        assertThat(await(appends.get(0)).response).isInstanceOf(Response.Refused.class);
+        long deadlineMs = nowMs + 20 * ITERATION_MS;
+
+        Reply late = await(send(put("late", largeValue), deadlineMs - nowMs));
+
+        assertThat(late.isBusy()).isTrue();
+        assertThat(late.atMs).isLessThanOrEqualTo(deadlineMs - 3 * ITERATION_MS);
     }
 
     @Test
