@@ -22,7 +22,7 @@ final class PhaseRunner {
     private final CompletableFuture<Void> started = new CompletableFuture<>();
     private final Map<Outcome, Integer> outcomeCounts = new ConcurrentHashMap<>();
     private volatile String lastFailure = "none";
-    private volatile boolean hasStoredValue;
+    private volatile boolean hasExecutedWrite;
     private volatile boolean isEnding;
     private volatile boolean isStopped;
 
@@ -66,8 +66,8 @@ final class PhaseRunner {
     }
 
     private void finish(Workers clients, ConnectionFactory connections) {
-        if (phase.storesValues() && !awaitUnlessAborted(() -> hasStoredValue)) {
-            context.violations().add(Property.PROGRESS, "no write succeeded; last failure: " + lastFailure);
+        if (phase.storesValues() && !awaitUnlessAborted(() -> hasExecutedWrite)) {
+            context.violations().add(Property.PROGRESS, "no write was executed; last failure: " + lastFailure);
             return;
         }
         isEnding = true;
@@ -107,6 +107,7 @@ final class PhaseRunner {
                     ? List.of(Request.smallPut(context.model(), ownKey))
                     : generator.nextBatch(clientRandom);
             connection.execute(batch);
+            batch.forEach(generator::onCompleted);
             batch.forEach(this::record);
             if (batch.stream().anyMatch(request -> request.outcome() == Outcome.OK)) {
                 wasServed = true;
@@ -119,15 +120,15 @@ final class PhaseRunner {
     private void record(Request request) {
         Outcome outcome = request.outcome();
         outcomeCounts.merge(outcome, 1, Integer::sum);
-        if (outcome == Outcome.OK && request.operation.storesValue()) {
-            hasStoredValue = true;
+        // Whether an append or a transaction exceeds a limit depends on the values that it finds.
+        boolean mayExceedLimit = request.operation == Operation.APPEND || request.operation == Operation.TRANSACTION;
+        if (outcome == Outcome.OK && request.operation.storesValue() || outcome == Outcome.INVALID && mayExceedLimit) {
+            hasExecutedWrite = true;
         }
         if (outcome == Outcome.OK || outcome == Outcome.CANCELLED || outcome == Outcome.UNSENT) {
             return;
         }
         lastFailure = request.toString();
-        // Whether an append or a transaction exceeds a limit depends on the values that it finds.
-        boolean mayExceedLimit = request.operation == Operation.APPEND || request.operation == Operation.TRANSACTION;
         if (outcome == Outcome.INVALID && !mayExceedLimit) {
             context.violations().add(Property.MODEL, request.toString());
         } else if (outcome == Outcome.UNKNOWN

@@ -4,6 +4,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.SplittableRandom;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import kvctl.protocol.Limits;
@@ -20,6 +21,9 @@ final class RequestGenerator {
     private final Model model;
     private final List<Operation> operations;
     private final AtomicInteger nextAscendingKey = new AtomicInteger();
+
+    /** The size of the appends that have not completed. They may still take effect after a later delete of their key. */
+    private final AtomicLong pendingAppendBytes = new AtomicLong();
 
     RequestGenerator(Scenario scenario, Phase phase, Model model) {
         this.scenario = scenario;
@@ -53,7 +57,14 @@ final class RequestGenerator {
         return scenario.keySpace().key(keys.first() + random.nextInt(keys.count()));
     }
 
-    private Request next(SplittableRandom random) {
+    /** Records that a request from {@link #nextBatch} has completed. */
+    void onCompleted(Request request) {
+        if (request.operation == Operation.APPEND) {
+            pendingAppendBytes.addAndGet(-request.writes.get(0).length);
+        }
+    }
+
+    private synchronized Request next(SplittableRandom random) {
         Operation operation = operations.get(random.nextInt(operations.size()));
         int size = phase.valueSizes().get(random.nextInt(phase.valueSizes().size()));
         Phase.KeyRange keys = phase.keys();
@@ -83,8 +94,10 @@ final class RequestGenerator {
                 % phase.keys().count());
     }
 
+    /** Returns whether the data must not grow. A store in memory refuses all writes when it is full, as it should. */
     private boolean isStoreFull() {
-        return model.estimatedLiveBytes() > scenario.layout().maxLiveBytes();
+        long pendingBytes = scenario.layout().isInMemory() ? pendingAppendBytes.get() : 0;
+        return model.estimatedLiveBytes() + pendingBytes > scenario.layout().maxLiveBytes();
     }
 
     private Request put(String key, int size) {
@@ -94,9 +107,12 @@ final class RequestGenerator {
     /** Returns an append, or a put that shortens the value if an append would exceed the maximum size. */
     private Request append(String key, int size) {
         int length = model.estimatedLength(key);
-        return length + size > Limits.MAX_VALUE_BYTES
-                ? put(key, Math.max(size, length / 4 * 3))
-                : Request.write(model, Operation.APPEND, model.begin(key, Write.Kind.APPEND, size, 0));
+        if (length + size > Limits.MAX_VALUE_BYTES) {
+            return put(key, Math.max(size, length / 4 * 3));
+        }
+        Write write = model.begin(key, Write.Kind.APPEND, size, 0);
+        pendingAppendBytes.addAndGet(write.length);
+        return Request.write(model, Operation.APPEND, write);
     }
 
     /** Returns a transaction that writes the key at {@code offset} and the following keys with the same hash tag. */
