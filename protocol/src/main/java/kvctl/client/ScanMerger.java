@@ -178,11 +178,11 @@ final class ScanMerger {
         double share = (double) cursor.shardIds.size() / shardCount;
         double expected = share * remainingLimit;
         double wanted = cursor.hasFetched
-                ? remainingLimit
+                ? (double) remainingLimit
                 : Math.ceil(expected + MARGIN_DEVIATIONS * Math.sqrt(expected * (1 - share)));
         int maxRows = Math.min(Limits.MAX_PAGE_ROWS, MAX_PAGE_ROWS_PER_SHARD * cursor.shardIds.size());
         double prefetched = Math.max(MIN_PAGE_ROWS, Math.min(maxRows, share * PREFETCH_ROWS));
-        return (int) Math.min(remainingLimit, Math.min(wanted, prefetched));
+        return (int) Math.min((double) remainingLimit, Math.min(wanted, prefetched));
     }
 
     private CompletableFuture<Void> fetchPage(Cursor cursor) {
