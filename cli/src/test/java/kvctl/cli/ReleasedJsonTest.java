@@ -155,7 +155,9 @@ final class ReleasedJsonTest {
         output.recordJson("replica move g1 n3 n4 --wait", "rebalance --without n4 --wait");
         output.recordJson("join g2 n1 n2 n3 --plan", "explain join g2 n1 n2 n3");
         output.runWithoutRecording("wait migrated");
-        output.recordJson("migrate throttle 1MiB/s", "migrate pause", "leave g2 --no-wait", "migrations");
+        output.recordJson("migrate throttle 1MiB/s", "migrate pause", "leave g2 --no-wait");
+        output.runWithoutRecording("sleep 1s"); // Lets every node receive the new shard map, in virtual time.
+        output.recordJson("migrations");
         output.recordJson("migrate slow 10ms", "migrate pause --at copy", "migrations --phases");
         output.recordCsvColumns("migrations --phases");
         output.recordJson("migrate resume");
