@@ -295,7 +295,6 @@ final class PatriciaNode {
                 out.writeUnsigned(childAddresses[i], addressBytes);
             }
         }
-        out.endRecord();
     }
 
     private void writeFragmentAndValue(XodusLogAppender out, XodusLogReader reader) {

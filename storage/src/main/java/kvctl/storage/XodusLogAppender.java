@@ -11,13 +11,22 @@ import jetbrains.exodus.log.TooBigLoggableException;
  * use this class, and it must call {@link #publish} before Xodus writes.
  */
 final class XodusLogAppender {
+    private static final int PAGE_BYTES = CachePageChecksums.CACHE_PAGE_BYTES;
+
+    private static final byte PADDING = (byte) (XodusLogReader.PADDING_TYPE ^ XodusLogReader.HIGH_BIT);
+
     private final Log log;
-    private final byte[] buffer = new byte[16 << 10];
+    private final XodusLogFiles files;
+
+    /** The bytes that follow the end of the log. They never span two files. */
+    private final byte[] buffer = new byte[96 << 10];
+
     private int bufferedBytes;
     private boolean isWriting;
 
     XodusLogAppender(Log log) {
         this.log = log;
+        this.files = (XodusLogFiles) log.getConfig().getWriter();
     }
 
     /** Returns the size of a record, including its header. */
@@ -38,14 +47,21 @@ final class XodusLogAppender {
             log.beginWrite();
             isWriting = true;
         }
-        int remaining = (int) (XodusLogFiles.FILE_BYTES - log.getWrittenHighAddress() % XodusLogFiles.FILE_BYTES);
-        if (recordBytes > remaining) {
-            Arrays.fill(buffer, (byte) (XodusLogReader.PADDING_TYPE ^ XodusLogReader.HIGH_BIT));
-            for (; remaining > 0; remaining -= buffer.length) {
-                log.writeContinuously(buffer, Math.min(remaining, buffer.length));
-            }
+        int remaining = (int) (XodusLogFiles.FILE_BYTES - endAddress() % XodusLogFiles.FILE_BYTES);
+        for (int padding = recordBytes > remaining ? remaining : 0; padding > 0; ) {
+            int count = Math.min(padding, makeSpace());
+            Arrays.fill(buffer, bufferedBytes, bufferedBytes + count, PADDING);
+            bufferedBytes += count;
+            padding -= count;
         }
-        return log.getWrittenHighAddress();
+        if (endAddress() % XodusLogFiles.FILE_BYTES == 0) {
+            drainBuffer();
+        }
+        return endAddress();
+    }
+
+    private long endAddress() {
+        return log.getWrittenHighAddress() + bufferedBytes;
     }
 
     /** Writes the header of a record for which space has been reserved. */
@@ -53,10 +69,6 @@ final class XodusLogAppender {
         writeByte(type ^ XodusLogReader.HIGH_BIT);
         writeVarLong(structureId);
         writeVarLong(dataBytes);
-    }
-
-    void endRecord() {
-        drainBuffer();
     }
 
     void writeByte(int value) {
@@ -102,6 +114,7 @@ final class XodusLogAppender {
     /** Makes the appended records readable. They are not part of the database until a commit refers to them. */
     void publish() {
         if (isWriting) {
+            drainBuffer();
             log.flush(false);
             log.endWrite();
             isWriting = false;
@@ -116,9 +129,27 @@ final class XodusLogAppender {
         return buffer.length - bufferedBytes;
     }
 
+    /**
+     * Writes the buffer. Xodus would allocate two arrays and make one system call for each page, so it receives only the
+     * first and the last page, which lets it open and close the file. The pages between them go directly to the file.
+     */
     private void drainBuffer() {
-        if (log.writeContinuously(buffer, bufferedBytes) < 0) {
+        long start = log.getWrittenHighAddress();
+        if (start % XodusLogFiles.FILE_BYTES + bufferedBytes > XodusLogFiles.FILE_BYTES) {
             throw new IllegalStateException("a record is longer than its reserved space");
+        }
+        int headBytes = PAGE_BYTES - (int) (start % PAGE_BYTES);
+        int middleBytes = (bufferedBytes - headBytes - 1) / PAGE_BYTES * PAGE_BYTES;
+        if (middleBytes > 0) {
+            log.writeContinuously(buffer, headBytes);
+            log.flush(false);
+            files.write(buffer, headBytes, middleBytes);
+            log.ensureWriter().setHighAddress(start + headBytes + middleBytes);
+            bufferedBytes -= headBytes + middleBytes;
+            System.arraycopy(buffer, headBytes + middleBytes, buffer, 0, bufferedBytes);
+        }
+        if (bufferedBytes > 0) {
+            log.writeContinuously(buffer, bufferedBytes);
         }
         bufferedBytes = 0;
     }
