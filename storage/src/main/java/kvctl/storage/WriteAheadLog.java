@@ -68,7 +68,7 @@ public final class WriteAheadLog {
     private static final byte RECORD_COMMAND = 5;
     private static final byte RECORD_MEMBERS = 6;
 
-    /** A batch buffer that has grown beyond this size for large entries is shrunk once batches are small again. */
+    /** A batch buffer that has grown beyond this size for large entries is shrunk with the next durability marker. */
     private static final int MAX_IDLE_BUFFER_BYTES = 1 << 20;
 
     /**
@@ -386,6 +386,9 @@ public final class WriteAheadLog {
             writeBatch();
             sealed = true;
         }
+        if (batch.capacity() > MAX_IDLE_BUFFER_BYTES && batch.position() == HEADER_BYTES) {
+            batch = ByteBuffer.allocate(MAX_IDLE_BUFFER_BYTES).position(HEADER_BYTES);
+        }
     }
 
     private void writeBatch() {
@@ -400,9 +403,7 @@ public final class WriteAheadLog {
         durablePosition = nextWritePosition();
         freeFiles.addAll(releasedFiles);
         releasedFiles.clear();
-        if (batch.capacity() > MAX_IDLE_BUFFER_BYTES && length < batch.capacity() / 4) {
-            batch = ByteBuffer.allocate(MAX_IDLE_BUFFER_BYTES);
-        }
+
         batch.clear().position(HEADER_BYTES);
     }
 

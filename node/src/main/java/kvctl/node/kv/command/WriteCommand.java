@@ -1,5 +1,6 @@
 package kvctl.node.kv.command;
 
+import java.util.Arrays;
 import java.util.List;
 import kvctl.protocol.BytesReader;
 import kvctl.protocol.BytesWriter;
@@ -30,7 +31,7 @@ public record WriteCommand(int shardId, Request.Write write) implements Deduplic
         Op op = write.op();
         byte[] key = write.key();
         byte[] value = write.value();
-        BytesWriter out = new BytesWriter(40 + key.length + value.length);
+        BytesWriter out = new BytesWriter(40 + key.length);
         out.u8(op.logCode());
         out.varint(shardId);
         DeduplicatedCommand.writeRequestId(out, write.tag());
@@ -38,8 +39,9 @@ public record WriteCommand(int shardId, Request.Write write) implements Deduplic
         if (op.hasVersion()) {
             out.varint(write.expectedVersion());
         }
-        out.raw(value, 0, value.length);
-        return out.toBytes();
+        byte[] command = Arrays.copyOf(out.array(), out.size() + value.length);
+        System.arraycopy(value, 0, command, out.size(), value.length);
+        return command;
     }
 
     /**
