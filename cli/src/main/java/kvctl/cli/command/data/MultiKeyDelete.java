@@ -1,6 +1,7 @@
 package kvctl.cli.command.data;
 
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.ToIntFunction;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.ConfirmPrompt;
@@ -73,25 +74,28 @@ final class MultiKeyDelete {
             throw UserException.usage("An empty prefix would match every key.", "kvctl keys lists them all");
         }
         String prefixClause = " that begin with " + KeyTextCodec.formatForMessage(prefix);
-        long count = connection.await(startScan(prefix).count());
-        if (count == 0 && mustExist) {
+        Scan scan = startScan(prefix);
+        List<Response.Row> page = connection.await(scan.next());
+        if (page.isEmpty() && mustExist) {
             throw new UserException(ExitCode.NOT_FOUND, "There are no keys" + prefixClause + ".", null);
         }
-        connection.printHintIfScanEmpty(count, args.get(0));
-        boolean needsConfirmation =
-                count > 0 && !skipConfirmation && shell.console().isInteractive();
-        if (needsConfirmation
-                && !ConfirmPrompt.confirm(shell.console(), "Delete " + formatKeyCount(count) + prefixClause + "?")) {
-            throw new UserException(
-                    ExitCode.UNSAFE, "Not confirmed: nothing was deleted.", "--yes deletes without asking");
+        connection.printHintIfScanEmpty(page.size(), args.get(0));
+        long count = KeyProgress.UNKNOWN_TOTAL;
+        if (!page.isEmpty() && !skipConfirmation && shell.console().isInteractive()) {
+            count = page.size() + connection.await(scan.count());
+            if (!ConfirmPrompt.confirm(shell.console(), "Delete " + formatKeyCount(count) + prefixClause + "?")) {
+                throw new UserException(
+                        ExitCode.UNSAFE, "Not confirmed: nothing was deleted.", "--yes deletes without asking");
+            }
+            scan = startScan(prefix); // Keys may have been added while the user was deciding.
+            page = connection.await(scan.next());
         }
-        Scan scan = startScan(prefix);
         try (KeyProgress progress = new KeyProgress(shell, "deleted")) {
-            for (var page = connection.await(scan.next()); !page.isEmpty(); page = connection.await(scan.next())) {
-                for (Response.Row row : page) {
-                    sendDelete(row.key());
-                }
+            while (!page.isEmpty()) {
+                CompletableFuture<List<Response.Row>> nextPage = scan.next();
+                page.forEach(row -> sendDelete(row.key()));
                 progress.updateOnTerminal(deleted, count);
+                page = connection.await(nextPage);
             }
         }
         return awaitDeletesAndReport(true);

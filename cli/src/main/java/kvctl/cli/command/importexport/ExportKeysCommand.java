@@ -7,6 +7,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
 import kvctl.cli.core.options.ReadOptions;
 import kvctl.cli.core.output.AtomicOutputStream;
 import kvctl.cli.core.output.Column;
@@ -170,13 +171,15 @@ public final class ExportKeysCommand implements Callable<Integer> {
                 if (ttlMode == TtlOutputMode.RESTART_ON_TTL && Response.Row.anyEnds(page)) {
                     return RESTART_NEEDED;
                 }
+                // The nodes read the next page while this one is formatted.
+                CompletableFuture<List<Response.Row>> nextPage = scan.next();
                 page.forEach(row -> writeRow(rows, row, ttlMode));
                 keys += page.size();
                 // A pipe may end on the same terminal, where the redrawn line would erase the other program's output.
                 if (out != null) {
                     progress.updateOnTerminal(keys, KeyProgress.UNKNOWN_TOTAL);
                 }
-                page = connection.await(scan.next());
+                page = connection.await(nextPage);
             }
         }
         rows.close();

@@ -126,7 +126,7 @@ public final class ImportKeysCommand implements Callable<Integer> {
             found = readEntries(options, entry -> true);
         }
         if (!dryRun) {
-            writeEntries(options, isFile, isFile ? found : KeyProgress.UNKNOWN_TOTAL);
+            writeEntries(options, isFile ? found : KeyProgress.UNKNOWN_TOTAL);
         }
         printSummary(dryRun ? found : written);
         return 0;
@@ -148,11 +148,10 @@ public final class ImportKeysCommand implements Callable<Integer> {
     /**
      * Reads the input and writes its entries to the cluster.
      *
-     * @param isValidated whether the input has already been parsed once, so that no syntax error can interrupt the
-     *     writes
+     * @param totalKeys the number of entries if the input has already been parsed once, so that no syntax error can
+     *     interrupt the writes, and otherwise {@link KeyProgress#UNKNOWN_TOTAL}
      */
-    private void writeEntries(FormatDetector.FormatOptions options, boolean isValidated, long totalKeys)
-            throws IOException {
+    private void writeEntries(FormatDetector.FormatOptions options, long totalKeys) throws IOException {
         shell.applySettings(
                 shell.settings().withTimeout(shell.settings().timeoutOrDefault(DEFAULT_REQUEST_TIMEOUT_MS)));
         ClusterConnection connection = shell.keyValueConnection();
@@ -169,7 +168,7 @@ public final class ImportKeysCommand implements Callable<Integer> {
             pipeline.awaitAll();
         } catch (UserException e) {
             pipeline.awaitAll();
-            throw isValidated
+            throw totalKeys != KeyProgress.UNKNOWN_TOTAL
                     ? e
                     : new UserException(e.code(), e.getMessage(), appendPartialImportHint(e.hint()), e)
                             .partlyDone(written > 0);
