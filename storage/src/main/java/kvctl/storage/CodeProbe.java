@@ -13,6 +13,7 @@ public enum CodeProbe {
     LOG_MEMORY_EXHAUSTED("a write waits for log memory"),
     WRITE_REJECTED("a waiting write is rejected before its deadline"),
     READ_DELAYED("a read waits for a later iteration"),
+    DISK_WAIT_EXPIRED("slow reads end a page, a chunk or a transaction"),
     ENTRIES_DELAYED("a follower leaves received entries queued"),
     TTL_FILTER_REFILLED("a TTL filter is refilled from the expiry index"),
     TRANSACTION_FULL("applying stops at the size limit of a transaction"),

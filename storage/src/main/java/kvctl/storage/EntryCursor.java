@@ -1,6 +1,7 @@
 package kvctl.storage;
 
 import java.util.Map;
+import java.util.NavigableMap;
 import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
 
@@ -21,6 +22,12 @@ final class EntryCursor implements RowCursor {
     EntryCursor(byte[] from, BiFunction<byte[], Boolean, Map.@Nullable Entry<byte[], byte[]>> findNext) {
         this.from = from;
         this.findNext = findNext;
+    }
+
+    /** Returns the first row of a map after a key, or at the key if {@code isInclusive} is true. */
+    static Map.@Nullable Entry<byte[], byte[]> findNext(
+            NavigableMap<byte[], byte[]> rows, byte[] key, boolean isInclusive) {
+        return isInclusive ? rows.ceilingEntry(key) : rows.higherEntry(key);
     }
 
     @Override

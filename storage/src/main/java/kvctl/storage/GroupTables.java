@@ -50,6 +50,10 @@ public final class GroupTables {
         return storage.isTransactionFull();
     }
 
+    public DiskWaitTimer startDiskWaitTimer() {
+        return storage.startDiskWaitTimer();
+    }
+
     /** Returns the index of the last entry that was applied to the tables, or 0 for a new group. */
     public long lastApplied() {
         return group.lastApplied;
@@ -126,6 +130,11 @@ public final class GroupTables {
             } catch (RuntimeException e) {
                 throw storage.recordFatalFailure(e);
             }
+        }
+
+        /** Returns whether the row, or its absence, is known without reading the disk. */
+        public boolean isInMemory(byte[] key) {
+            return storage.stateStore().isInMemory(resolveQualifiedName(), key);
         }
 
         /**

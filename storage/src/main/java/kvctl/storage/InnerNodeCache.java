@@ -34,12 +34,15 @@ final class InnerNodeCache {
     /** A set-associative index of the entries' positions. A slot is free if its entry has been overwritten. */
     private long[] slots;
 
+    /** Some bits of the hash of each slot's address, so that a lookup reads the ring only for a likely match. */
+    private byte[] tags;
+
     /** The position of the next entry. Positions only grow, and an entry's offset is its position modulo the size. */
     private long end;
 
     /** Creates a cache whose entries and index take about {@code maxBytes} at most. */
     InnerNodeCache(long maxBytes) {
-        long ringBytes = maxBytes * RING_BYTES_PER_SLOT / (RING_BYTES_PER_SLOT + Long.BYTES);
+        long ringBytes = maxBytes * RING_BYTES_PER_SLOT / (RING_BYTES_PER_SLOT + Long.BYTES + 1);
         maxRingBytes = (int) Math.max(INITIAL_RING_BYTES, ringBytes);
         allocate(INITIAL_RING_BYTES);
     }
@@ -47,6 +50,7 @@ final class InnerNodeCache {
     private void allocate(int ringBytes) {
         ring = new byte[ringBytes];
         slots = new long[ringBytes / RING_BYTES_PER_SLOT];
+        tags = new byte[slots.length];
         end = 2L * ringBytes; // Makes the position 0 of the empty slots count as overwritten.
     }
 
@@ -59,6 +63,9 @@ final class InnerNodeCache {
     int find(long address) {
         int bucket = bucketOf(address);
         for (int slot = bucket; slot < bucket + SLOTS_PER_BUCKET; slot++) {
+            if (tags[slot] != tagOf(address)) {
+                continue;
+            }
             long age = end - slots[slot];
             int entry = (int) (slots[slot] % ring.length);
             if (age <= ring.length && (long) LONG.get(ring, entry) == address) {
@@ -99,8 +106,13 @@ final class InnerNodeCache {
         LONG.set(ring, entry, address);
         SHORT.set(ring, entry + Long.BYTES, (short) length);
         slots[slot] = end;
+        tags[slot] = tagOf(address);
         end += HEADER_BYTES + length;
         return entry + HEADER_BYTES;
+    }
+
+    private static byte tagOf(long address) {
+        return (byte) (address * HASH_MULTIPLIER >>> Integer.SIZE);
     }
 
     private int bucketOf(long address) {

@@ -42,6 +42,8 @@ public final class MemoryDisk {
     private long writes;
     private long syncs;
     private long scannedRows;
+    private long readLatencyNs;
+    private long readWaitNs;
     private long failingWrite = Long.MAX_VALUE;
     private long failingSync = Long.MAX_VALUE;
     private int epoch;
@@ -125,6 +127,19 @@ public final class MemoryDisk {
         freeBytes = used -> free;
     }
 
+    /**
+     * Sets the time that the disk reports for reading one row. It takes no simulated time, and the setting survives
+     * crashes.
+     */
+    public void setReadLatencyNs(long latencyNs) {
+        readLatencyNs = latencyNs;
+    }
+
+    /** Returns the total time that the disk has reported for reading rows. */
+    public long readWaitNs() {
+        return readWaitNs;
+    }
+
     /** Makes the n-th write from now fail, counting from 1. None of the data of that write is stored. */
     public void failNthWrite(int n) {
         failingWrite = writes + n;
@@ -197,6 +212,10 @@ public final class MemoryDisk {
         failingWrite = Long.MAX_VALUE;
         failingSync = Long.MAX_VALUE;
         segments.tearNextWrite(null);
+    }
+
+    private void countRead() {
+        readWaitNs += readLatencyNs;
     }
 
     private void countWriteAndMaybeFail() {
@@ -284,6 +303,11 @@ public final class MemoryDisk {
 
         @Override
         public byte @Nullable [] get(String table, byte[] key) {
+            countRead();
+            return findRow(table, key);
+        }
+
+        private byte @Nullable [] findRow(String table, byte[] key) {
             checkNotCrashed();
             NavigableMap<byte[], byte[]> rows = tables.get(table);
             return rows == null ? null : rows.get(key);
@@ -292,11 +316,12 @@ public final class MemoryDisk {
         @Override
         public int valueLength(String table, byte[] key) {
             worker.maybePreemptLookup();
+            countRead();
             return storedLength(table, key);
         }
 
         private int storedLength(String table, byte[] key) {
-            byte[] value = get(table, key);
+            byte[] value = findRow(table, key);
             return value == null ? -1 : value.length;
         }
 
@@ -304,16 +329,20 @@ public final class MemoryDisk {
         public RowCursor openCursor(String table, byte[] from) {
             checkNotCrashed();
             NavigableMap<byte[], byte[]> rows = tables.get(table);
-            return new EntryCursor(
-                    from,
-                    rows == null
-                            ? EntryCursor.NO_ROWS
-                            : (key, isInclusive) -> {
-                                Map.Entry<byte[], byte[]> row =
-                                        isInclusive ? rows.ceilingEntry(key) : rows.higherEntry(key);
-                                scannedRows += row == null ? 0 : 1;
-                                return row;
-                            });
+            if (rows == null) {
+                return new EntryCursor(from, EntryCursor.NO_ROWS);
+            }
+            return new EntryCursor(from, (key, isInclusive) -> {
+                Map.Entry<byte[], byte[]> row = EntryCursor.findNext(rows, key, isInclusive);
+                scannedRows += row == null ? 0 : 1;
+                countRead();
+                return row;
+            });
+        }
+
+        @Override
+        public long readWaitNs() {
+            return readWaitNs;
         }
 
         @Override
@@ -330,7 +359,7 @@ public final class MemoryDisk {
         @Override
         public ReadView openView(String prefix) {
             checkNotCrashed();
-            MemoryTablesView view = new MemoryTablesView(tables, prefix, views);
+            MemoryTablesView view = new MemoryTablesView(tables, prefix, views, MemoryDisk.this::countRead);
             views.add(view);
             return view;
         }
@@ -347,7 +376,7 @@ public final class MemoryDisk {
 
         private void writeRow(String table, byte[] key, byte @Nullable [] value) {
             if (worker.hasScheduler()) {
-                unsyncedWrites.getFirst().addFirst(new OldRow(table, key, get(table, key)));
+                unsyncedWrites.getFirst().addFirst(new OldRow(table, key, findRow(table, key)));
             }
             putOrDeleteRow(table, key, value);
         }

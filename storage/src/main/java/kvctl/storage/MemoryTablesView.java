@@ -22,6 +22,7 @@ final class MemoryTablesView implements StorageEngine.ReadView {
     private final String prefix;
     private final Collection<MemoryTablesView> openViews;
     private final List<String> names;
+    private final Runnable onRead;
 
     /**
      * The original values of the rows that changed since the view was opened, by table and key. Null means that the row
@@ -35,11 +36,14 @@ final class MemoryTablesView implements StorageEngine.ReadView {
      * Creates a view of the tables whose names start with {@code prefix}.
      *
      * @param openViews the views that are notified of changes; this view removes itself when it is closed
+     * @param onRead called for each row that a cursor reads
      */
     MemoryTablesView(
             NavigableMap<String, NavigableMap<byte[], byte[]>> tables,
             String prefix,
-            Collection<MemoryTablesView> openViews) {
+            Collection<MemoryTablesView> openViews,
+            Runnable onRead) {
+        this.onRead = onRead;
         this.tables = tables;
         this.prefix = prefix;
         this.openViews = openViews;
@@ -82,17 +86,15 @@ final class MemoryTablesView implements StorageEngine.ReadView {
     @Override
     public RowCursor openCursor(String table, byte[] from) {
         return new EntryCursor(from, (key, isInclusive) -> {
-            Map.Entry<byte[], byte[]> live = findNext(tables.getOrDefault(table, NO_ROWS), key, isInclusive);
-            Map.Entry<byte[], byte[]> saved = findNext(originalValues.getOrDefault(table, NO_ROWS), key, isInclusive);
+            onRead.run();
+            Map.Entry<byte[], byte[]> live =
+                    EntryCursor.findNext(tables.getOrDefault(table, NO_ROWS), key, isInclusive);
+            Map.Entry<byte[], byte[]> saved =
+                    EntryCursor.findNext(originalValues.getOrDefault(table, NO_ROWS), key, isInclusive);
             return saved == null || live != null && Arrays.compareUnsigned(live.getKey(), saved.getKey()) < 0
                     ? live
                     : saved;
         });
-    }
-
-    private static Map.@Nullable Entry<byte[], byte[]> findNext(
-            NavigableMap<byte[], byte[]> rows, byte[] key, boolean isInclusive) {
-        return isInclusive ? rows.ceilingEntry(key) : rows.higherEntry(key);
     }
 
     @Override

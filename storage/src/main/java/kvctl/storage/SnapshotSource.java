@@ -91,6 +91,7 @@ final class SnapshotSource implements StateMachine.SnapshotSource {
 
     private void fillChunk(int maxBytes) {
         chunkWriter.startChunk();
+        DiskWaitTimer timer = storage.startDiskWaitTimer();
         while (tableIndex < tables.size()) {
             String name = tables.get(tableIndex);
             chunkWriter.writeTableName(name.substring(prefixLength));
@@ -98,7 +99,7 @@ final class SnapshotSource implements StateMachine.SnapshotSource {
             view.scan(name, from, (key, value) -> {
                 chunkWriter.writeRow(key, value);
                 rowCount++;
-                full[0] = chunkWriter.size() >= maxBytes;
+                full[0] = chunkWriter.size() >= maxBytes || timer.isExpired();
                 if (full[0]) {
                     from = Arrays.copyOf(key, key.length + 1); // Resume at the smallest key greater than this one.
                 }

@@ -43,6 +43,7 @@ final class StateStore {
     private final long fullMemtableBytes;
     private final long maxMemtableBytes;
     private final long fullTransactionBytes;
+    private final DiskWaitTimer transactionTimer;
     private final RowCache cache;
     private final ChunkPool pool = new ChunkPool();
     private final ReplacedRowLedger ledger = new ReplacedRowLedger();
@@ -84,6 +85,7 @@ final class StateStore {
         this.maxMemtableBytes = config.memtableBytes();
         this.fullTransactionBytes = config.fullTransactionBytes();
         this.engine = engine;
+        this.transactionTimer = startDiskWaitTimer();
         this.worker = worker == null ? Runnable::run : worker;
         this.flushThresholdBytes = worker == null ? 0 : config.flushThresholdBytes();
     }
@@ -123,6 +125,15 @@ final class StateStore {
         }
         transactionBytes += ENGINE_LOOKUP_BYTES;
         return engine.valueLength(table, key);
+    }
+
+    /** Returns whether a row can be read without the engine. */
+    boolean isInMemory(String table, byte[] key) {
+        return findInMemory(table, key, RowMap.hash(table, key)) != null;
+    }
+
+    DiskWaitTimer startDiskWaitTimer() {
+        return new DiskWaitTimer(engine::readWaitNs);
     }
 
     /** Returns the key's value, which may be a tombstone, or null if only the engine knows it. */
@@ -217,11 +228,14 @@ final class StateStore {
 
     void beginTransaction() {
         transactionBytes = 0;
+        transactionTimer.restart();
     }
 
-    /** Returns whether the current transaction should end, because of its size or that of the memtables. */
+    /** Returns whether the current transaction should end, because of its size or duration, or the size of the memtables. */
     boolean isTransactionFull() {
-        boolean isFull = transactionBytes >= fullTransactionBytes || memtableBytes() >= fullMemtableBytes;
+        boolean isFull = transactionBytes >= fullTransactionBytes
+                || memtableBytes() >= fullMemtableBytes
+                || transactionTimer.isExpired();
         if (isFull) {
             CodeProbe.TRANSACTION_FULL.hit();
         }

@@ -369,6 +369,10 @@ public final class Storage implements RaftStore {
         }
     }
 
+    public DiskWaitTimer startDiskWaitTimer() {
+        return state.startDiskWaitTimer();
+    }
+
     /** Returns the memory that the memtables use. */
     public long memtableBytes() {
         return state.memtableBytes();

@@ -93,10 +93,7 @@ public record StorageConfig(
         return cacheBytes / 4 - pageCacheBytes();
     }
 
-    /**
-     * Returns the size of Xodus's page cache. Xodus allocates a new array for every page that it reads or writes, so
-     * the cache is small enough that pages are evicted before they reach the old generation of the heap.
-     */
+    /** Returns the size of the event loop's page cache. It is small, because the rows themselves are cached. */
     long pageCacheBytes() {
         return Math.max(1 << 20, cacheBytes / 16);
     }

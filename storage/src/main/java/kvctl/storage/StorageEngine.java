@@ -23,6 +23,9 @@ interface StorageEngine extends AutoCloseable {
         openCursor(table, from).visitRemaining(visitor);
     }
 
+    /** Returns the total time that the reading thread has waited for the disk, including the reads of views. */
+    long readWaitNs();
+
     /** Returns the sorted names of all tables. */
     List<String> tableNames();
 

@@ -25,6 +25,10 @@ public final class TablesView implements AutoCloseable {
         }
     }
 
+    public DiskWaitTimer startDiskWaitTimer() {
+        return storage.startDiskWaitTimer();
+    }
+
     @Override
     public void close() {
         view.close();

@@ -49,6 +49,12 @@ final class XodusEngine implements StorageEngine {
 
     private static final long PAUSE_NS = 300_000;
 
+    /**
+     * The size of Xodus's own page cache, which serves only the B+trees. Xodus allocates an array for every page that it
+     * writes, and a larger cache would make more of them survive each garbage collection.
+     */
+    private static final long XODUS_CACHE_BYTES = 256 << 10;
+
     private final XodusLogFiles files;
     private final TreeRootEnvironment env;
     private final XodusCleaner cleaner;
@@ -81,10 +87,10 @@ final class XodusEngine implements StorageEngine {
                     dir.resolve("exodus.properties") + " would override the settings of this store; remove it");
         }
         try {
-            EnvironmentConfig settings = createSettings(config);
+            EnvironmentConfig settings = createSettings();
             Log log = Environments.newLogInstance(LogConfig.create(files, files), settings);
             env = new TreeRootEnvironment(log, settings);
-            reader = new XodusLogReader(log, new InnerNodeCache(config.innerNodeCacheBytes()));
+            reader = new XodusLogReader(log, config.pageCacheBytes(), new InnerNodeCache(config.innerNodeCacheBytes()));
             cleaner = new XodusCleaner(env, files, this::scheduleCleaning);
             files.freeBytes(); // Creates the ballast file.
         } catch (RuntimeException e) {
@@ -107,9 +113,9 @@ final class XodusEngine implements StorageEngine {
         }
     }
 
-    static EnvironmentConfig createSettings(StorageConfig config) {
+    static EnvironmentConfig createSettings() {
         return new EnvironmentConfig()
-                .setMemoryUsage(config.pageCacheBytes())
+                .setMemoryUsage(XODUS_CACHE_BYTES)
                 .setLogCacheShared(false)
                 .setLogDurableWrite(false) // Xodus need not sync each commit, because sync() is called explicitly.
                 // Xodus expects the log file size in KiB. A file must have room for a 4 MiB value.
@@ -147,6 +153,11 @@ final class XodusEngine implements StorageEngine {
     @Override
     public RowCursor openCursor(String table, byte[] from) {
         return translateErrors(() -> openTable(table).openCursor(from));
+    }
+
+    @Override
+    public long readWaitNs() {
+        return reader.waitNs();
     }
 
     @Override

@@ -3,6 +3,9 @@ package kvctl.storage;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.ClosedChannelException;
+import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -26,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  * after a failed write, and has no checksums (HAZARDS D3, D5, D8, D9).
  *
  * <p>This class records a failure on any thread (the cleaner also writes) and fails all later writes and syncs with it.
- * It uses {@link RandomAccessFile} and {@code FileDescriptor.sync}, which ignore interrupts. Every full page is
+ * It writes with {@link RandomAccessFile} and {@code FileDescriptor.sync}, which ignore interrupts. Every full page is
  * verified when it is read. It is thread-safe as Xodus requires: many concurrent readers, and one writer at a time.
  */
 final class XodusLogFiles extends AbstractDataWriter implements DataReader, DiskFaultHook {
@@ -55,7 +58,7 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
     private static final long FREE_SPACE_CACHE_NS = 100_000_000;
 
     private final Path dir;
-    private final Map<Long, RandomAccessFile> openForRead = new ConcurrentHashMap<>();
+    private final Map<Long, FileChannel> openForRead = new ConcurrentHashMap<>();
     private final Map<Long, ChecksumTrailer> trailers = new ConcurrentHashMap<>();
     private final CachePageChecksums cachePages = new CachePageChecksums();
     private volatile long freeSpaceCheckedNs = System.nanoTime() - FREE_SPACE_CACHE_NS - 1;
@@ -318,29 +321,49 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
         });
     }
 
+    /**
+     * Reads until {@code count} bytes or the end of the file. An interrupt closes a channel for all threads, so the read
+     * is then repeated on a new one, and the interrupt status is restored afterwards (HAZARDS D3).
+     */
     private int readFully(long address, byte[] output, long position, int offset, int count) {
-        RandomAccessFile source = openForRead.computeIfAbsent(address, a -> {
-            try {
-                return new RandomAccessFile(logFilePath(a).toFile(), "r");
-            } catch (IOException e) {
-                throw new UncheckedIOException(e.getMessage(), e);
-            }
-        });
-        synchronized (source) {
-            try {
-                source.seek(position);
-                int bytesRead = 0;
-                while (bytesRead < count) {
-                    int n = source.read(output, offset + bytesRead, count - bytesRead);
-                    if (n < 0) {
-                        break;
-                    }
-                    bytesRead += n;
+        boolean wasInterrupted = false;
+        try {
+            while (true) {
+                wasInterrupted |= Thread.interrupted();
+                FileChannel channel = openForRead.get(address);
+                channel = channel != null ? channel : openForRead.computeIfAbsent(address, this::openChannel);
+                try {
+                    return readFully(channel, position, ByteBuffer.wrap(output, offset, count));
+                } catch (ClosedChannelException e) {
+                    openForRead.remove(address, channel);
                 }
-                return bytesRead;
-            } catch (IOException e) {
-                throw new UncheckedIOException("read in " + dir + ": " + e.getMessage(), e);
             }
+        } catch (IOException e) {
+            throw new UncheckedIOException("read in " + dir + ": " + e.getMessage(), e);
+        } finally {
+            if (wasInterrupted) {
+                Thread.currentThread().interrupt();
+            }
+        }
+    }
+
+    private static int readFully(FileChannel channel, long position, ByteBuffer target) throws IOException {
+        int bytesRead = 0;
+        while (target.hasRemaining()) {
+            int n = channel.read(target, position + bytesRead);
+            if (n < 0) {
+                break;
+            }
+            bytesRead += n;
+        }
+        return bytesRead;
+    }
+
+    private FileChannel openChannel(long address) {
+        try {
+            return new RandomAccessFile(logFilePath(address).toFile(), "r").getChannel();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e.getMessage(), e);
         }
     }
 

@@ -1,12 +1,13 @@
 package kvctl.storage;
 
+import java.util.Arrays;
 import jetbrains.exodus.ExodusException;
 import jetbrains.exodus.log.Log;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A cursor that reads the Xodus log through its page cache. Unlike Xodus's own iterators, it does not read the pages
- * that it skips. It is not thread-safe.
+ * A cursor that reads the Xodus log through a private page cache. Unlike Xodus's own iterators, it does not read the
+ * pages that it skips, and it reuses the arrays of evicted pages. It is not thread-safe.
  *
  * <p>The log is a sequence of records. Each has a type, the id of its store, the length of its data, and the data. A
  * record never spans two files, so the end of a file may be padding.
@@ -26,9 +27,20 @@ final class XodusLogReader {
     /** Limits the native buffer that the JDK allocates for a read. */
     private static final int MAX_DIRECT_READ_BYTES = 256 << 10;
 
+    /** A reader that visits keys in order returns only to the pages on its current path. */
+    private static final int DEFAULT_CACHED_PAGES = 32;
+
+    private static final long NO_PAGE = -1;
+
     private final Log log;
     private final XodusLogFiles files;
     private final @Nullable InnerNodeCache innerNodes;
+
+    /** A direct-mapped cache of complete pages. Its arrays are allocated on their first use. */
+    private final byte[][] pages;
+
+    private final long[] pageAddresses;
+    private long waitNs;
 
     /** The array that holds the addresses from {@link #windowStart} to {@link #windowEnd}: a page or a cached record. */
     private byte[] window = new byte[0];
@@ -40,14 +52,22 @@ final class XodusLogReader {
     private long recordEnd;
 
     XodusLogReader(Log log) {
-        this(log, null);
+        this(log, DEFAULT_CACHED_PAGES * PAGE_BYTES, null);
     }
 
     /** Creates a reader that keeps the inner nodes that it opens in the given cache, which no other reader may use. */
-    XodusLogReader(Log log, @Nullable InnerNodeCache innerNodes) {
+    XodusLogReader(Log log, long pageCacheBytes, @Nullable InnerNodeCache innerNodes) {
+        this.pages = new byte[(int) (pageCacheBytes / PAGE_BYTES)][];
+        this.pageAddresses = new long[pages.length];
+        Arrays.fill(pageAddresses, NO_PAGE);
         this.innerNodes = innerNodes;
         this.log = log;
         this.files = (XodusLogFiles) log.getConfig().getReader();
+    }
+
+    /** Returns the total time that this reader has spent on reading files. */
+    long waitNs() {
+        return waitNs;
     }
 
     long position() {
@@ -153,8 +173,7 @@ final class XodusLogReader {
         while (copied < length) {
             int remaining = length - copied;
             int count = length > MAX_CACHED_READ_BYTES && position % PAGE_BYTES == 0
-                    ? files.readCachePages(
-                            position, target, targetOffset + copied, Math.min(remaining, MAX_DIRECT_READ_BYTES))
+                    ? readPages(position, target, targetOffset + copied, Math.min(remaining, MAX_DIRECT_READ_BYTES))
                     : 0;
             if (count == 0) {
                 int offset = loadWindow();
@@ -174,8 +193,28 @@ final class XodusLogReader {
     private int loadWindow() {
         if (position < windowStart || position >= windowEnd) {
             long pageAddress = position & -PAGE_BYTES;
-            setWindow(log.getCachedPage(pageAddress), 0, pageAddress, PAGE_BYTES);
+            setWindow(loadPage(pageAddress), 0, pageAddress, PAGE_BYTES);
         }
         return windowOffset + (int) (position - windowStart);
+    }
+
+    private byte[] loadPage(long address) {
+        int slot = (int) (address / PAGE_BYTES % pages.length);
+        if (pageAddresses[slot] != address) {
+            pages[slot] = pages[slot] == null ? new byte[PAGE_BYTES] : pages[slot];
+            pageAddresses[slot] = NO_PAGE;
+            if (readPages(address, pages[slot], 0, PAGE_BYTES) == 0) {
+                return log.getCachedPage(address); // Xodus holds the incomplete last page.
+            }
+            pageAddresses[slot] = address;
+        }
+        return pages[slot];
+    }
+
+    private int readPages(long address, byte[] target, int offset, int maxBytes) {
+        long startNs = System.nanoTime();
+        int count = files.readCachePages(address, target, offset, maxBytes);
+        waitNs += System.nanoTime() - startNs;
+        return count;
     }
 }

@@ -11,7 +11,7 @@
  *   <dd>{@link kvctl.storage.Storage} is the whole storage of a node, set up with {@code StorageConfig} and
  *       {@code StorageIdentity}. It reports {@code DiskUsage} and fails with {@code StorageException}.
  *       {@code GroupTables} and {@code TablesView} give a state machine its rows, which a {@code RowCursor} iterates, a {@code RowVisitor} scans and
- *       {@code RowChecksum} protects. {@code StoredGroup} and {@code RecordCodec} hold and encode what the storage
+ *       {@code RowChecksum} protects. {@code DiskWaitTimer} limits the time that reading them takes. {@code StoredGroup} and {@code RecordCodec} hold and encode what the storage
  *       knows about a group.
  *   <dt>Data directory
  *   <dd>{@code DataDirectory} opens the files, with {@code DirectoryLock} and {@code BallastFile}. {@code HardStateFile}

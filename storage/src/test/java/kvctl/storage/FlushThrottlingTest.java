@@ -75,7 +75,7 @@ class FlushThrottlingTest {
                     } else if (method.getName().equals("write")) {
                         throttledByFlush.add(isThrottled);
                     }
-                    return null;
+                    return method.getName().equals("readWaitNs") ? (Object) 0L : null;
                 });
     }
 }

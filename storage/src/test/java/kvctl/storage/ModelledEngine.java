@@ -191,7 +191,7 @@ final class ModelledEngine implements AutoCloseable {
     void runPlainXodus(Consumer<EnvironmentImpl> action) {
         close();
         XodusLogFiles files = openFiles(dir, DiskFaultHook.NONE);
-        EnvironmentConfig settings = XodusEngine.createSettings(DiskFixture.CONFIG);
+        EnvironmentConfig settings = XodusEngine.createSettings();
         try (EnvironmentImpl env = new TreeRootEnvironment(
                 Environments.newLogInstance(LogConfig.create(files, files), settings), settings)) {
             action.accept(env);

@@ -10,6 +10,8 @@ import java.util.List;
 import java.util.NavigableMap;
 import java.util.Random;
 import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.Test;
 
 /** Tests scans of rows that have been flushed to Xodus's Patricia trees. */
@@ -57,6 +59,37 @@ class XodusScanTest extends DiskFixture {
                 .as("bytes allocated for pages")
                 .isLessThan(1 << 20);
         assertThat(keys).containsExactly(new byte[9], new byte[9]);
+    }
+
+    @Test
+    void D3_interruptsDoNotFailReadsAndStayVisibleToTheCaller() {
+        for (int i = 0; i < 100; i++) {
+            model.put(new byte[] {(byte) i}, new byte[100_000]);
+        }
+        GroupTables.Table table = storeModel();
+        Thread reader = Thread.currentThread();
+        AtomicBoolean isReading = new AtomicBoolean(true);
+        Thread interrupter = new Thread(() -> {
+            while (isReading.get()) {
+                reader.interrupt();
+                LockSupport.parkNanos(100_000);
+            }
+        });
+        List<byte[]> keys = new ArrayList<>();
+
+        reader.interrupt();
+        interrupter.start();
+        try {
+            table.scan(new byte[0], (key, value) -> keys.add(key) && Arrays.equals(value, model.get(key)));
+        } finally {
+            isReading.set(false);
+            while (interrupter.isAlive()) {
+                Thread.onSpinWait();
+            }
+        }
+
+        assertThat(Thread.interrupted()).isTrue();
+        assertThat(keys).containsExactlyElementsOf(model.keySet());
     }
 
     private static byte[] randomKey(Random random, int minLength) {

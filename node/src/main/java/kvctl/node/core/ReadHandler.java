@@ -51,7 +51,7 @@ final class ReadHandler implements RequestCallback.Handler {
         this.versionFloor = versionFloor;
         this.views = views;
         this.watches = new WatchManager(replicaManager);
-        this.scheduler = new ReadScheduler(replicaManager.limits());
+        this.scheduler = new ReadScheduler(replicaManager.limits(), replicaManager.startDiskWaitTimer());
         this.smallValueBytes = replicaManager.limits().smallValueBytes();
     }
 
@@ -203,14 +203,17 @@ final class ReadHandler implements RequestCallback.Handler {
         callback.pending().respond(response);
     }
 
-    /** Returns whether a read has a response so small that it need not wait for larger ones. */
+    /** Returns whether a read is so small and quick that it need not wait for other reads. */
     private boolean isSmallRead(PendingRequest pending, @Nullable KvStateMachine machine) {
         if (pending.isSinkFull() && pending.sink().isExhausted()) {
             return false;
         }
-        return pending.request() instanceof Request.Get get
-                ? machine.reader().storedBytes(shardIdOfRead(get), get.key()) <= smallValueBytes
-                : !(pending.request().op() == Op.SCAN || pending.request() instanceof Request.ReadView);
+        if (pending.request() instanceof Request.Get get) {
+            int shardId = shardIdOfRead(get);
+            return (scheduler.canReadDisk() || machine.reader().isInMemory(shardId, get.key()))
+                    && machine.reader().storedBytes(shardId, get.key()) <= smallValueBytes;
+        }
+        return !(pending.request().op() == Op.SCAN || pending.request() instanceof Request.ReadView);
     }
 
     /**

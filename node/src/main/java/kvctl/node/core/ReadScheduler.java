@@ -6,14 +6,16 @@ import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import kvctl.node.memory.CoreLimits;
 import kvctl.storage.CodeProbe;
+import kvctl.storage.DiskWaitTimer;
 
 /**
  * Holds the confirmed reads that cannot be served yet, because there is no memory for their responses or because the
- * current iteration has read enough (HAZARDS A1). Serving a read later is safe, since it then sees a newer committed
+ * current iteration has read enough, in bytes or in time (HAZARDS A1). Serving a read later is safe, since it then sees a newer committed
  * state. Waiting reads are served oldest first, except that a client that does not read delays only its own.
  */
 final class ReadScheduler {
     private final long maxIterationBytes;
+    private final DiskWaitTimer iterationTimer;
 
     private final long maxWaitingBytes;
     private final ArrayDeque<WaitingRead> waiting = new ArrayDeque<>();
@@ -22,14 +24,24 @@ final class ReadScheduler {
 
     private record WaitingRead(PendingRequest pending, long giveUpMs, LongSupplier serve) {}
 
-    ReadScheduler(CoreLimits limits) {
+    ReadScheduler(CoreLimits limits, DiskWaitTimer iterationTimer) {
+        this.iterationTimer = iterationTimer;
         this.maxIterationBytes = limits.iterationReadBytes();
         this.maxWaitingBytes = limits.maxWaitingReadBytes();
     }
 
     /** Returns whether a read with a large response may be served now. */
     boolean canServe(PendingRequest pending) {
-        return iterationBytes < maxIterationBytes && !pending.isSinkFull();
+        return !isIterationFull() && !pending.isSinkFull();
+    }
+
+    /** Returns whether a read with a small response may wait for the disk now. */
+    boolean canReadDisk() {
+        return !iterationTimer.isExpired();
+    }
+
+    private boolean isIterationFull() {
+        return iterationBytes >= maxIterationBytes || !canReadDisk();
     }
 
     /** Records the work of a read that was served without waiting. */
@@ -58,6 +70,7 @@ final class ReadScheduler {
      */
     void serveWaitingReads(long nowMs) {
         iterationBytes = 0;
+        iterationTimer.restart();
         if (waiting.isEmpty()) {
             return;
         }
@@ -85,7 +98,7 @@ final class ReadScheduler {
         if (waiting.isEmpty()) {
             return Long.MAX_VALUE;
         }
-        return iterationBytes >= maxIterationBytes ? nowMs : nowMs + AdmissionController.POLL_INTERVAL_MS;
+        return isIterationFull() ? nowMs : nowMs + AdmissionController.POLL_INTERVAL_MS;
     }
 
     /** Passes all waiting reads to {@code reject}. */

@@ -29,6 +29,7 @@ import kvctl.raft.MultiRaft;
 import kvctl.raft.RaftConfig;
 import kvctl.raft.RaftStore.WritePressure;
 import kvctl.raft.StateMachine;
+import kvctl.storage.DiskWaitTimer;
 import kvctl.storage.Storage;
 import org.jspecify.annotations.Nullable;
 
@@ -120,6 +121,10 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
 
     WritePressure writePressure() {
         return storage.writePressure();
+    }
+
+    DiskWaitTimer startDiskWaitTimer() {
+        return storage.startDiskWaitTimer();
     }
 
     long watchHistoryBytes() {

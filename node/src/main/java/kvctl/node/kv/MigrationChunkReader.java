@@ -3,6 +3,7 @@ package kvctl.node.kv;
 import java.util.Arrays;
 import kvctl.node.kv.command.ShardChunk;
 import kvctl.protocol.BytesWriter;
+import kvctl.storage.DiskWaitTimer;
 import kvctl.storage.GroupTables;
 
 /**
@@ -20,11 +21,13 @@ final class MigrationChunkReader {
     private final MigrationChangeLog changeLog;
     private final KvRowCodec rows;
     private final ShardCounts counts;
+    private final DiskWaitTimer chunkTimer;
 
     MigrationChunkReader(GroupTables tables, MigrationChangeLog changeLog, KvRowCodec rows, ShardCounts counts) {
         this.kv = tables.table("kv");
         this.sessions = tables.table("sessions");
         this.counts = counts;
+        this.chunkTimer = tables.startDiskWaitTimer();
         this.changeLog = changeLog;
         this.rows = rows;
     }
@@ -53,6 +56,7 @@ final class MigrationChunkReader {
      * @param before the encoded form of {@code from}
      */
     ShardChunk read(ShardMetadata shard, MigrationCursor from, byte[] before, int maxBytes) {
+        chunkTimer.restart();
         BytesWriter out = new BytesWriter();
         out.u32(0);
         MigrationCursor cursor = from;
@@ -151,10 +155,10 @@ final class MigrationChunkReader {
 
     /**
      * Removes the record written at {@code start} and returns true if that record makes the migration chunk exceed
-     * {@code maxBytes}. The first record of a chunk is never removed.
+     * {@code maxBytes} or its time limit. The first record of a chunk is never removed.
      */
-    private static boolean removeRecordIfChunkTooLarge(BytesWriter out, int start, int maxBytes) {
-        boolean tooLarge = start > ShardChunk.CRC_BYTES && out.size() > maxBytes;
+    private boolean removeRecordIfChunkTooLarge(BytesWriter out, int start, int maxBytes) {
+        boolean tooLarge = start > ShardChunk.CRC_BYTES && (out.size() > maxBytes || chunkTimer.isExpired());
         if (tooLarge) {
             out.truncate(start);
         }

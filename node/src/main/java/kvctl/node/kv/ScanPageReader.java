@@ -5,12 +5,13 @@ import java.util.Arrays;
 import java.util.List;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Response;
+import kvctl.storage.DiskWaitTimer;
 import kvctl.storage.RowCursor;
 import kvctl.storage.RowVisitor;
 
 /**
  * Collects or counts the rows of one scan page. The page contains only keys with the given prefix, and ends with the
- * row that reaches its row or byte limit. Expired keys are skipped.
+ * row that reaches its row or byte limit, or earlier if the disk is slow. Expired keys are skipped.
  */
 final class ScanPageReader implements RowVisitor {
     private static final byte[] EMPTY = new byte[0];
@@ -26,9 +27,13 @@ final class ScanPageReader implements RowVisitor {
 
     private final KvRowCodec rows;
     private final PageLimits bounds;
+    private final DiskWaitTimer timer;
     private ShardRange range;
     private long bytes;
     private long skippedBytes;
+
+    /** Changes only when a row is added, so that a row whose value has been read is also used. */
+    private boolean isOutOfTime;
 
     /**
      * The limits of one scan page.
@@ -51,7 +56,8 @@ final class ScanPageReader implements RowVisitor {
         }
     }
 
-    ScanPageReader(KvRowCodec rows, ShardRange range, PageLimits bounds) {
+    ScanPageReader(KvRowCodec rows, ShardRange range, PageLimits bounds, DiskWaitTimer timer) {
+        this.timer = timer;
         this.rows = rows;
         this.range = range;
         this.bounds = bounds;
@@ -81,6 +87,7 @@ final class ScanPageReader implements RowVisitor {
             return true;
         }
         count++;
+        isOutOfTime = timer.isExpired();
         bytes += KvRowCodec.sizeBytes(key, row.length);
         if (!bounds.countOnly) {
             byte[] plainKey = Arrays.copyOfRange(key, ShardMetadata.PREFIX_BYTES, key.length);
@@ -99,7 +106,10 @@ final class ScanPageReader implements RowVisitor {
     }
 
     private boolean isFull() {
-        return count == bounds.maxRows || bytes >= Limits.TARGET_PAGE_BYTES || skippedBytes >= bounds.maxSkippedBytes;
+        return count == bounds.maxRows
+                || bytes >= Limits.TARGET_PAGE_BYTES
+                || skippedBytes >= bounds.maxSkippedBytes
+                || isOutOfTime;
     }
 
     @Override

@@ -3,6 +3,7 @@ package kvctl.node.kv;
 import java.util.Collection;
 import kvctl.protocol.ProtocolException;
 import kvctl.storage.CountedTable;
+import kvctl.storage.DiskWaitTimer;
 import kvctl.storage.GroupTables;
 import kvctl.storage.ReplacedRows;
 
@@ -26,8 +27,11 @@ final class ShardCounts {
      */
     private static final int NON_BLIND_PUTS_WHILE_PREPARING = 4096;
 
-    /** The lookups per memtable in one call of {@link #prepareExact}, which then takes about a millisecond. */
-    private static final int LOOKUPS_PER_STEP = 128;
+    /** The lookups per memtable after which {@link #prepareExact} checks how long it has waited for the disk. */
+    private static final int LOOKUPS_PER_STEP = 16;
+
+    /** The steps in one call of {@link #prepareExact}, which then takes about a millisecond. */
+    private static final int MAX_STEPS = 8;
 
     /**
      * A group that is n times this size gets an n-th of the lookups of a report, down to {@link #MAX_LOOKUP_DIVISOR}.
@@ -36,6 +40,7 @@ final class ShardCounts {
 
     private static final int MAX_LOOKUP_DIVISOR = 8;
 
+    private final GroupTables tables;
     private final GroupTables.Table kv;
     private final CountedTable countedKv;
 
@@ -74,6 +79,7 @@ final class ShardCounts {
     }
 
     ShardCounts(GroupTables tables) {
+        this.tables = tables;
         kv = tables.table("kv");
         countedKv = tables.countedTable("kv", "shards", ShardCounts::subtractFromShardRow);
     }
@@ -90,7 +96,11 @@ final class ShardCounts {
      * spreads that work over several iterations of the event loop.
      */
     boolean prepareExact(ShardMetadata shard) {
-        boolean isDone = findReplacedRows(shard, LOOKUPS_PER_STEP).isExact();
+        DiskWaitTimer timer = tables.startDiskWaitTimer();
+        boolean isDone = false;
+        for (int step = 0; step < MAX_STEPS && !isDone && !timer.isExpired(); step++) {
+            isDone = findReplacedRows(shard, LOOKUPS_PER_STEP).isExact();
+        }
         shard.local.tally.nonBlindPutsRemaining = isDone ? 0 : NON_BLIND_PUTS_WHILE_PREPARING;
         return isDone;
     }
@@ -110,7 +120,10 @@ final class ShardCounts {
         long groupBytes =
                 shards.stream().mapToLong(shard -> estimate(shard).bytes).sum();
         int divisor = (int) Math.max(1, Math.min(MAX_LOOKUP_DIVISOR, groupBytes / SMALL_GROUP_BYTES));
-        shards.forEach(shard -> findReplacedRows(shard, Math.max(1, maxLookups / divisor / shards.size())));
+        DiskWaitTimer timer = tables.startDiskWaitTimer();
+        for (ShardMetadata shard : shards) {
+            findReplacedRows(shard, timer.isExpired() ? 0 : Math.max(1, maxLookups / divisor / shards.size()));
+        }
     }
 
     private ReplacedRows findReplacedRows(ShardMetadata shard, int maxLookups) {

@@ -77,6 +77,11 @@ public final class ShardReader {
         return keys.rowBytes(shards.getOrDefault(shardId), key);
     }
 
+    /** Returns whether a get of the key needs no read from the disk. */
+    public boolean isInMemory(int shardId, byte[] key) {
+        return kv.isInMemory(ShardMetadata.rowKey(shardId, key));
+    }
+
     /** Returns a counter of the work that gets and scans have done, in bytes. */
     public long totalBytesServed() {
         return totalBytesServed;
@@ -84,7 +89,7 @@ public final class ShardReader {
 
     /**
      * Reads one page of a shard. A page has at most {@link Limits#MAX_PAGE_ROWS} rows and ends with the row that
-     * reaches {@link Limits#TARGET_PAGE_BYTES}. The next page starts right after the last key of this one.
+     * reaches {@link Limits#TARGET_PAGE_BYTES}, or earlier on a slow disk. The next page starts right after the last key of this one.
      *
      * @return {@link Response.Page}; {@link Response.Counted} with the key to continue from if only expired keys were
      *     found; or {@link Response.Refused} if the limit is below 1 or, with WRONG_GROUP, if this group does not serve
@@ -149,7 +154,10 @@ public final class ShardReader {
 
     private ScanPageReader newPage(ShardRange range, int limit, boolean countOnly) {
         return new ScanPageReader(
-                rows, range, new ScanPageReader.PageLimits(limit, Limits.TARGET_PAGE_BYTES, countOnly));
+                rows,
+                range,
+                new ScanPageReader.PageLimits(limit, Limits.TARGET_PAGE_BYTES, countOnly),
+                tables.startDiskWaitTimer());
     }
 
     private ShardRange rangeOf(ShardMetadata shard, byte[] prefix) {

@@ -55,7 +55,8 @@ public final class ShardSnapshot implements AutoCloseable {
                 rows,
                 new ScanPageReader.ShardRange(
                         ShardMetadata.rowKey(shardId, EMPTY), expiryCutoffMs, timeMs, versionFloor),
-                PAGE_BOUNDS);
+                PAGE_BOUNDS,
+                tables.startDiskWaitTimer());
         tables.scan("kv", ShardMetadata.rowKey(shardId, from), page);
         return new Response.Page(page.pageRows, page.hasMore(), version, groupId, index);
     }

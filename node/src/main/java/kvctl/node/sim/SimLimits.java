@@ -6,6 +6,7 @@ import kvctl.node.memory.CoreLimits;
 import kvctl.node.memory.MemoryBudget;
 import kvctl.node.migration.MigrationLimits;
 import kvctl.sim.RandomConfigPicker;
+import kvctl.storage.DiskWaitTimer;
 import kvctl.storage.StorageConfig;
 
 /**
@@ -26,6 +27,7 @@ record SimLimits(
     /** Log segments are small, so that long runs roll over many of them. */
     private static final int SEGMENT_BYTES = 256 << 10;
 
+    private static final int MAX_FLUSH_STEP_MS = 20;
     private static final int INBOX_COUNT = 4096;
     private static final int INBOX_LOG_BYTES = 16 << 20;
 
@@ -69,13 +71,18 @@ record SimLimits(
                 storage,
                 (int) pick(picker, INBOX_COUNT, 32),
                 pick(picker, INBOX_LOG_BYTES, 4_000),
-                picker.pickOneOf(1, 5, 20));
+                picker.pickOneOf(1, 5, MAX_FLUSH_STEP_MS));
     }
 
     /** Returns the usual value in half of the seeds, and otherwise one of the small values. */
     private static long pick(RandomConfigPicker picker, long usual, int... smallValues) {
         int small = picker.pickZeroOrOneOf(smallValues);
         return small == 0 ? usual : small;
+    }
+
+    /** Returns the time for reading a row. The disks with the slowest flushes also read slowly. */
+    long readLatencyNs() {
+        return flushStepMs == MAX_FLUSH_STEP_MS ? DiskWaitTimer.MAX_WAIT_NS / 4 : 0;
     }
 
     Inbox createInbox() {

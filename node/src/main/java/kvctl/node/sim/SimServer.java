@@ -167,6 +167,7 @@ public final class SimServer extends SimProcess {
         runStepHandlingFailures(() -> {
             StorageIdentity identity = new StorageIdentity(topology.cluster(), self.name(), self.id());
             disk.setScheduler(new BackgroundThread());
+            disk.setReadLatencyNs(limits.readLatencyNs());
             storage = Storage.openSimulated(disk, identity, diskIncarnation, limits.storage());
             SplittableRandom random = new SplittableRandom(rng.nextLong());
             NodeCore.Dependencies ports = new NodeCore.Dependencies(

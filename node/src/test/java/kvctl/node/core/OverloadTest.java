@@ -17,6 +17,7 @@ import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.Txn;
 import kvctl.raft.Message;
+import kvctl.storage.DiskWaitTimer;
 import kvctl.storage.MemoryDisk;
 import kvctl.storage.Storage;
 import kvctl.storage.StorageConfig;
@@ -34,9 +35,14 @@ class OverloadTest {
     private static final int MIB = 1 << 20;
     private static final long ITERATION_MS = 10;
     private static final long LONG_TIMEOUT_MS = 60_000;
+    private static final long SLOW_READ_NS = DiskWaitTimer.MAX_WAIT_NS / 4;
+    private static final int COLD_KEYS = 100;
 
     private final MemoryBudget memory = new MemoryBudget(MemoryBudget.DEFAULT_HEAP_BYTES);
     private final byte[] largeValue = new byte[MIB];
+    private final MemoryDisk disk = new MemoryDisk();
+    private Storage storage;
+    private long maxIterationWaitNs;
     private NodeCore core;
     private long nowMs;
     private long seq;
@@ -78,8 +84,7 @@ class OverloadTest {
             @Override
             public void send(int to, ControlMessage message) {}
         };
-        Storage storage =
-                Storage.openSimulated(new MemoryDisk(), new StorageIdentity("test", "n1", 1), 1, StorageConfig.DEFAULT);
+        storage = Storage.openSimulated(disk, new StorageIdentity("test", "n1", 1), 1, StorageConfig.DEFAULT);
         core = new NodeCore(
                 TOPOLOGY,
                 1,
@@ -234,6 +239,67 @@ class OverloadTest {
         assertThat(replies).allMatch(reply -> reply.response != null);
     }
 
+    @Test
+    void A1_getsThatWaitForASlowDiskAreSpreadOverIterationsAndCachedOnesOvertakeThem() {
+        storeKeysOnSlowDisk();
+        List<Reply> cold = IntStream.range(0, COLD_KEYS)
+                .mapToObj(i -> send(new Request.Get(bytes("cold" + i))))
+                .toList();
+        Reply cached = send(new Request.Get(bytes("small")));
+
+        assertThat(cold).allMatch(reply -> await(reply).response instanceof Response.Value);
+        assertThat(cached.atMs).isEqualTo(cold.get(0).atMs);
+        assertIterationsWereShort();
+    }
+
+    @Test
+    void A1_scanOfASlowDiskReturnsAllKeysInShortPages() {
+        storeKeysOnSlowDisk();
+        List<Response.Row> rows = new ArrayList<>();
+        byte[] from = new byte[0];
+
+        do {
+            Request scan = new Request.MergedScan(List.of(0), bytes("cold"), from, Limits.MAX_PAGE_ROWS);
+            Response.MergedPage page = (Response.MergedPage) await(send(scan)).response;
+            rows.addAll(page.rows());
+            from = page.next();
+        } while (from.length > 0);
+
+        assertThat(rows)
+                .extracting(row -> new String(row.key(), UTF_8))
+                .hasSize(COLD_KEYS)
+                .doesNotHaveDuplicates();
+        assertIterationsWereShort();
+    }
+
+    @Test
+    void A1_writesThatReadASlowDiskAreAppliedOverSeveralIterations() {
+        storeKeysOnSlowDisk();
+        List<Reply> appends = IntStream.range(0, COLD_KEYS)
+                .mapToObj(i -> send(new Request.Append(nextRequestId(), bytes("cold" + i), new byte[1])))
+                .toList();
+
+        assertThat(appends).allMatch(reply -> await(reply).response instanceof Response.Written);
+        assertIterationsWereShort();
+    }
+
+    /** Stores keys that are in no cache, and caches the key {@code small}. */
+    private void storeKeysOnSlowDisk() {
+        IntStream.range(0, COLD_KEYS).forEach(i -> await(send(put("cold" + i, new byte[1]))));
+        runUntil(() -> {
+            storage.runMaintenance(nowMs);
+            disk.runBackgroundStep();
+            return storage.memtableBytes() == 0;
+        });
+        await(send(new Request.Get(bytes("small"))));
+        disk.setReadLatencyNs(SLOW_READ_NS);
+    }
+
+    /** Reading and applying each have their own timer, and each finishes the operation that it has started. */
+    private void assertIterationsWereShort() {
+        assertThat(maxIterationWaitNs).isBetween(SLOW_READ_NS, 3 * DiskWaitTimer.MAX_WAIT_NS);
+    }
+
     private Reply send(Request request) {
         return send(request, LONG_TIMEOUT_MS);
     }
@@ -254,9 +320,11 @@ class OverloadTest {
         for (long endMs = nowMs + LONG_TIMEOUT_MS; !condition.getAsBoolean(); ) {
             nowMs += ITERATION_MS;
             assertThat(nowMs).isLessThan(endMs);
+            long waitNs = disk.readWaitNs();
             core.beginIteration(nowMs);
             core.persistState();
             core.finishIteration(nowMs);
+            maxIterationWaitNs = Math.max(maxIterationWaitNs, disk.readWaitNs() - waitNs);
         }
     }
 
