@@ -1,13 +1,19 @@
 #!/bin/sh
 # Measures kvctl for cli/docs/benchmarks.md on new three-node clusters, and prints one tab-separated row per measurement.
 #
-#   benchmark.sh [comparison]    kvctl's column of the comparison with other stores (about 5 minutes)
+#   benchmark.sh ycsb [RECORDS]  kvctl's column of the YCSB table (about 3 minutes; needs a JDK and Maven)
+#   benchmark.sh [comparison]    kvctl's column of the table of small values (about 5 minutes)
+#   benchmark.sh large           puts of large values, with few and with many clients
 #   benchmark.sh size KEYS...    puts and gets on a cluster that holds this many keys
 #   benchmark.sh features        puts with a TTL in every shard, with a watcher, and while a million keys expire
 #   benchmark.sh tls             puts and gets without and with TLS
 #
 # KVCTL is the executable, WARMUP and DURATION are seconds per measurement, and BASE_PORT is the first of three ports.
 set -eu
+case ${1:-} in
+  ycsb) WARMUP=${WARMUP:-10} DURATION=${DURATION:-5} ;;
+  large) WARMUP=${WARMUP:-5} DURATION=${DURATION:-10} ;;
+esac
 KVCTL=${KVCTL:-kvctl} WARMUP=${WARMUP:-30} DURATION=${DURATION:-6} BASE_PORT=${BASE_PORT:-7101}
 KVCTL_HOME=$(mktemp -d)
 export KVCTL_HOME
@@ -61,6 +67,19 @@ import_with_ttl() {
     "$KVCTL" -q import - >/dev/null
 }
 
+# Downloads YCSB and runs its workloads. The executable is also a jar, which contains the client.
+run_ycsb() {
+  mvn -q -B dependency:copy -Dartifact=site.ycsb:core:0.17.0 -DoutputDirectory="$KVCTL_HOME/lib" >&2
+  new_cluster
+  java -Xmx512m -cp "$KVCTL_HOME/lib/*:$(command -v "$KVCTL")" "$(dirname "$0")/YcsbBenchmark.java" \
+    "127.0.0.1:$BASE_PORT" "$1" "$WARMUP" "$DURATION"
+}
+
+if [ "${1:-}" = ycsb ]; then
+  run_ycsb "${2:-200000}"
+  exit
+fi
+
 printf 'name\toperation\tclients\tkeys\tops_per_s\tp50_us\tp99_us\tlongest_gap_ms\terrors\tunknown\tnode_mb\n'
 case ${1:-comparison} in
   comparison)
@@ -72,6 +91,12 @@ case ${1:-comparison} in
     measure separate put 64 100000 --connections 64
     fill 1000000
     measure shared put 64 1000000
+    ;;
+  large)
+    for load in 100000:16 100000:256 1000000:8 1000000:64 4000000:2 4000000:16; do
+      new_cluster
+      measure "${load%:*}-bytes" put "${load#*:}" 2000 --value-size "${load%:*}" --timeout 10s
+    done
     ;;
   size)
     shift
@@ -118,7 +143,7 @@ EOF
     done
     ;;
   *)
-    echo "usage: $0 [comparison | size KEYS... | features | tls]" >&2
+    echo "usage: $0 [ycsb [RECORDS] | comparison | large | size KEYS... | features | tls]" >&2
     exit 2
     ;;
 esac
