@@ -12,7 +12,7 @@
 set -eu
 case ${1:-} in
   ycsb) WARMUP=${WARMUP:-10} DURATION=${DURATION:-5} ;;
-  large) WARMUP=${WARMUP:-5} DURATION=${DURATION:-10} ;;
+  large) WARMUP=${WARMUP:-4} DURATION=${DURATION:-6} ;;
 esac
 KVCTL=${KVCTL:-kvctl} WARMUP=${WARMUP:-30} DURATION=${DURATION:-6} BASE_PORT=${BASE_PORT:-7101}
 KVCTL_HOME=$(mktemp -d)
@@ -93,7 +93,7 @@ case ${1:-comparison} in
     measure shared put 64 1000000
     ;;
   large)
-    for load in 100000:16 100000:256 1000000:8 1000000:64 4000000:2 4000000:16; do
+    for load in 100000:16 1000000:8 1000000:64 4000000:16; do
       new_cluster
       measure "${load%:*}-bytes" put "${load#*:}" 2000 --value-size "${load%:*}" --timeout 10s
     done

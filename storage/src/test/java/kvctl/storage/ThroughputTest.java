@@ -16,7 +16,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Benchmarks on-disk storage and prints the throughput on this machine. It has no performance assertions;
- * {@code cli/docs/benchmarks.md} quotes its results.
+ * {@code node/docs/measurements.md} quotes its results.
  */
 @Tag("full")
 class ThroughputTest {
