@@ -1,12 +1,9 @@
 package kvctl.cluster;
 
-import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import kvctl.cluster.process.LocalNodes;
 import kvctl.node.topology.Topology;
 import kvctl.text.UserException;
 
@@ -21,7 +18,6 @@ import kvctl.text.UserException;
  */
 public final class ClusterBuilder {
     private static final int DEFAULT_NODES = 3;
-    private static final int MAX_START_ATTEMPTS = 3;
 
     private int nodes = DEFAULT_NODES;
     private int groups = 1;
@@ -87,18 +83,7 @@ public final class ClusterBuilder {
      * @throws UncheckedIOException if the cluster's files or processes cannot be created
      */
     public LocalCluster start() {
-        for (int attempt = 1; ; attempt++) {
-            try {
-                return new LocalCluster(LocalNodes.start(createTopology(findFreePorts())));
-            } catch (IOException e) {
-                throw new UncheckedIOException(e);
-            } catch (UserException e) {
-                // Startup is retried, because another process may have taken a port that was chosen as free.
-                if (attempt == MAX_START_ATTEMPTS) {
-                    throw e;
-                }
-            }
-        }
+        return new LocalCluster(LocalNodes.start(nodes, this::createTopology));
     }
 
     /** Returns the topology of a cluster whose nodes listen on the given ports. */
@@ -116,19 +101,5 @@ public final class ClusterBuilder {
                 defaults.controller(),
                 groups == 1 ? List.of(new Topology.Group(1, "g1", nodeIds)) : defaults.groups(),
                 storage == Storage.MEMORY ? service.withStorage(Topology.StorageKind.MEMORY) : service);
-    }
-
-    private List<Integer> findFreePorts() throws IOException {
-        List<ServerSocket> sockets = new ArrayList<>();
-        try {
-            while (sockets.size() < nodes) {
-                sockets.add(new ServerSocket(0, 1, InetAddress.getLoopbackAddress()));
-            }
-            return sockets.stream().map(ServerSocket::getLocalPort).toList();
-        } finally {
-            for (ServerSocket socket : sockets) {
-                socket.close();
-            }
-        }
     }
 }

@@ -4,6 +4,7 @@ import java.util.Objects;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import kvctl.client.KvClient;
+import kvctl.cluster.process.LocalNodes;
 import kvctl.cluster.view.ClusterView;
 import kvctl.cluster.view.Poll;
 import kvctl.cluster.view.Survey;

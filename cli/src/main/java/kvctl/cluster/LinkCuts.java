@@ -6,6 +6,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
+import kvctl.cluster.process.LocalNodes;
 import kvctl.cluster.view.Poll;
 import kvctl.protocol.Fault;
 import kvctl.protocol.Request;

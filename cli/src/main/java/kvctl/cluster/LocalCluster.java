@@ -9,6 +9,7 @@ import java.util.Objects;
 import java.util.function.Predicate;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
+import kvctl.cluster.process.LocalNodes;
 import kvctl.cluster.view.ClusterView;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Change;

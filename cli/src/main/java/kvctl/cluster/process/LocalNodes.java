@@ -1,7 +1,9 @@
-package kvctl.cluster;
+package kvctl.cluster.process;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -10,33 +12,32 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.stream.Stream;
 import kvctl.client.Credentials;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Launch;
 import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.local.StoredTopology;
-import kvctl.cluster.process.NodeLauncher;
-import kvctl.cluster.process.NodeProcessManager;
-import kvctl.cluster.process.NodeStartupCoordinator;
-import kvctl.cluster.process.ProcessFreezer;
 import kvctl.cluster.view.Survey;
 import kvctl.node.topology.Topology;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 
 /**
- * The node processes and the temporary directory of a {@link LocalCluster}. Both are removed by {@link #close}, which
+ * The node processes and the directory of a temporary cluster, for a test or a lecture. Both are removed by {@link #close}, which
  * also runs as a shutdown hook.
  *
  * <p>This class is thread-safe. Its lock is held while processes are launched or signaled, but not while waiting for
  * nodes to become ready, so that {@link #close} is never delayed for long.
  */
-final class LocalNodes implements AutoCloseable {
-    static final String CLUSTER_NAME = "test";
+public final class LocalNodes implements AutoCloseable {
+    public static final String CLUSTER_NAME = "test";
+
+    private static final int MAX_START_ATTEMPTS = 3;
 
     /** The timeout of every wait for the cluster, which is long enough for an overloaded build machine. */
-    static final long WAIT_TIMEOUT_MS = 120_000;
+    public static final long WAIT_TIMEOUT_MS = 120_000;
 
     private static final String TEMP_DIR_PREFIX = "kvctl-test-";
 
@@ -64,8 +65,41 @@ final class LocalNodes implements AutoCloseable {
         this.processManager = new NodeProcessManager(dir);
     }
 
-    /** Starts all nodes of the topology in a new directory and waits until they follow their leaders. */
-    static LocalNodes start(Topology topology) throws IOException {
+    /**
+     * Starts all nodes of a topology on free ports in a new directory, and waits until they follow their leaders.
+     *
+     * @param topologyForPorts creates the topology, which must be named {@link #CLUSTER_NAME}, from a port for each node
+     */
+    public static LocalNodes start(int nodeCount, Function<List<Integer>, Topology> topologyForPorts) {
+        for (int attempt = 1; ; attempt++) {
+            try {
+                return start(topologyForPorts.apply(findFreePorts(nodeCount)));
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            } catch (UserException e) {
+                // Startup is retried, because another process may have taken a port that was chosen as free.
+                if (attempt == MAX_START_ATTEMPTS) {
+                    throw e;
+                }
+            }
+        }
+    }
+
+    private static List<Integer> findFreePorts(int count) throws IOException {
+        List<ServerSocket> sockets = new ArrayList<>();
+        try {
+            while (sockets.size() < count) {
+                sockets.add(new ServerSocket(0, 1, InetAddress.getLoopbackAddress()));
+            }
+            return sockets.stream().map(ServerSocket::getLocalPort).toList();
+        } finally {
+            for (ServerSocket socket : sockets) {
+                socket.close();
+            }
+        }
+    }
+
+    private static LocalNodes start(Topology topology) throws IOException {
         deleteStaleDirectories();
         LocalNodes nodes = new LocalNodes(Files.createTempDirectory(TEMP_DIR_PREFIX), topology);
         try {
@@ -78,8 +112,13 @@ final class LocalNodes implements AutoCloseable {
         }
     }
 
+    /** Returns the directory that {@code KVCTL_HOME} must name for commands to find this cluster. */
+    public Path home() {
+        return home;
+    }
+
     /** Starts nodes that are down and waits until they follow their leaders, or cannot because of a fault. */
-    void start(List<String> nodes) {
+    public void start(List<String> nodes) {
         runStartup(startup -> launch(startup, nodes));
     }
 
@@ -88,7 +127,7 @@ final class LocalNodes implements AutoCloseable {
      *
      * @param onResponding called for each node once it responds, and before the next node is launched
      */
-    void startSequentially(List<String> nodes, Consumer<String> onResponding) {
+    public void startSequentially(List<String> nodes, Consumer<String> onResponding) {
         runStartup(startup -> {
             for (String node : nodes) {
                 launch(startup, List.of(node));
@@ -155,38 +194,38 @@ final class LocalNodes implements AutoCloseable {
     }
 
     /** Returns the topology that the cluster was started with. Its groups may have changed since then. */
-    Topology topology() {
+    public Topology topology() {
         return topology;
     }
 
-    List<String> names() {
+    public List<String> names() {
         return topology.nodes().stream().map(Topology.Node::name).toList();
     }
 
-    int id(String node) {
+    public int id(String node) {
         return topology.node(node).id();
     }
 
-    synchronized Credentials credentials() {
+    public synchronized Credentials credentials() {
         requireOpen();
         return dir.credentials(dir.endpoints());
     }
 
-    List<Path> logFiles(String node) {
+    public List<Path> logFiles(String node) {
         return List.of(NodeLauncher.logFile(dir, node), NodeLauncher.jvmOutputFile(dir, node));
     }
 
     /** Returns true if the node has a process, which may be paused. */
-    boolean isAlive(String node) {
+    public boolean isAlive(String node) {
         return processManager.state(node).alive();
     }
 
-    boolean isPaused(String node) {
+    public boolean isPaused(String node) {
         return paused.containsKey(node);
     }
 
     /** Polls the status of all nodes except the paused ones, which would only delay the result until the timeout. */
-    Survey survey(long timeoutMs) {
+    public Survey survey(long timeoutMs) {
         return Survey.of(
                 credentials(),
                 CLUSTER_NAME,
@@ -196,12 +235,12 @@ final class LocalNodes implements AutoCloseable {
                 timeoutMs);
     }
 
-    synchronized void kill(List<String> nodes) {
+    public synchronized void kill(List<String> nodes) {
         runUninterruptibly(() -> processManager.kill(nodes));
         nodes.forEach(this::resume);
     }
 
-    synchronized void pause(String node) {
+    public synchronized void pause(String node) {
         requireOpen();
         if (!isPaused(node)) {
             ProcessRef process = dir.run(node).orElseThrow().process();
@@ -209,18 +248,18 @@ final class LocalNodes implements AutoCloseable {
         }
     }
 
-    synchronized void resume(String node) {
+    public synchronized void resume(String node) {
         ProcessFreezer freezer = paused.remove(node);
         if (freezer != null) {
             runUninterruptibly(freezer::close);
         }
     }
 
-    boolean isClosed() {
+    public boolean isClosed() {
         return closed;
     }
 
-    void requireOpen() {
+    public void requireOpen() {
         if (closed) {
             throw new IllegalStateException("The cluster is closed.");
         }
@@ -243,7 +282,7 @@ final class LocalNodes implements AutoCloseable {
     }
 
     /** An action that may throw an {@link IOException}. */
-    interface IoAction {
+    public interface IoAction {
         void run() throws IOException;
     }
 
@@ -251,7 +290,7 @@ final class LocalNodes implements AutoCloseable {
      * Runs an action to completion even on an interrupted thread, such as that of a test that timed out. The thread's
      * interrupt status is preserved.
      */
-    static void runUninterruptibly(IoAction action) {
+    public static void runUninterruptibly(IoAction action) {
         boolean wasInterrupted = Thread.interrupted();
         try {
             action.run();
