@@ -35,8 +35,8 @@
       <artifactId>HdrHistogram</artifactId>
     </dependency>
     <dependency>
-      <!-- TeaVM's Java class library and JavaScript interop API. They are needed only to compile the in-browser
-           simulator. -->
+      <!-- TeaVM's Java class library, which brings its plugin API, and its JavaScript interop API. They are needed only
+           to compile the in-browser simulator. -->
       <groupId>org.teavm</groupId>
       <artifactId>teavm-classlib</artifactId>
       <version>${teavm.version}</version>
@@ -152,6 +152,7 @@
                     <exclude>META-INF/*.kotlin_module</exclude>
                     <exclude>LICENSE*</exclude>
                     <exclude>org/teavm/**</exclude>
+                    <exclude>META-INF/services/org.teavm.*</exclude>
                   </excludes>
                 </filter>
                 <filter>

@@ -1,5 +1,7 @@
 package org.teavm.classlib.java.util.zip;
 
+import java.nio.ByteBuffer;
+
 /**
  * An implementation of {@link java.util.zip.CRC32C} for the browser build. TeaVM's class library does not include that
  * class, and the TeaVM compiler looks for a substitute under this package and class name.
@@ -21,6 +23,20 @@ public final class TCRC32C {
     }
 
     private int crc = -1;
+
+    public void reset() {
+        crc = -1;
+    }
+
+    public void update(byte[] bytes) {
+        update(bytes, 0, bytes.length);
+    }
+
+    public void update(ByteBuffer buffer) {
+        byte[] bytes = new byte[buffer.remaining()];
+        buffer.get(bytes);
+        update(bytes);
+    }
 
     public void update(byte[] bytes, int offset, int length) {
         for (int i = offset; i < offset + length; i++) {
