@@ -199,6 +199,13 @@ public final class BrowserPage implements AutoCloseable {
         }
     }
 
+    /** Presses a key with a name such as {@code PageUp}. */
+    public void pressKey(String key) {
+        for (String kind : List.of("keyDown", "keyUp")) {
+            callDevToolsMethod("Input.dispatchKeyEvent", "{\"type\":\"%s\",\"key\":\"%s\"}".formatted(kind, key));
+        }
+    }
+
     public void navigate(String url) {
         await().atMost(TIMEOUT)
                 .pollDelay(Duration.ZERO)

@@ -44,6 +44,7 @@ final class LectureIT {
     private static final String PROMPT = "document.getElementById('lesson').className.split(' ')[0]";
     private static final String HEADING = "document.querySelector('#lesson h2').textContent";
     private static final String TEXT = "document.querySelector('#lesson p').textContent.trim()";
+    private static final String PHASE = "document.querySelector('#figure .phase.current')?.textContent";
 
     @TempDir
     static Path temp;
@@ -127,6 +128,51 @@ final class LectureIT {
         inspectSlide(name + "-takeaway");
     }
 
+    static List<String> migrationLessons() {
+        return LONG ? List.of("move", "handover") : List.of("handover");
+    }
+
+    /** Odd steps are restored with the button, and even ones by continuing. */
+    @ParameterizedTest
+    @MethodSource("migrationLessons")
+    void lessonSurvivesKillMendAndBackAtEveryStep(String name) throws Exception {
+        Lesson lesson = begin(name);
+        for (int step = 1; step <= lesson.steps().size(); step++) {
+            String prompt = awaitStep(step);
+            String text = page.evaluate(TEXT);
+            String phase = page.evaluate(PHASE);
+            killNodeAndMend();
+            if (step > 1) {
+                page.pressKey("PageUp");
+                page.awaitExpressionValue(HEADING + ".includes('" + (step - 1) + " of ')", "true");
+                assertThat(page.evaluate(PHASE)).as("the earlier picture").isEqualTo(phase);
+                page.pressKey("PageDown");
+            }
+            page.awaitExpressionValue(TEXT, text);
+            if (step % 2 == 1) {
+                page.click("document.getElementById('restore')");
+                page.awaitExpressionValue("document.getElementById('restore').hidden", "true");
+                awaitPrompt(prompt);
+                page.awaitExpressionValue(PHASE, phase);
+                assertThat(page.evaluate(TEXT)).isEqualTo(text);
+            }
+            completeStep(name, step);
+            page.pressKey("PageDown");
+        }
+        awaitPrompt("done");
+    }
+
+    private static void killNodeAndMend() {
+        String result = "document.getElementById('ran').textContent.split(' ')[1] + ': '"
+                + " + document.getElementById('said').textContent";
+        page.click("document.querySelector('#figure .node:not(.down) .body')");
+        page.click(buttonLookupScript("#menu", "Kill"));
+        page.awaitExpressionValue(result, "kill: done");
+        page.awaitExpressionValue("document.getElementById('mend').hidden", "false");
+        page.click("document.getElementById('mend')");
+        page.awaitExpressionValue(result, "mend: done");
+    }
+
     @Test
     void endingLessonWhileShardIsFrozenRestoresCluster() throws Exception {
         begin("handover");
@@ -137,7 +183,7 @@ final class LectureIT {
     @Tag("long")
     @Test
     void shardingLectureCompletesInTerminal() throws Exception {
-        assertThat(kvctl.run("-f", EXAMPLES.resolve("sharding.kv").toString())
+        assertThat(kvctl.run("lesson", "sharding", "--auto")
                         .assertSuccess()
                         .out()
                         .lines()
@@ -151,10 +197,15 @@ final class LectureIT {
         return Lesson.findByName(Lesson.loadStandardLessons(), name);
     }
 
-    private static void completeStep(String name, int step) throws IOException {
+    /** Waits until the lesson shows a prompt of the step, and returns that prompt. */
+    private static String awaitStep(int step) {
         page.awaitExpressionValue(
                 PROMPT + " === 'failed' || /(^|· )" + step + " of \\d+( ·|$)/.test(" + HEADING + ")", "true");
-        if (awaitPrompt("guess|next").equals("guess")) {
+        return awaitPrompt("guess|next");
+    }
+
+    private static void completeStep(String name, int step) throws IOException {
+        if (awaitStep(step).equals("guess")) {
             String question = page.evaluate(TEXT);
             inspectSlide(name + "-" + step + "-question");
             String guess = page.evaluate("document.querySelector('#choices button').textContent");

@@ -168,6 +168,17 @@ final class LessonIT {
         }
     }
 
+    @Test
+    void lessonFileGetsATemporaryClusterIfNoneIsRunning(@TempDir Path temp) throws Exception {
+        KvctlRunner newcomer = new KvctlRunner(temp.resolve("home"));
+
+        KvctlRunner.CommandResult result = newcomer.run("lesson", "../examples/quorum.lesson", "--auto");
+
+        assertThat(result.assertSuccess().err()).contains("temporary cluster of 5 nodes");
+        assertThat(result.out()).contains("three of the five nodes are enough", "Takeaway: A write needs a majority");
+        assertThat(newcomer.run("cluster", "list", "--no-header").out()).isEmpty();
+    }
+
     @Tag("long")
     @Test
     void lectureCompletesInSlowMotionDespiteLeftoverFaults(@TempDir Path temp) throws Exception {
@@ -192,7 +203,7 @@ final class LessonIT {
                             .matcher(output)
                             .results())
                     .as("one answer per question")
-                    .hasSize(27);
+                    .hasSize(32);
             assertThat(countReceivedSnapshots(teacher.clusterDir("class")))
                     .as("snapshots sent in lesson 'behind'")
                     .isPositive();

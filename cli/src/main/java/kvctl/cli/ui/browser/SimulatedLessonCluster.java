@@ -101,5 +101,6 @@ final class SimulatedLessonCluster implements LessonCluster {
         isCancelled = false;
         isCleaningUp = true;
         steps.run();
+        isCleaningUp = false;
     }
 }

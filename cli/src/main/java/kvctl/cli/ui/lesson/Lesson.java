@@ -12,7 +12,7 @@ import kvctl.text.UserException;
 
 /**
  * An interactive lesson, consisting of a sequence of steps. Names in braces within its text are variables whose values
- * come from the cluster, see {@link LessonVariables}.
+ * come from the cluster, see {@link LessonVariables}. {@code cli/docs/lesson-files.md} describes the format.
  *
  * @param lecture the name of the lecture that the lesson belongs to
  * @param takeaway the main point, shown when the lesson is complete
@@ -26,7 +26,7 @@ public record Lesson(
      *
      * @param question the multiple-choice question, or empty if the step has none
      * @param correctChoice the 1-based number of the correct choice
-     * @param actions the commands, assertions and directives, each with the prefix documented in {@code lessons.txt}
+     * @param actions the commands, assertions and directives, each with its prefix
      * @param explanation the text shown after the actions have run
      */
     record Step(
@@ -49,13 +49,18 @@ public record Lesson(
                     String.join(
                             "\n",
                             lines.stream()
-                                    .filter(line -> !line.matches("[?+$!*=-] .*"))
+                                    .filter(line -> !line.matches("[?+$%!*=-] .*"))
                                     .toList()),
                     String.join("\n", linesWithPrefix(lines, "? ")),
                     choices,
                     correctChoice,
-                    lines.stream().filter(line -> line.matches("[$!*] .*")).toList(),
+                    lines.stream().filter(line -> line.matches("[$%!*] .*")).toList(),
                     String.join("\n", linesWithPrefix(lines, "= ")));
+        }
+
+        private Stream<String> lines() {
+            return Stream.of(List.of(narration, question, explanation), choices, actions)
+                    .flatMap(List::stream);
         }
 
         /** Returns the step's commands that inject a fault, without expanding their variables. */
@@ -80,29 +85,36 @@ public record Lesson(
     }
 
     /**
-     * Parses lessons from text. The in-browser simulation calls this directly, because it has no classpath resources.
+     * Parses lessons from valid text. The in-browser simulation calls this directly, because it has no classpath resources.
      */
     public static List<Lesson> parse(String text) {
         List<Lesson> lessons = new ArrayList<>();
         String lecture = "";
-        for (String block : text.split("\n\n+")) {
-            List<String> lines = Stream.of(block.split("\n"))
-                    .filter(line -> !line.startsWith("#"))
-                    .toList();
-            if (block.startsWith("=== ")) {
-                lecture = block.substring("=== ".length()).strip();
-            } else if (block.startsWith("== ")) {
-                String[] nameAndTitle = lines.get(0).substring("== ".length()).split(": ", 2);
-                String takeaway = String.join("\n", linesWithPrefix(lines, "> "));
+        List<String> stepLines = new ArrayList<>();
+        for (String line : (text + "\n").split("\n", -1)) {
+            if (!stepLines.isEmpty() && (line.isEmpty() || line.startsWith("=="))) {
+                lessons.get(lessons.size() - 1).steps().add(Step.parse(stepLines));
+                stepLines.clear();
+            }
+            if (line.startsWith("=== ")) {
+                lecture = line.substring("=== ".length()).strip();
+            } else if (line.startsWith("== ")) {
+                String[] nameAndTitle = line.substring("== ".length()).split(": ", 2);
                 lessons.add(new Lesson(
-                        lecture, nameAndTitle[0], nameAndTitle[1], new ArrayList<>(), takeaway, new ArrayList<>()));
-            } else if (block.startsWith("~ ")) {
-                lessons.get(lessons.size() - 1).cleanupCommands().addAll(linesWithPrefix(lines, "~ "));
-            } else if (!lines.isEmpty()) {
-                lessons.get(lessons.size() - 1).steps().add(Step.parse(lines));
+                        lecture, nameAndTitle[0], nameAndTitle[1], new ArrayList<>(), "", new ArrayList<>()));
+            } else if (line.startsWith("> ")) {
+                lessons.add(lessons.remove(lessons.size() - 1).withTakeawayLine(line.substring(2)));
+            } else if (line.startsWith("~ ")) {
+                lessons.get(lessons.size() - 1).cleanupCommands().add(line.substring(2));
+            } else if (!line.isEmpty() && !line.startsWith("#")) {
+                stepLines.add(line);
             }
         }
         return lessons;
+    }
+
+    private Lesson withTakeawayLine(String line) {
+        return new Lesson(lecture, name, title, steps, (takeaway + "\n" + line).strip(), cleanupCommands);
     }
 
     /**
@@ -123,13 +135,24 @@ public record Lesson(
     /** Returns the commands of all steps, without expanding their variables. */
     public List<String> commands() {
         return steps.stream()
-                .flatMap(step -> linesWithPrefix(step.actions(), "$ ").stream())
+                .flatMap(step -> step.actions().stream())
+                .filter(action -> action.matches("[$%] .*"))
+                .map(action -> action.substring(2))
                 .toList();
     }
 
-    /** Returns whether a command of this lesson refers to the given variable. */
+    /** Returns whether any line of this lesson refers to the given variable. */
     boolean usesVariable(String variable) {
-        return commands().stream().anyMatch(line -> line.contains("{" + variable + "}"));
+        return allLines().anyMatch(line -> line.contains("{" + variable + "}"));
+    }
+
+    /** Returns whether the lesson draws the stages of the hash ring. */
+    boolean drawsRing() {
+        return allLines().anyMatch(line -> line.startsWith("* ring "));
+    }
+
+    private Stream<String> allLines() {
+        return Stream.concat(steps.stream().flatMap(Step::lines), cleanupCommands.stream());
     }
 
     /** Returns whether the lesson changes the assignment of shards to groups. */
@@ -137,7 +160,7 @@ public record Lesson(
         return commands().stream().anyMatch(line -> line.startsWith("move ") || line.startsWith("join "));
     }
 
-    private static String readResource(String resource) {
+    static String readResource(String resource) {
         try (InputStream in = Lesson.class.getResourceAsStream(resource)) {
             return new String(in.readAllBytes(), StandardCharsets.UTF_8);
         } catch (IOException e) {

@@ -39,6 +39,17 @@ final class LessonAssertion {
                     "(\\S+) is not leader",
                     (state, match) -> state.allReplicasMatch(match.group(1), replica -> !replica.is(Role.LEADER))),
             Map.entry(
+                    "(\\S+) acts as leader",
+                    (state, match) -> state.allReplicasMatch(match.group(1), replica -> replica.is(Role.LEADER))),
+            Map.entry(
+                    "(\\S+) refused to vote for (\\S+)",
+                    (state, match) -> state.allReplicasMatch(
+                            match.group(1), replica -> state.hasRefusedVote(replica, match.group(2)))),
+            Map.entry(
+                    "(\\S+) stored (\\S+)",
+                    (state, match) -> state.allReplicasMatch(
+                            match.group(1), replica -> state.latestWriteMatches(replica, match.group(2)))),
+            Map.entry(
                     "(\\S+) voted for (\\S+)",
                     (state, match) -> state.allReplicasMatch(
                             match.group(1),
@@ -103,6 +114,10 @@ final class LessonAssertion {
                 .toList());
     }
 
+    static boolean isKnown(String sentence) {
+        return CHECKS_BY_PATTERN.keySet().stream().anyMatch(sentence::matches);
+    }
+
     /**
      * Returns whether the assertion holds for the group in the given cluster snapshot.
      *
@@ -129,6 +144,16 @@ final class LessonAssertion {
         String name = Voice.leader(replicas);
         Replica leader = replicas.get(name);
         return leader != null && !name.equals(node) && leader.termAt(leader.commitIndex()) == leader.term();
+    }
+
+    /** Returns whether the replica has adopted the term of a candidate without voting in it. */
+    private boolean hasRefusedVote(Replica replica, String candidateName) {
+        Replica candidate = replicas.get(candidateName);
+        return candidate != null
+                && candidate.votedFor() != 0
+                && map.nodeName(candidate.votedFor()).equals(candidateName)
+                && replica.term() == candidate.term()
+                && replica.votedFor() == 0;
     }
 
     private boolean beganTermWithNoOp(Replica replica) {

@@ -29,13 +29,25 @@ public interface LessonCluster extends AutoCloseable {
         QUIET
     }
 
+    /** The node that has answered a request, and the group for which it answered. */
+    record Responder(int nodeId, int groupId) {}
+
     /**
      * The exit code, output and error of a command.
      *
      * @param error the error, or null if there was none
+     * @param responder who answered the request for a key, or null if that is not known
      */
     record CommandResult(
-            int exitCode, String output, @Nullable UserException error) {
+            int exitCode,
+            String output,
+            @Nullable UserException error,
+            @Nullable Responder responder) {
+        /** Creates the result of a command that is not a request for a key, or that no node has answered. */
+        public CommandResult(int exitCode, String output, @Nullable UserException error) {
+            this(exitCode, output, error, null);
+        }
+
         /** Returns the first line of the error message, or null if there was no error. */
         @Nullable
         String errorSummary() {

@@ -1,29 +1,31 @@
 package kvctl.cli.ui.lesson;
 
+import java.io.ByteArrayOutputStream;
+import java.io.OutputStream;
+import java.nio.charset.StandardCharsets;
 import java.util.Iterator;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.stream.Stream;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.StopSignalHandler;
-import kvctl.text.ExitCode;
-import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** The {@code lesson} command, which lists the lessons or runs one in the terminal. */
+/** The {@code lesson} command, which lists the lessons or runs some in the terminal. */
 @Command(
         name = "lesson",
         header = "Learn Raft and sharding: guess what happens next, then watch it.",
         description = "%nA lesson takes a few minutes. It breaks the cluster on purpose and repairs it"
                 + " afterwards, even after Ctrl-C. It deletes the keys that it writes, and leaves"
-                + " existing keys unchanged. Without a name, the lessons are listed by lecture. Exits with 10 if the cluster did"
+                + " existing keys unchanged. Without a name, the lessons are listed by lecture. A lecture or a file gets a temporary cluster if no suitable one is running. Exits with 10 if the cluster did"
                 + " not behave as the lesson expects; a script continues with its next line. The web UI"
                 + " ('kvctl ui') has the same lessons. The lesson 'mistake' is for a cluster that runs"
                 + " examples/programs/mistakes.py.",
@@ -33,7 +35,9 @@ import picocli.CommandLine.Parameters;
             "  Learn what happens to a leader without a majority:",
             "    kvctl lesson minority",
             "  Watch it without being asked:",
-            "    kvctl lesson minority --auto"
+            "    kvctl lesson minority --auto",
+            "  Run the whole lecture on sharding:",
+            "    kvctl lesson sharding"
         })
 public final class LessonCommand implements Callable<Integer> {
     private final Shell shell;
@@ -43,7 +47,7 @@ public final class LessonCommand implements Callable<Integer> {
             arity = "0..1",
             paramLabel = "NAME",
             completionCandidates = LessonNameCandidates.class,
-            description = "Name of a lesson.")
+            description = "A lesson; the lecture raft or sharding; or a file with your own lessons.")
     private @Nullable String name;
 
     @Option(names = "--auto", description = "Run to the end without asking or waiting.")
@@ -61,40 +65,58 @@ public final class LessonCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        boolean isProgramCluster = shell.targetsExternalProgram();
-        List<Lesson> lessons = isProgramCluster ? Lesson.loadExternalProgramLessons() : Lesson.loadStandardLessons();
         if (name == null) {
-            listByLecture(lessons);
+            listByLecture(Lecture.builtInLessons(shell));
             return 0;
         }
-        if (lessonNames(isProgramCluster ? Lesson.loadStandardLessons() : Lesson.loadExternalProgramLessons())
-                .anyMatch(name::equals)) {
-            throw new UserException(
-                    ExitCode.CONFLICT,
-                    "The lesson '" + name + "' needs "
-                            + (isProgramCluster ? "kvctl's own nodes" : "a program with a mistake") + ".",
-                    "kvctl cluster up "
-                            + (isProgramCluster
-                                    ? "--name demo"
-                                    : "--program 'examples/programs/mistakes.py 3 {data}'"));
-        }
-        Lesson lesson = Lesson.findByName(lessons, name);
-        // Use a new command runner, so that a background workload ("check start") in this shell does not affect the
-        // lesson's commands.
-        CommandRunner lessonCommands = commands.withShell(shell);
-        try (StopSignalHandler stop = new StopSignalHandler(shell)) {
-            LessonView view = new TerminalLessonView(shell, auto, stop::isStopRequested);
-            String score = new LessonRunner(
-                            new ShellLessonCluster(shell, lessonCommands), lesson, view, stop::isStopRequested)
-                    .run();
+        try (Lecture lecture = Lecture.open(shell, name);
+                StopSignalHandler stop = new StopSignalHandler(shell)) {
+            if (lecture.hasTemporaryCluster()) {
+                try (Shell temporary = new Shell(createConsoleFor(lecture), lecture.settings())) {
+                    runLessons(lecture.lessons(), temporary, stop);
+                }
+            } else {
+                runLessons(lecture.lessons(), shell, stop);
+            }
             int code = stop.exitCode();
-            if (code == 0 && score != null) {
-                shell.console().println("\n" + score);
-            } else if (code != 0 && !shell.isRepl()) {
+            if (code != 0 && !shell.isRepl()) {
                 // Clear the cancellation, so that a script that continues after errors can run its next command.
                 shell.clearCancellation();
             }
             return code;
+        }
+    }
+
+    /** Returns a console with the lecture's environment, which passes the errors of commands on to the user. */
+    private Console createConsoleFor(Lecture lecture) {
+        ByteArrayOutputStream errors = new ByteArrayOutputStream() {
+            @Override
+            public void flush() {
+                toString(StandardCharsets.UTF_8).lines().forEach(shell.console()::printErr);
+                reset();
+            }
+        };
+        return Console.withCapturedOutput(OutputStream.nullOutputStream(), errors, lecture.environment());
+    }
+
+    /** Runs the lessons in order, until the user quits one. */
+    private void runLessons(List<Lesson> lessons, Shell clusterShell, StopSignalHandler stop) {
+        LessonView view = new TerminalLessonView(shell, auto, stop::isStopRequested);
+        for (int i = 0; i < lessons.size(); i++) {
+            if (i > 0) {
+                shell.console().println("");
+            }
+            // Use a new command runner, so that a background workload ("check start") in this shell does not affect the
+            // lesson's commands.
+            LessonCluster cluster = new ShellLessonCluster(clusterShell, commands.withShell(clusterShell));
+            LessonRunner runner = new LessonRunner(cluster, lessons.get(i), view, stop::isStopRequested);
+            String score = runner.run();
+            if (score != null && !stop.isStopRequested()) {
+                shell.console().println("\n" + score);
+            }
+            if (!runner.isComplete()) {
+                return;
+            }
         }
     }
 
@@ -120,16 +142,11 @@ public final class LessonCommand implements Callable<Integer> {
         }
     }
 
-    private static Stream<String> lessonNames(List<Lesson> lessons) {
-        return lessons.stream().map(Lesson::name);
-    }
-
     /** Supplies the lesson names for tab completion. */
     static final class LessonNameCandidates implements Iterable<String> {
         @Override
         public Iterator<String> iterator() {
-            return Stream.concat(
-                            lessonNames(Lesson.loadStandardLessons()), lessonNames(Lesson.loadExternalProgramLessons()))
+            return Stream.concat(Lecture.NAMES.stream(), Lecture.builtInNames().stream())
                     .iterator();
         }
     }

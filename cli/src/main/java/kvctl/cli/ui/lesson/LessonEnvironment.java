@@ -6,6 +6,7 @@ import kvctl.cli.core.syntax.CliText;
 import kvctl.cli.ui.lesson.LessonCluster.CommandRunMode;
 import kvctl.cluster.SlowMotion;
 import kvctl.protocol.FaultStatus;
+import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
 import org.jspecify.annotations.Nullable;
 
@@ -28,13 +29,15 @@ final class LessonEnvironment {
     /** The slow-motion factor (by which the cluster's clocks are slowed) that this object last set or observed. */
     private int currentSlowFactor = 1;
 
-    /**
-     * The ids of the faults that the lesson itself injected. {@code expectedDownNodes} likewise names the nodes that it
-     * made unresponsive.
-     */
-    private List<String> expectedFaultIds = List.of();
+    /** The state in which the lesson's last step has left the cluster. */
+    private @Nullable ObservedState expectedState;
 
-    private List<String> expectedDownNodes = List.of();
+    /** What a user's experiment may change. The shard map's parts are null if no node provides it. */
+    private record ObservedState(
+            List<String> faultIds,
+            List<String> downNodes,
+            @Nullable Long configurationNumber,
+            ShardMap.@Nullable Steering steering) {}
 
     LessonEnvironment(LessonCluster cluster) {
         this.cluster = cluster;
@@ -57,39 +60,33 @@ final class LessonEnvironment {
         return faultCount > 0 ? CliText.formatCount(faultCount, "active fault") : healthProblem;
     }
 
-    /** Records all current faults and unresponsive nodes as caused by the lesson itself. */
-    void recordCurrentFaultsAsExpected() {
-        expectedFaultIds = activeFaultIds();
-        expectedDownNodes = findDownNodes();
+    /** Records the current state as the one that the lesson itself has produced. */
+    void recordExpectedState() {
+        expectedState = observeState();
     }
 
     /**
-     * Heals the faults and restores the nodes that someone else has broken since {@link #recordCurrentFaultsAsExpected}.
-     * Otherwise the next step could wait for a state that never occurs.
+     * Returns whether someone else has changed the cluster since {@link #recordExpectedState}. The next step could then
+     * wait for a state that never occurs. A difference is checked twice, because a busy node may miss one poll.
      */
-    void healUnexpectedFaults(LessonView view) {
-        for (String id : activeFaultIds()) {
-            if (!expectedFaultIds.contains(id)) {
-                view.showCommand("heal " + id);
-                LessonCluster.CommandResult result = cluster.runCommand("heal " + id, CommandRunMode.VISIBLE);
-                view.showCommandResult(result.output(), result.errorSummary());
-            }
-        }
-        for (String node : findDownNodes()) {
-            if (!expectedDownNodes.contains(node)) {
-                view.showWaitingFor(node + " is running again");
-                // The node is either paused or killed, so try both resume and start.
-                cluster.runCommand("resume " + node, CommandRunMode.QUIET);
-                cluster.runCommand("start " + node, CommandRunMode.QUIET);
-                view.showWaitingFor(null);
-            }
-        }
+    boolean hasUnexpectedState() {
+        return !observeState().equals(expectedState) && !observeState().equals(expectedState);
+    }
+
+    private ObservedState observeState() {
+        ShardMap map = cluster.shardMap();
+        return new ObservedState(
+                activeFaultIds(),
+                findDownNodes(),
+                map == null ? null : map.number(),
+                map == null ? null : map.steering());
     }
 
     private List<String> findDownNodes() {
         ClusterSnapshot snapshot = cluster.captureState();
         return snapshot.nodes().keySet().stream()
                 .filter(id -> !snapshot.node(id).isResponsive())
+                .sorted()
                 .map(snapshot.map()::nodeName)
                 .toList();
     }
@@ -136,8 +133,13 @@ final class LessonEnvironment {
     }
 
     boolean hasKeyWithPrefix(String prefix) {
-        return !runCommandOrThrow("scan " + prefix + " --limit 1 --keys-only --read linearizable -o tsv --no-header")
-                .isEmpty();
+        return !listKeys(prefix, 1).isEmpty();
+    }
+
+    List<String> listKeys(String prefix, int limit) {
+        String keys = runCommandOrThrow(
+                "scan " + prefix + " --limit " + limit + " --keys-only --read linearizable -o tsv --no-header");
+        return keys.isEmpty() ? List.of() : List.of(keys.split("\n"));
     }
 
     /** Runs a command without showing it to the students. Returns its output, or throws its error if it fails. */

@@ -3,12 +3,10 @@ package kvctl.cli.ui.lesson;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.BooleanSupplier;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import kvctl.cli.ui.lesson.LessonCluster.CommandRunMode;
 import kvctl.cli.ui.lesson.LessonView.NavigationChoice;
-import kvctl.cluster.SlowMotion;
 import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
@@ -21,18 +19,20 @@ import org.jspecify.annotations.Nullable;
 public final class LessonRunner {
     static final String WRONG_GUESS_VERDICT = "Not quite.";
 
-    private static final Pattern COMMAND_PATTERN =
-            Pattern.compile("(other client: )?(.*?)(?: => (?:exit (\\d+)|save (.*)|(.*)))?");
-
     private final LessonCluster cluster;
     private final Lesson lesson;
     private final LessonView view;
     private final BooleanSupplier isStopped;
     private final LessonEnvironment fixture;
     private LessonVariables variables;
-    private String lastCommand = "";
+    private StepExecutor executor;
+
+    /** The commands that undo the steps, but keep a group that has joined for the whole lesson. */
+    private List<String> undoCommands = List.of();
+
     private int guessCount;
     private int correctCount;
+    private boolean isComplete;
 
     /**
      * Creates a runner for one lesson.
@@ -61,6 +61,11 @@ public final class LessonRunner {
             navigation = prepareCluster() ? runLessonOnce() : NavigationChoice.QUIT;
         } while (navigation == NavigationChoice.RESTART);
         return guessCount == 0 ? null : correctCount + " of " + guessCount + " right.";
+    }
+
+    /** Returns whether {@link #run} has reached the end of the lesson, rather than being quit. */
+    boolean isComplete() {
+        return isComplete;
     }
 
     /**
@@ -94,21 +99,21 @@ public final class LessonRunner {
         try {
             addTemporaryGroupIfNeeded(cleanupCommands);
             variables = new LessonVariables(lesson, cluster, fixture);
-            cleanupCommands.add(0, variables.expandInCommand("delete {key}"));
-            cleanupCommands.addAll(
-                    0,
-                    lesson.cleanupCommands().stream()
-                            .map(variables::expandInCommand)
-                            .toList());
+            executor = new StepExecutor(lesson, cluster, fixture, variables, view, isStopped);
+            undoCommands = Stream.concat(lesson.cleanupCommands().stream(), Stream.of("delete {key}"))
+                    .map(variables::expandInCommand)
+                    .toList();
+            cleanupCommands.addAll(0, undoCommands);
             fixture.setSlowMotionFactor(fixture.defaultSlowMotionFactor());
-            fixture.recordCurrentFaultsAsExpected();
+            fixture.recordExpectedState();
             view.onLessonStarted(lesson.title(), variables.groupId());
             NavigationChoice navigation = NavigationChoice.CONTINUE;
             for (int i = 0; i < lesson.steps().size() && navigation == NavigationChoice.CONTINUE; i++) {
                 view.onStepStarted(i + 1, lesson.steps().size());
-                navigation = runStep(lesson.steps().get(i));
+                navigation = runStep(i);
             }
-            if (navigation == NavigationChoice.CONTINUE) {
+            isComplete = navigation == NavigationChoice.CONTINUE;
+            if (isComplete && !lesson.takeaway().isEmpty()) {
                 view.showTakeaway(lesson.takeaway());
             }
             return navigation;
@@ -131,159 +136,95 @@ public final class LessonRunner {
         }
     }
 
-    private NavigationChoice runStep(Lesson.Step step) {
+    private NavigationChoice runStep(int index) {
+        Lesson.Step step = lesson.steps().get(index);
         showNarration(step.narration());
-        Integer guess = null;
         List<String> choices =
                 step.choices().stream().map(variables::expandInText).toList();
+        LessonView.QuestionReply reply = new LessonView.QuestionReply(NavigationChoice.CONTINUE, null);
         if (!step.question().isEmpty()) {
             view.previewFaults(step.faultCommands().stream()
                     .map(variables::expandInCommand)
                     .toList());
-            LessonView.QuestionReply reply = view.askQuestion(variables.expandInText(step.question()), choices);
-            if (reply.navigation() != NavigationChoice.CONTINUE) {
-                return reply.navigation();
-            }
-            guess = reply.guess();
+            do {
+                reply = view.askQuestion(variables.expandInText(step.question()), choices);
+            } while (restoreIfChosen(reply.navigation(), index));
         }
-        if (!isStopped.getAsBoolean()) {
-            fixture.healUnexpectedFaults(view);
+        if (reply.navigation() != NavigationChoice.CONTINUE) {
+            return reply.navigation();
         }
-        for (String action : step.actions()) {
-            if (!isStopped.getAsBoolean()) {
-                performAction(action.charAt(0), action.substring(2));
-            }
-        }
+        performStep(index);
         if (isStopped.getAsBoolean()) {
             return NavigationChoice.QUIT;
         }
-        fixture.recordCurrentFaultsAsExpected();
         if (!step.question().isEmpty()) {
-            boolean isRight = guess != null && guess == step.correctChoice();
-            guessCount += guess == null ? 0 : 1;
-            correctCount += isRight ? 1 : 0;
-            view.revealAnswer(
-                    step.correctChoice(),
-                    choices.get(step.correctChoice() - 1),
-                    isRight ? "Right." : guess == null ? "" : WRONG_GUESS_VERDICT);
+            revealAnswer(step.correctChoice(), choices, reply.guess());
         }
         showNarration(step.explanation());
-        return view.awaitNextStep();
+        NavigationChoice navigation;
+        do {
+            navigation = view.awaitNextStep();
+        } while (restoreIfChosen(navigation, index + 1));
+        return navigation;
+    }
+
+    /** Performs a step from the state that the previous one left, and repeats it if the user's experiment makes it fail. */
+    private void performStep(int index) {
+        if (!isStopped.getAsBoolean() && (view.takeUserExperiment() || fixture.hasUnexpectedState())) {
+            restoreStateAfter(index);
+        }
+        try {
+            executor.perform(lesson.steps().get(index), true);
+        } catch (UserException e) {
+            if (!view.takeUserExperiment()) {
+                throw e;
+            }
+            restoreStateAfter(index);
+            executor.perform(lesson.steps().get(index), true);
+        }
+        if (!isStopped.getAsBoolean()) {
+            fixture.recordExpectedState();
+        }
+    }
+
+    private boolean restoreIfChosen(NavigationChoice navigation, int stepCount) {
+        if (navigation == NavigationChoice.RESTORE) {
+            restoreStateAfter(stepCount);
+        }
+        return navigation == NavigationChoice.RESTORE;
+    }
+
+    /**
+     * Returns the cluster to its state after the given number of steps, by cleaning up and repeating them. Removing the
+     * user's faults would not be enough, because a migration that has resumed or an election cannot be undone.
+     */
+    private void restoreStateAfter(int stepCount) {
+        view.showRestoring(true);
+        view.takeUserExperiment();
+        fixture.cleanUp(undoCommands);
+        // This fails for an external program, whose leader cannot be chosen.
+        cluster.runCommand(variables.expandInCommand("transfer {group} {leader}"), CommandRunMode.QUIET);
+        cluster.shardMap(); // Some assertions compare with the first shard map that is fetched after a cleanup.
+        variables.renewRequestId();
+        fixture.setSlowMotionFactor(fixture.defaultSlowMotionFactor());
+        lesson.steps().subList(0, stepCount).forEach(step -> executor.perform(step, false));
+        fixture.recordExpectedState();
+        view.showRestoring(false);
+    }
+
+    private void revealAnswer(int correctChoice, List<String> choices, @Nullable Integer guess) {
+        boolean isRight = guess != null && guess == correctChoice;
+        guessCount += guess == null ? 0 : 1;
+        correctCount += isRight ? 1 : 0;
+        view.revealAnswer(
+                correctChoice,
+                choices.get(correctChoice - 1),
+                isRight ? "Right." : guess == null ? "" : WRONG_GUESS_VERDICT);
     }
 
     private void showNarration(String text) {
         if (!text.isEmpty()) {
             view.showText(variables.expandInText(text));
         }
-    }
-
-    private void performAction(char prefix, String line) {
-        if (prefix == '$') {
-            runCommand(variables.expandInCommand(line).strip());
-        } else if (prefix == '*') {
-            applyDirective(line);
-        } else {
-            view.showWaitingFor(variables.expandInText(line));
-            String assertion = variables.expandInCommand(line);
-            BooleanSupplier shardAssertion = cluster.findShardAssertion(assertion);
-            BooleanSupplier holds = shardAssertion != null
-                    ? shardAssertion
-                    : () -> LessonAssertion.evaluate(assertion, cluster.captureState(), variables.groupId());
-            if (!cluster.awaitCondition(() -> isStopped.getAsBoolean() || holds.getAsBoolean())) {
-                throw unexpectedBehaviorError("the nodes do not confirm that " + variables.expandInText(line) + ".");
-            }
-            view.showWaitingFor(null);
-        }
-    }
-
-    private void applyDirective(String directive) {
-        switch (directive) {
-            case "ready" -> {
-                if (fixture.findClusterProblem() != null) {
-                    // Repair if needed: a node that was just restarted or resumed may not be following the
-                    // leader yet.
-                    fixture.repairCluster();
-                }
-                fixture.runCommandOrThrow(variables.expandInCommand("transfer {group} {leader}"));
-            }
-            case "quick" -> fixture.setSlowMotionFactor(1);
-            case "watch" ->
-                fixture.setSlowMotionFactor(
-                        view.hasVisualization()
-                                ? LessonEnvironment.DEMO_SLOW_FACTOR
-                                : fixture.defaultSlowMotionFactor());
-            case "slow" -> fixture.setSlowMotionFactor(LessonEnvironment.DEMO_SLOW_FACTOR);
-            case "still" -> fixture.setSlowMotionFactor(SlowMotion.FACTOR_MOST);
-            case "hold" -> view.freezeVisualization();
-            case "shards" -> view.showShards();
-            case "controller" -> view.showController();
-            case "compare" ->
-                ShardingVariables.parseComparison(fixture.runCommandOrThrow(lastCommand + " -o json"))
-                        .forEach((name, value) -> variables.set(name, value.toString()));
-            default -> throw new IllegalArgumentException("unknown directive: " + directive);
-        }
-    }
-
-    private void runCommand(String line) {
-        Matcher parts = COMMAND_PATTERN.matcher(line);
-        parts.matches();
-        String command = parts.group(2);
-        lastCommand = command;
-        view.showCommand(command);
-        String fields = parts.group(4);
-        CommandRunMode mode = parts.group(1) == null ? CommandRunMode.VISIBLE : CommandRunMode.OTHER_CLIENT;
-        LessonCluster.CommandResult result = cluster.runCommand(fields == null ? command : command + " -o json", mode);
-        if (fields == null || result.exitCode() != 0) {
-            view.showCommandResult(result.output(), result.errorSummary());
-        } else {
-            String attempts = mode == CommandRunMode.OTHER_CLIENT ? ", attempts " + cluster.otherClientAttempts() : "";
-            view.showResultFields(saveFields(fields, result.output()) + attempts);
-        }
-        int expectedCode = parts.group(3) == null ? 0 : Integer.parseInt(parts.group(3));
-        String expectedOutput = parts.group(5);
-        if (isStopped.getAsBoolean()) {
-            return;
-        } else if (result.exitCode() != expectedCode) {
-            String outcome = result.exitCode() == 0
-                    ? "succeeded."
-                    : result.error() == null ? "failed." : "failed: " + result.errorSummary();
-            throw unexpectedBehaviorError("'" + command + "' " + outcome);
-        } else if (expectedOutput != null && !expectedOutput.equals(result.output())) {
-            throw unexpectedBehaviorError(
-                    "'" + command + "' printed '" + result.output() + "', not '" + expectedOutput + "'.");
-        }
-    }
-
-    /**
-     * Stores fields of a command's JSON output in lesson variables.
-     *
-     * @param fields space-separated pairs of the form {@code VARIABLE=FIELD}
-     * @return a line that shows the fields and their values
-     */
-    private String saveFields(String fields, String json) {
-        List<String> shown = new ArrayList<>();
-        for (String pair : fields.split(" ")) {
-            String[] variableAndField = pair.split("=");
-            String field = variableAndField[1];
-            Matcher value = Pattern.compile("\"" + field + "\":\"?([^\",}]*)").matcher(json);
-            if (!value.find()) {
-                throw unexpectedBehaviorError("the result has no field '" + field + "'.");
-            }
-            variables.set(variableAndField[0], value.group(1));
-            shown.add(field + " " + value.group(1));
-        }
-        return (fields.endsWith("=version") ? "ok  " : "") + String.join(", ", shown);
-    }
-
-    /**
-     * Creates the error for a cluster that did not behave as the lesson expects.
-     *
-     * @param detail a sentence that describes what happened
-     */
-    private UserException unexpectedBehaviorError(String detail) {
-        return new UserException(
-                ExitCode.EXPECTATION,
-                "The cluster did not behave as this lesson expects: " + detail,
-                "the cluster has been repaired; to start over: kvctl lesson " + lesson.name());
     }
 }

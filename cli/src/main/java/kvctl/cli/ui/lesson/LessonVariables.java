@@ -20,17 +20,26 @@ import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The variables of a lesson, such as the leader's name. Most are bound when the lesson starts. The header of
- * {@code lessons.txt} lists them; {@link ShardingVariables} adds those of the lecture on sharding.
+ * The variables of a lesson, such as the leader's name. Most are bound when the lesson starts. The manual
+ * lists them; {@link ShardingVariables} adds those of the lecture on sharding.
  */
 final class LessonVariables {
     /** The key that a lesson uses unless it exists, and the start of the keys that replace it in that case. */
     static final String LESSON_KEY = "lesson";
 
+    /** Matches a variable, or a word in double braces, which stands for that word in single braces. */
+    static final Pattern PATTERN = Pattern.compile("\\{(\\w+|\\{\\w+})}");
+
+    /** The variables that every lesson may use. */
+    static final List<String> NAMES = List.of(
+            ("key prefix lock id shard group size majority leader followers one two half rest spare minority now faults"
+                            + " firstFault attempts shards slot other distant elsewhere new hosts outage controllers vnodes")
+                    .split(" "));
+
     private static final int MAX_KEY_CANDIDATES = 10;
 
     private static final int MIN_GROUP_SIZE = 3;
-    private static final Pattern VARIABLE_PATTERN = Pattern.compile("\\{(\\w+)}");
+
     private static final List<String> NUMBER_WORDS = List.of("two", "three", "four", "five", "six", "seven");
 
     /** The names of the list-valued lesson variables that expand to a single comma-separated argument in a command. */
@@ -74,19 +83,33 @@ final class LessonVariables {
         set("key", key);
         set("prefix", key + ":");
         set("lock", lockKey(key));
-        set(
-                "id",
-                new RequestId(
-                                System.currentTimeMillis(),
-                                ThreadLocalRandom.current().nextLong(),
-                                1)
-                        .toString());
+        renewRequestId();
         bindings.putAll(new ShardingVariables(map, group, key).bind(lesson));
+    }
+
+    /** Returns whether a cluster has the groups and nodes that a lesson needs. */
+    static boolean canBind(Lesson lesson, ShardMap map) {
+        ShardMap.Group owner = map.owner(Shards.forKey(Bytes.fromText(LESSON_KEY), map.shardGroups().length));
+        if (owner == null || owner.nodeIds().size() < MIN_GROUP_SIZE) {
+            return false;
+        }
+        try {
+            new ShardingVariables(map, owner, LESSON_KEY).bind(lesson);
+            return true;
+        } catch (UserException e) {
+            return false;
+        }
+    }
+
+    /** Binds {@code id} to a request id that the cluster has not seen. */
+    void renewRequestId() {
+        long sessionId = ThreadLocalRandom.current().nextLong();
+        set("id", new RequestId(System.currentTimeMillis(), sessionId, 1).toString());
     }
 
     /** Returns a key that does not exist, and from which the lesson derives no other key that exists. */
     private String findUnusedKey(Lesson lesson) {
-        boolean usesPrefix = lesson.usesVariable("prefix") || lesson.usesVariable("elsewhere");
+        boolean usesPrefix = lesson.usesVariable("prefix") || lesson.usesVariable("elsewhere") || lesson.drawsRing();
         for (int i = 0; i < MAX_KEY_CANDIDATES; i++) {
             String candidate = i == 0 ? LESSON_KEY : LESSON_KEY + ".tmp" + i;
             if (!fixture.keyExists(candidate)
@@ -152,7 +175,7 @@ final class LessonVariables {
     private String expand(String text, BiFunction<String, List<String>, String> formatter) {
         StringBuilder expanded = new StringBuilder();
         int end = 0;
-        for (Matcher matcher = VARIABLE_PATTERN.matcher(text); matcher.find(); end = matcher.end()) {
+        for (Matcher matcher = PATTERN.matcher(text); matcher.find(); end = matcher.end()) {
             expanded.append(text, end, matcher.start())
                     .append(formatter.apply(matcher.group(1), resolve(matcher.group(1))));
         }
@@ -164,7 +187,8 @@ final class LessonVariables {
             case "now" -> List.of(Objects.requireNonNullElse(awaitLeader(), "nobody"));
             case "attempts" -> List.of(Integer.toString(cluster.otherClientAttempts()));
             case "faults" -> fixture.activeFaultIds();
-            default -> bindings.get(name);
+            case "firstFault" -> fixture.activeFaultIds().stream().limit(1).toList();
+            default -> name.startsWith("{") ? List.of(name) : bindings.get(name);
         };
     }
 

@@ -13,6 +13,8 @@ public interface LessonView {
      */
     enum NavigationChoice {
         CONTINUE,
+        /** Undoes the user's experiments, and shows the same prompt again. */
+        RESTORE,
         RESTART,
         QUIT
     }
@@ -59,6 +61,20 @@ public interface LessonView {
     /** Shows a multiple-choice question and waits for the user's guess. */
     QuestionReply askQuestion(String question, List<String> choices);
 
+    /** Returns whether the user has run a command that may have changed the cluster since the last call. */
+    default boolean takeUserExperiment() {
+        return false;
+    }
+
+    /** Shows that the lesson is repeating its earlier steps to undo the user's changes, or that it has finished. */
+    default void showRestoring(boolean isRestoring) {}
+
+    /** Shows a request of the current step's client. It is shown again, with the same id, when it has completed. */
+    default void showRequest(ClientRequest request) {}
+
+    /** Announces the versions that the lesson has saved in variables, oldest first, which serve as fencing tokens. */
+    default void showTokens(List<String> versions) {}
+
     /** Shows a command that is about to run. */
     void showCommand(String command);
 
@@ -104,8 +120,12 @@ public interface LessonView {
     /** Freezes the visualization until the next command, so that a transient state can be discussed. */
     default void freezeVisualization() {}
 
-    /** Switches the web UI's visualization from showing the Raft group to showing the shards. */
-    default void showShards() {}
+    /**
+     * Switches the web UI's visualization from the Raft group to the shards.
+     *
+     * @param figure the JSON description of the picture to draw, or null for the ordinary view of the shards
+     */
+    default void showShards(@Nullable String figure) {}
 
     /** Switches the web UI's visualization to the controller's Raft group. */
     default void showController() {}

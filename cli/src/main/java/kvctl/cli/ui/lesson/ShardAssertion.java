@@ -95,6 +95,10 @@ final class ShardAssertion {
         this.initialMap = initialMap;
     }
 
+    static boolean isKnown(String sentence) {
+        return CHECKS_BY_PATTERN.keySet().stream().anyMatch(sentence::matches);
+    }
+
     /** Returns the check for the sentence, or null if the sentence is not an assertion about shards. */
     @Nullable
     BooleanSupplier findCheck(String sentence) {

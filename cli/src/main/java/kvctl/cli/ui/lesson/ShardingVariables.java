@@ -6,8 +6,7 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Shards;
 import kvctl.text.Bytes;
@@ -16,15 +15,11 @@ import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Chooses the groups, nodes and keys that a lesson on sharding acts on. The header of {@code sharding-lessons.txt} lists
- * these variables.
+ * Chooses the groups, nodes and keys that a lesson on sharding acts on. The manual lists these variables.
  */
 final class ShardingVariables {
     private static final int NEW_GROUP_SIZE = 3;
     private static final int MAX_KEY_CANDIDATES = 100_000;
-    private static final Pattern TOTAL_KEYS_PATTERN = Pattern.compile("\"total_keys\":(\\d+)");
-    private static final Pattern COMPARISON_ROW_PATTERN =
-            Pattern.compile("\"strategy\":\"(\\w+)\",\"vnodes\":(\\d+),.*?\"keys\":(\\d+),\"max_load\":([\\d.]+)");
 
     private final ShardMap map;
     private final ShardMap.Group group;
@@ -41,17 +36,10 @@ final class ShardingVariables {
         this.lessonKey = lessonKey;
     }
 
-    /** Returns the variables that describe the comparison in the JSON output of {@code join --plan}. */
-    static Map<String, Long> parseComparison(String json) {
-        Map<String, Long> values = new HashMap<>();
-        Matcher total = TOTAL_KEYS_PATTERN.matcher(json);
-        long totalKeys = total.find() ? Math.max(1, Long.parseLong(total.group(1))) : 1;
-        for (Matcher row = COMPARISON_ROW_PATTERN.matcher(json); row.find(); ) {
-            String name = row.group(1).equals("mod_n") ? "mod" : row.group(2).equals("1") ? "oneVnode" : row.group(1);
-            values.put(name + "Moved", Math.round(100.0 * Long.parseLong(row.group(3)) / totalKeys));
-            values.put(name + "Excess", Math.round(100 * (Double.parseDouble(row.group(4)) - 1)));
-        }
-        return values;
+    static boolean needsSeveralGroups(Lesson lesson) {
+        return lesson.drawsRing()
+                || Stream.of("other", "distant", "elsewhere", "outage", "controllers", "vnodes")
+                        .anyMatch(lesson::usesVariable);
     }
 
     /** Returns the error for a cluster that cannot show a lesson, with a hint at one that can. */
@@ -59,7 +47,7 @@ final class ShardingVariables {
         return new UserException(
                 ExitCode.CONFLICT,
                 "This lesson needs " + requirement + ".",
-                "kvctl cluster up -f examples/sharding.yaml");
+                "'kvctl lesson sharding' starts its own cluster, like the one in examples/sharding.yaml");
     }
 
     /**
@@ -84,10 +72,10 @@ final class ShardingVariables {
         if (lesson.usesVariable("controllers")) {
             values.put("controllers", nodesToStopOnly(map.group(ShardMap.CONTROLLER), "a controller"));
         }
-        if (lesson.usesVariable("distant") && !values.containsKey("distant")) {
+        if ((lesson.usesVariable("distant") || lesson.usesVariable("elsewhere")) && !values.containsKey("distant")) {
             throw unsuitableClusterError("two groups that have no node in common");
         }
-        if (lesson.usesVariable("vnodes")) {
+        if (lesson.usesVariable("vnodes") || lesson.drawsRing()) {
             if (map.ring() == null
                     || map.placement().vnodes() < 2
                     || map.dataGroups().size() < 2) {

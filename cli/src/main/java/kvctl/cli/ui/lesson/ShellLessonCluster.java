@@ -20,6 +20,7 @@ import kvctl.cli.core.shell.ScriptPosition;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.Tokenizer;
 import kvctl.client.KvException;
+import kvctl.client.Result;
 import kvctl.cluster.view.ClusterView;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.ShardMap;
@@ -85,10 +86,7 @@ public final class ShellLessonCluster implements LessonCluster {
         if (otherClient == null) {
             otherClient = new Shell(shell.console(), shell.settings());
         }
-        CommandResult result = runCapturingOutput(otherClient, commands.withShell(otherClient), command);
-        Shell.ResultWithLatency response = otherClient.takeLastResult();
-        otherClientAttempts = response == null ? 0 : response.result().attempts();
-        return result;
+        return runCapturingOutput(otherClient, commands.withShell(otherClient), command);
     }
 
     @Override
@@ -101,7 +99,7 @@ public final class ShellLessonCluster implements LessonCluster {
         return new ShardAssertion(this, shell.connection(), initialMap).findCheck(sentence);
     }
 
-    private static CommandResult runCapturingOutput(Shell shell, CommandRunner runner, String command) {
+    private CommandResult runCapturingOutput(Shell shell, CommandRunner runner, String command) {
         Console console = shell.console();
         ByteArrayOutputStream output = new ByteArrayOutputStream();
         Console.OutputDestination previousTarget =
@@ -113,12 +111,19 @@ public final class ShellLessonCluster implements LessonCluster {
             List<String> args = new ArrayList<>(List.of("-q"));
             args.addAll(List.of(Tokenizer.tokenize(command).args()));
             shell.errorReporter().takeLastError();
+            shell.takeLastResult();
             int code = runner.runNested(args.toArray(String[]::new));
             console.flush();
+            Shell.ResultWithLatency response = shell.takeLastResult();
+            Result result = response == null ? null : response.result();
+            if (shell.equals(otherClient)) {
+                otherClientAttempts = result == null ? 0 : result.attempts();
+            }
             return new CommandResult(
                     code,
                     output.toString(StandardCharsets.UTF_8).stripTrailing(),
-                    shell.errorReporter().takeLastError());
+                    shell.errorReporter().takeLastError(),
+                    result == null ? null : new Responder(result.nodeId(), result.groupId()));
         } finally {
             shell.setScriptPosition(line);
             console.restoreOutput(previousTarget);

@@ -106,6 +106,13 @@ final class TerminalLessonView implements LessonView {
     }
 
     @Override
+    public void showRestoring(boolean isRestoring) {
+        if (isRestoring) {
+            printLine("\nThe cluster has changed. Restoring it to where the lesson was.");
+        }
+    }
+
+    @Override
     public void showCommand(String command) {
         printAndSaveForRepeat("");
         printAndSaveForRepeat("  " + console.colorize(Color.CYAN, "kvctl " + command));

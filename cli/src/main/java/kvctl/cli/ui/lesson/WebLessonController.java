@@ -38,7 +38,7 @@ public final class WebLessonController {
 
     /**
      * Handles a lesson request from the web UI and returns a JSON status. The request is {@code begin NAME},
-     * {@code end}, or a prompt number followed by the input for {@link WebLessonView#submitReply}. May be called from any
+     * {@code end}, {@code experiment} if the user has run a command, or a prompt number followed by the input for {@link WebLessonView#submitReply}. May be called from any
      * thread.
      */
     public String handleRequest(String line) {
@@ -47,6 +47,8 @@ public final class WebLessonController {
         try {
             if (tokens[0].equals("end")) {
                 endLesson();
+            } else if (tokens[0].equals("experiment") && active != null) {
+                active.view().onUserExperiment();
             } else if (tokens[0].equals("begin") && tokens.length == 2) {
                 startLesson(Lesson.findByName(lessons, tokens[1]));
             } else if (tokens[0].matches("[0-9]{1,6}") && tokens.length == 2 && active != null) {

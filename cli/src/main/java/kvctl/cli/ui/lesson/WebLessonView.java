@@ -1,8 +1,10 @@
 package kvctl.cli.ui.lesson;
 
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import kvctl.cli.core.output.JsonWriter;
 import kvctl.protocol.ShardMap;
@@ -13,6 +15,8 @@ import org.jspecify.annotations.Nullable;
  * shows the same state.
  */
 final class WebLessonView implements LessonView {
+    private static final int MAX_REQUESTS = 3;
+
     private final Lesson lesson;
     private final Consumer<String> slides;
     private final BlockingQueue<String> replies = new ArrayBlockingQueue<>(2);
@@ -31,6 +35,19 @@ final class WebLessonView implements LessonView {
     private String result = "";
     private @Nullable String awaitedCondition;
     private boolean isFrozen;
+
+    /** True for a command that only prints what the visualization shows anyway. */
+    private boolean isCommandHidden;
+
+    private boolean isRestoring;
+
+    /** The group that answered the other client last before this step, which is the one in that client's shard map. */
+    private int cachedGroupId;
+
+    private @Nullable String figure;
+    private List<String> tokens = List.of();
+    private final List<ClientRequest> requests = new ArrayList<>();
+    private final AtomicBoolean hasUserExperiment = new AtomicBoolean();
 
     /**
      * The lesson's prompt state as sent to the web UI: {@code agree}, {@code guess} or {@code next} while waiting for
@@ -60,13 +77,42 @@ final class WebLessonView implements LessonView {
     /**
      * Accepts the user's reply from the web UI, unless it belongs to an earlier prompt. May be called from any thread.
      *
-     * @param input the number of the selected choice, or {@code next}
+     * @param input the number of the selected choice, {@code next} or {@code restore}
      */
     synchronized void submitReply(int replyPromptNumber, String input) {
         if (replyPromptNumber == promptNumber && !promptState.isEmpty()) {
             promptState = "";
             replies.offer(input);
         }
+    }
+
+    /** Records that the user has run a command that may have changed the cluster. May be called from any thread. */
+    void onUserExperiment() {
+        hasUserExperiment.set(true);
+    }
+
+    @Override
+    public boolean takeUserExperiment() {
+        return hasUserExperiment.getAndSet(false);
+    }
+
+    @Override
+    public void showRestoring(boolean restoring) {
+        isRestoring = restoring;
+        awaitedCondition = null;
+        publishSlide();
+    }
+
+    @Override
+    public void showTokens(List<String> versions) {
+        tokens = versions;
+    }
+
+    @Override
+    public synchronized void showRequest(ClientRequest request) {
+        requests.removeIf(each -> each.id() == request.id() || each.id() <= request.id() - MAX_REQUESTS);
+        requests.add(request);
+        publishSlide();
     }
 
     /** Asks the lesson to stop at its next step. May be called from any thread. */
@@ -94,6 +140,7 @@ final class WebLessonView implements LessonView {
         result = "";
         awaitedCondition = null;
         isFrozen = false;
+        isRestoring = false;
         promptState = outcome;
         publishSlide();
     }
@@ -127,7 +174,15 @@ final class WebLessonView implements LessonView {
     }
 
     @Override
-    public void onStepStarted(int number, int stepCount) {
+    public synchronized void onStepStarted(int number, int stepCount) {
+        for (ClientRequest request : requests) {
+            if (request.isOtherClient()
+                    && request.result() != null
+                    && request.result().responder() != null) {
+                cachedGroupId = request.result().responder().groupId();
+            }
+        }
+        requests.clear();
         step = number;
         question = "";
         comingFaults = List.of();
@@ -154,15 +209,21 @@ final class WebLessonView implements LessonView {
         text = newQuestion;
         choices = offered;
         String input = awaitReply("guess");
+        if (toNavigation(input) == NavigationChoice.RESTORE) {
+            return new QuestionReply(NavigationChoice.RESTORE, null);
+        }
         guess = input.matches("[1-9]") ? Integer.parseInt(input) : 0;
         isFrozen = false;
         publishSlide();
-        return new QuestionReply(
-                isStopped ? NavigationChoice.QUIT : NavigationChoice.CONTINUE, guess == 0 ? null : guess);
+        return new QuestionReply(toNavigation(input), guess == 0 ? null : guess);
     }
 
     @Override
     public void showCommand(String line) {
+        isCommandHidden = line.matches("(log|status|timeline)( .*)?");
+        if (isCommandHidden) {
+            return;
+        }
         comingFaults = List.of();
         command = line;
         result = "…";
@@ -175,6 +236,9 @@ final class WebLessonView implements LessonView {
      */
     @Override
     public void showCommandResult(String output, @Nullable String error) {
+        if (isCommandHidden) {
+            return;
+        }
         boolean isValue = command.startsWith("get ");
         result = error != null ? "error: " + error.split(" \\(|\\. ")[0] : isValue ? output : "done";
         publishSlide();
@@ -194,8 +258,13 @@ final class WebLessonView implements LessonView {
 
     @Override
     public NavigationChoice awaitNextStep() {
-        awaitReply("next");
-        return isStopped ? NavigationChoice.QUIT : NavigationChoice.CONTINUE;
+        return toNavigation(awaitReply("next"));
+    }
+
+    private NavigationChoice toNavigation(String input) {
+        return isStopped
+                ? NavigationChoice.QUIT
+                : input.equals("restore") ? NavigationChoice.RESTORE : NavigationChoice.CONTINUE;
     }
 
     @Override
@@ -221,7 +290,8 @@ final class WebLessonView implements LessonView {
     }
 
     @Override
-    public void showShards() {
+    public void showShards(@Nullable String newFigure) {
+        figure = newFigure;
         visualizationId = "shards";
     }
 
@@ -246,6 +316,15 @@ final class WebLessonView implements LessonView {
                 .writeBoolean(isFrozen);
         json.writeFieldName("question").writeString(question);
         json.writeFieldName("takeaway").writeString(takeaway);
+        json.writeFieldName("restoring").writeBoolean(isRestoring);
+        json.writeFieldName("figure").writeString(figure);
+        json.writeFieldName("cachedGroup").writeNumber(cachedGroupId);
+        json.writeFieldName("tokens").beginContainer('[');
+        tokens.forEach(json::writeString);
+        json.endContainer(']');
+        json.writeFieldName("requests").beginContainer('[');
+        requests.forEach(request -> request.writeTo(json));
+        json.endContainer(']');
         json.writeFieldName("faults").beginContainer('[');
         comingFaults.forEach(json::writeString);
         json.endContainer(']');

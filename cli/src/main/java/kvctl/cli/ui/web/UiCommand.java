@@ -13,6 +13,7 @@ import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.Target;
 import kvctl.cli.core.syntax.CliText;
+import kvctl.cli.ui.lesson.Lecture;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
@@ -32,6 +33,8 @@ import picocli.CommandLine.Option;
         footer = {
             "  Print the address of the web UI:",
             "    kvctl ui",
+            "  Present the lecture on sharding:",
+            "    kvctl ui --lesson sharding",
             "  Use the same port each time:",
             "    kvctl ui --port 8080",
             "  Let a class watch on their own computers, if your local address is 192.168.1.20:",
@@ -68,6 +71,14 @@ public final class UiCommand implements Callable<Integer> {
             description = "Serve the web UI with five simulated nodes that run in the browser; it needs no cluster.")
     private boolean simulated;
 
+    @Option(
+            names = "--lesson",
+            paramLabel = "NAME",
+            description =
+                    "Present a lesson, the lecture raft or sharding, or a file with your own lessons. A lecture or"
+                            + " a file gets a temporary cluster if no suitable one is running. Runs until Ctrl-C.")
+    private @Nullable String lesson;
+
     /**
      * Creates the {@code ui} command.
      *
@@ -84,6 +95,9 @@ public final class UiCommand implements Callable<Integer> {
             throw UserException.usage("--port must be 1 to 65535, not " + port + ".", null);
         }
         InetSocketAddress shareAddress = share == null ? null : parseShareAddress();
+        if (lesson != null) {
+            return presentLecture(shareAddress);
+        }
         if (simulated) {
             return serveSimulation(shareAddress);
         }
@@ -97,7 +111,7 @@ public final class UiCommand implements Callable<Integer> {
                     shell.settings().withCluster(target.name()).withFormat(OutputFormat.AUTO);
             String commandPrefix =
                     shell.settings().cluster() == null ? "kvctl" : "kvctl -c " + CliText.quote(target.name());
-            webUi = new WebUi(commands, settings, shell.console().env(), commandPrefix, port);
+            webUi = new WebUi(commands, settings, shell.console().env(), commandPrefix, port, null);
             servedClusterName = target.name();
         }
         try {
@@ -115,6 +129,27 @@ public final class UiCommand implements Callable<Integer> {
             }
         }
         return 0;
+    }
+
+    /** Serves the web UI with the selected lessons until interrupted, and starts the first of them. */
+    private int presentLecture(@Nullable InetSocketAddress shareAddress) {
+        if (simulated) {
+            throw UserException.usage("--lesson needs real nodes, so it can't be combined with --simulated.", null);
+        }
+        try (Lecture lecture = Lecture.open(shell, lesson)) {
+            if (!lecture.hasTemporaryCluster()) {
+                shell.connection().shardMap(); // Fails with a helpful error if the cluster is unreachable.
+            }
+            GlobalSettings settings = lecture.settings().withFormat(OutputFormat.AUTO);
+            try (WebUi ui = new WebUi(commands, settings, lecture.environment(), "kvctl", port, lecture.lessons())) {
+                printUrls(ui.fullAccessServer().url(), shareAddress == null ? null : ui.shareReadOnly(shareAddress));
+                if (shell.console().isStdoutTty()) {
+                    shell.printInfo("Open the address in a browser. Ctrl-C ends the lecture.");
+                }
+                shell.sleep(Long.MAX_VALUE);
+                return 0;
+            }
+        }
     }
 
     /**

@@ -41,18 +41,27 @@ final class WebUi implements AutoCloseable {
      * @param settings the settings that select the cluster
      * @param commandPrefix the start of a command line that targets this cluster, such as {@code kvctl -c demo}
      * @param port the port to listen on, or 0 for any free port
+     * @param lecture the lessons to offer, of which the first starts at once, or null to offer the built-in ones
      * @throws UserException if the port cannot be bound
      */
-    WebUi(CommandRunner commands, GlobalSettings settings, Map<String, String> env, String commandPrefix, int port) {
+    WebUi(
+            CommandRunner commands,
+            GlobalSettings settings,
+            Map<String, String> env,
+            String commandPrefix,
+            int port,
+            @Nullable List<Lesson> lecture) {
         cluster = new ClusterPoller(() -> Target.resolve(env, settings));
         cluster.webUiBroadcaster()
                 .publishAndRetain(
                         "prefix", new JsonWriter().writeString(commandPrefix).toString());
         WebCommandRunner shell = new WebCommandRunner(commands, settings, env);
         lessons = new WebLessonController(
-                ProgramHostDir.existsIn(cluster.clusterDir())
-                        ? Lesson.loadExternalProgramLessons()
-                        : Lesson.loadStandardLessons(),
+                lecture != null
+                        ? lecture
+                        : ProgramHostDir.existsIn(cluster.clusterDir())
+                                ? Lesson.loadExternalProgramLessons()
+                                : Lesson.loadStandardLessons(),
                 shell::openLessonCluster,
                 cluster.webUiBroadcaster()::publishAndRetain);
         SequenceDiagramPager messages = new SequenceDiagramPager(cluster::clusterDir);
@@ -67,6 +76,9 @@ final class WebUi implements AutoCloseable {
             String hint = "without --port, kvctl finds a free one";
             throw new UserException(
                     ExitCode.CONFIG, "Can't listen on port " + port + ": " + e.getMessage() + ".", hint, e);
+        }
+        if (lecture != null) {
+            lessons.handleRequest("begin " + lecture.get(0).name());
         }
     }
 

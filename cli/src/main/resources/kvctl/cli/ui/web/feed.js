@@ -3,6 +3,7 @@ import {showSlide} from './lesson.js';
 import {source} from './server.js';
 import './past.js';
 import './save.js';
+import './theme.js';
 
 /** Feeds the server's events into the visualization. Read-only viewers get only this script; ui.js adds the controls. */
 source.addEventListener('map', event => {

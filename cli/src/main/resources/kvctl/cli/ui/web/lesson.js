@@ -1,63 +1,97 @@
-import {current, pauseAtLatest, seek, pausedFrame, previewFaults, showKey, showPlan, showTab, onSeek} from './picture.js';
+import {markTokens} from './clientfigure.js';
+import {showFigures} from './figures.js';
+import {current, onDraw, onSeek, pauseAtLatest, pausedFrame, pinFrame, seek, setLesson, showKey, showPlan, showTab} from './picture.js';
+import {SlideHistory} from './slides.js';
 
-/** Shows the current slide of a lesson below the visualization. The server supplies the content. */
+/** Shows the slides of a lesson below the visualization. The server supplies their content. */
 const $ = id => document.getElementById(id);
 
 /** Delay before pausing, so that the visualization catches up with the state that the lesson has just observed. */
 const HOLD_DELAY_MS = 900;
 
-let slide = null;
+/** The commands that leave the cluster as the lesson needs it. */
+const HARMLESS_COMMAND = /^(kvctl (-c \S+ )?)?(get|locate|scan|slow)\b| --plan\b/;
+
+const history = new SlideHistory();
+let live = null;    // the lesson's current slide
+let slide = null;   // the slide on the screen, which may be an earlier one
+let hasExperiment = false; // whether the user has changed the cluster since the current slide appeared
 let holdTimer = 0;
 let heldAt = 0;
 let firstConfiguration; // The number of the shard configuration with which the lesson began.
+let firstIndex = 1;     // The first index in the log of the lesson's group that was free when the lesson began.
 let controller = {send() {}, nextLesson() {}};
 
 /** Enables the lesson controls. `send(line)` sends a line to the server; `nextLesson(name)` returns the following lesson, if any. */
 export function setLessonController(newController) {
   controller = newController;
-  slide && showSlide(slide);
+  slide && render();
 }
 
-/** Shows a slide, or closes the lesson panel if `next` is null. */
+/** Receives the lesson's current slide, or null if there is no lesson. */
 export function showSlide(next) {
-  const previous = slide;
-  slide = next;
-  document.body.classList.toggle('teaching', !!slide);
-  $('lesson').hidden = $('leave').hidden = !slide;
-  if (!!slide?.holds !== !!previous?.holds || slide?.command && slide.command !== previous?.command) {
+  const previous = live;
+  live = next;
+  history.add(live);
+  hasExperiment &&= live?.turn === previous?.turn;
+  if (!!live?.holds !== !!previous?.holds || live?.command && live.command !== previous?.command || !!live?.restoring !== !!previous?.restoring) {
     clearTimeout(holdTimer);
     heldAt = 0;
-    holdTimer = slide?.holds ? setTimeout(hold, HOLD_DELAY_MS) : seek(-1);
+    holdTimer = live?.holds && !live.restoring ? setTimeout(hold, HOLD_DELAY_MS) : seek(-1);
   }
-  if (slide && slide.step !== previous?.step && !document.body.classList.contains('held')) { // A new step starts from the present.
-    slide.holds ? pausedFrame() && hold() : seek(-1);
+  if (live && live.step !== previous?.step && !document.body.classList.contains('held')) { // A new step starts from the present.
+    live.holds ? pausedFrame() && hold() : seek(-1);
   }
-  if (slide?.command !== previous?.command || slide?.result !== previous?.result) {
-    $('ran').textContent = slide?.command ? `${document.body.dataset.prefix ?? 'kvctl'} ${slide.command}` : '';
-    $('said').textContent = $('said').title = slide?.result ?? '';
-    $('said').className = '';
+  if (live?.step === 1 && previous?.step !== 1) {
+    const replicas = current()?.moment.nodes.flatMap(node => node.replicas).filter(replica => String(replica.group) === live.view) ?? [];
+    firstIndex = 1 + Math.max(0, ...replicas.map(replica => replica.last));
+  }
+  if (live && !live.step || !previous) {
+    firstConfiguration = current()?.map?.number;
+  }
+  render();
+}
+
+function render() {
+  const previous = slide;
+  const past = history.past();
+  slide = past?.slide ?? live;
+  document.body.classList.toggle('teaching', !!slide);
+  $('lesson').hidden = $('leave').hidden = $('steps').hidden = !slide;
+  $('line').placeholder = slide ? 'command' : 'command · ?: help';
+  $('back').disabled = !history.canGoBack();
+  $('restore').hidden = !hasExperiment || !!past || !['guess', 'next'].includes(slide?.waits);
+  if (slide?.command !== previous?.command || slide?.result !== previous?.result || slide?.restoring !== previous?.restoring) {
+    showCommand();
   }
   if (slide?.command !== previous?.command) {
     illustrate(slide?.command ?? '');
   }
-  if (slide && !slide.step || !previous) {
-    firstConfiguration = current()?.map?.number;
-  }
-  if (String(slide?.faults) !== String(previous?.faults)) {
-    previewFaults(slide?.faults ?? []);
-  }
-  if (!slide) {
-    return;
-  }
-  if (slide.view && (slide.view !== previous?.view || slide.step !== previous?.step)) {
+  if (slide?.view && (slide.view !== previous?.view || slide.step !== previous?.step)) {
     showTab(slide.view === 'shards' ? slide.view : Number(slide.view));
   }
-  $('lesson').className = `${slide.waits} ${slide.answer ? 'answered' : slide.takeaway ? 'takeaway' : ''}`;
+  showFigures(slide);
+  setLesson(slide && {faults: slide.faults, tokens: slide.tokens, firstIndex});
+  pinFrame(past?.frame ?? null);
+  if (slide) {
+    showPanel(!!past);
+  }
+}
+
+function showPanel(isPast) {
+  $('lesson').className = `${slide.waits} ${slide.answer ? 'answered' : slide.takeaway ? 'takeaway' : ''} ${isPast ? 'earlier' : ''}`;
   $('lesson').querySelector('h2').replaceChildren(...heading());
   const verdict = Object.assign(document.createElement('b'), {textContent: slide.verdict, className: slide.guess === slide.answer ? '' : 'wrong'});
-  $('lesson').querySelector('p').replaceChildren(verdict, ' ', slide.takeaway || slide.text);
+  $('lesson').querySelector('p').replaceChildren(verdict, ' ', slide.takeaway || markTokens(slide.text, slide.tokens));
   $('choices').className = slide.answer ? 'answered' : '';
-  $('choices').replaceChildren(...choiceButtons(), ...navigationButtons());
+  $('choices').replaceChildren(...choiceButtons(isPast), ...isPast ? forwardButtons() : navigationButtons());
+}
+
+function showCommand() {
+  const isShown = slide?.command && !slide.restoring;
+  $('ran').textContent = isShown ? `${document.body.dataset.prefix ?? 'kvctl'} ${slide.command}` : '';
+  $('said').textContent = $('said').title = slide?.restoring ? 'Restoring the cluster to this step …' : slide?.result ?? '';
+  $('said').className = '';
 }
 
 /** Shows the result of a `locate` or `--plan` command in the shards view, until the lesson's next command. */
@@ -70,7 +104,7 @@ function illustrate(command) {
 function heading() {
   const position = `${slide.step} of ${slide.steps}`;
   if (slide.answer) {
-    return [`${position} · `, Object.assign(document.createElement('span'), {textContent: slide.question})];
+    return [`${position} · `, Object.assign(document.createElement('span'), {textContent: markTokens(slide.question, slide.tokens)})];
   }
   return [slide.takeaway ? `Takeaway · ${slide.title} · ${slide.text}` : slide.step ? `${slide.title} · ${position}` : slide.title];
 }
@@ -86,16 +120,41 @@ onSeek(() => document.body.classList.toggle('held', !!pausedFrame() && pausedFra
 // A finished migration stays in the shards view. Hide it unless it is part of this lesson, which the cleanup is not.
 onSeek(() => document.body.classList.toggle('unmigrated', !!slide && (!slide.step || current()?.map?.number === firstConfiguration)));
 
+onDraw((scene, frame) => hasExperiment || history.recordFrame(frame));
+
+function turnPages(distance) {
+  history.move(distance);
+  render();
+}
+$('back').onclick = () => turnPages(-1);
+$('restore').onclick = () => controller.send(`${live.turn} restore`);
+
+// A command acts on the present, so the page returns to the current slide.
+addEventListener('commandstart', ({detail}) => {
+  if (live) {
+    if (!HARMLESS_COMMAND.test(detail)) {
+      hasExperiment = true;
+      controller.send('experiment');
+    }
+    turnPages(Infinity);
+  }
+});
+
 function createButton(text, kind, line) {
   return Object.assign(document.createElement('button'), {type: 'button', textContent: text, className: kind, disabled: !line, onclick: () => controller.send(line)});
 }
 
 /** Returns a button for each choice, or only for the guess and the correct choice once the answer is revealed. */
-function choiceButtons() {
+function choiceButtons(isPast) {
   return slide.choices.map((text, i) => {
     const kind = i + 1 === slide.answer ? 'right' : i + 1 === slide.guess ? 'guessed' : '';
-    return createButton(`${i + 1}  ${text}`, kind, slide.waits === 'guess' && `${slide.turn} ${i + 1}`);
+    return createButton(`${i + 1}  ${text}`, kind, !isPast && slide.waits === 'guess' && `${slide.turn} ${i + 1}`);
   }).filter((each, i) => !slide.answer || i + 1 === slide.answer || i + 1 === slide.guess);
+}
+
+/** Returns the button that leaves an earlier slide. */
+function forwardButtons() {
+  return [Object.assign(createButton('Forward ›', 'go', true), {onclick: () => turnPages(1)})];
 }
 
 /** Returns the buttons that continue the lesson. Enter activates the first one. */
@@ -112,7 +171,7 @@ function navigationButtons() {
 }
 
 // Remove the focus from a clicked button, or it would capture the Enter key that is meant for the next step.
-addEventListener('click', event => slide && event.detail && event.target.closest('header button, #past button')?.blur());
+addEventListener('click', event => slide && event.detail && event.target.closest('header button, footer button')?.blur());
 
 addEventListener('keydown', event => {
   if (!slide || event.repeat || event.target.matches?.('input:not([type=range]), [role=button], #menu *, dialog *') || event.ctrlKey || event.metaKey || event.altKey) {
@@ -120,8 +179,10 @@ addEventListener('keydown', event => {
   }
   if (/^[1-9]$/.test(event.key)) { // Also consumed between questions, where a digit would switch tabs.
     slide.waits === 'guess' && $('choices').children[event.key - 1]?.click();
+  } else if (event.key === 'PageUp') {
+    turnPages(-1);
   } else if (event.key === 'PageDown' || event.key === 'Enter' && !event.target.matches?.('button:focus-visible')) {
-    slide.waits === 'guess' ? controller.send(`${slide.turn} none`) : $('choices').querySelector('.go')?.click();
+    slide.waits === 'guess' && !history.past() ? controller.send(`${slide.turn} none`) : $('choices').querySelector('.go')?.click();
   } else {
     return;
   }

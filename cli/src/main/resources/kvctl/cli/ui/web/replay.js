@@ -1,5 +1,6 @@
 import {seek, showTab, addShardMap, addFrame, addEvents} from './picture.js';
 import './past.js';
+import './theme.js';
 
 /** Replays a saved minute of history. */
 const $ = id => document.getElementById(id);

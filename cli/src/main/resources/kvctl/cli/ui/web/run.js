@@ -10,6 +10,7 @@ export async function runCommand(line) {
   const commandText = `${document.body.dataset.prefix} ${line.replace(/^kvctl (-c \S+ )?/, '')}`;
   const output = $('said');
   closeMenu();
+  dispatchEvent(new CustomEvent('commandstart', {detail: line}));
   seek(-1);
   $('ran').textContent = commandText;
   output.className = '';

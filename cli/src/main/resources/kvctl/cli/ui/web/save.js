@@ -1,7 +1,7 @@
 import {lastMinute} from './picture.js';
 
 /** Saves the last minute as a self-contained HTML file with the page, its scripts and the recorded frames. */
-const SCRIPTS = ['replay.js', 'past.js', 'picture.js', 'group.js', 'shards.js', 'shardmodel.js', 'shardring.js', 'shardpanel.js',
+const SCRIPTS = ['replay.js', 'past.js', 'theme.js', 'picture.js', 'group.js', 'shards.js', 'shardmodel.js', 'shardring.js', 'shardpanel.js',
   'time.js', 'room.js', 'drawing.js'];
 
 const fetchText = async name => (await fetch(name)).text();

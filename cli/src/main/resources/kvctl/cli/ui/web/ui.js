@@ -2,7 +2,7 @@ import './feed.js';
 import {describeMessage, describeNode} from './inspector.js';
 import {setLessonController} from './lesson.js';
 import {closeMenu, openMenu} from './menu.js';
-import {current, seek, isPaused, onSelect, pauseAtLatest} from './picture.js';
+import {current, displayedScene, seek, isPaused, onSelect, pauseAtLatest} from './picture.js';
 import {runCommand} from './run.js';
 import {post, source} from './server.js';
 
@@ -120,7 +120,7 @@ onSelect((element, target) => {
   }
   const commands = target.node ? nodeCommands(target.node) : linkCommands(target);
   openMenu(element, isPaused() && !document.body.classList.contains('simulated') ? [['Go to now', 'this is the past', () => (closeMenu(), seek(-1))]] : commands.map(([label, line]) => [label, line, () => runCommand(line)]),
-    target.node && (scene => describeNode(scene, target.node.id)));
+    target.node && displayedScene().group && (scene => describeNode(scene, target.node.id)));
 });
 
 /** Pauses the simulation, which is the only source of messages, and shows the message's fields. */
@@ -166,8 +166,6 @@ addEventListener('keydown', event => {
   } else if (event.key === '?') {
     $('help').showModal();
     event.preventDefault();
-  } else if (document.body.classList.contains('teaching')) {
-    return;
   } else if (/^[a-z]$/i.test(event.key)) {
     closeMenu();
     seek(-1);

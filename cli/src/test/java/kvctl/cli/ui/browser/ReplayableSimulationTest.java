@@ -94,6 +94,8 @@ final class ReplayableSimulationTest {
                         "crash",
                         "minority",
                         "overwritten",
+                        "restriction",
+                        "figure-8",
                         "split-vote",
                         "nobody-wins",
                         "stale",

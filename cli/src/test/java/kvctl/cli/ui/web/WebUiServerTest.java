@@ -41,7 +41,7 @@ class WebUiServerTest {
                 Map.of("KVCTL_CLUSTER", node.address(), "KVCTL_HOME", home.toString(), "KVCTL_TIMEOUT", "20s");
         GlobalSettings settings = GlobalSettings.fromEnvironment(env);
         CommandDispatcher commands = new CommandDispatcher(new Shell(new TestConsole().console(), settings));
-        server = new WebUi(commands, settings, env, "kvctl", 0);
+        server = new WebUi(commands, settings, env, "kvctl", 0, null);
         address = URI.create(server.fullAccessServer().url());
     }
 

@@ -90,9 +90,39 @@ export function formatCount(number, noun) {
   return `${number.toLocaleString('en')} ${noun}${number === 1 ? '' : 's'}`;
 }
 
+/** Returns a space and a circled number if a version is one of a lesson's fencing tokens, which often differ only in their last digit. */
+export function tokenMark(tokens, version) {
+  const index = tokens?.indexOf(version) ?? -1;
+  return index >= 0 && index < 9 ? ` ${'❶❷❸❹❺❻❼❽❾'[index]}` : '';
+}
+
 /** Returns the CSS colour class of a term. The last four terms cycle through four colours; the term number is always shown too. */
 export function termClass(term, newestTerm) {
   return term > 0 && term > newestTerm - 4 ? `c${(term - 1) % 4}` : 'cold';
+}
+
+/** The shapes that tell groups apart without colour: a character for text, and the corners of a path around the origin. */
+const SHAPES = [
+  ['●', Array.from({length: 24}, (_, i) => [Math.cos(i * Math.PI / 12), Math.sin(i * Math.PI / 12)])],
+  ['■', [[-0.88, -0.88], [0.88, -0.88], [0.88, 0.88], [-0.88, 0.88]]],
+  ['▲', [[0, -1.2], [1.15, 0.85], [-1.15, 0.85]]],
+  ['◆', [[0, -1.2], [1.2, 0], [0, 1.2], [-1.2, 0]]],
+  ['▼', [[0, 1.2], [1.15, -0.85], [-1.15, -0.85]]],
+  ['◀', [[-1.2, 0], [0.85, 1.15], [0.85, -1.15]]],
+  ['▶', [[1.2, 0], [-0.85, 1.15], [-0.85, -1.15]]],
+];
+const GROUP_COLOUR_COUNT = 6;
+
+/**
+ * Returns the colour class and the shape of a group. They follow from the number in a name such as g3, so the group has the same
+ * ones each time that it joins. Any other name is hashed.
+ */
+export function groupStyle(name) {
+  const number = /\d{1,6}$/.exec(name)?.[0] ?? [...name].reduce((hash, char) => (hash * 31 + char.codePointAt(0)) % 9973, 0);
+  const index = Number(number) + GROUP_COLOUR_COUNT * SHAPES.length - 1;
+  const [symbol, corners] = SHAPES[index % SHAPES.length];
+  const shape = (x, y, radius) => `M${corners.map(([dx, dy]) => `${(x + dx * radius).toFixed(1)} ${(y + dy * radius).toFixed(1)}`).join('L')}Z`;
+  return {colour: `g${index % GROUP_COLOUR_COUNT}`, symbol, shape};
 }
 
 export const reducedMotion = matchMedia('(prefers-reduced-motion: reduce)');

@@ -1,4 +1,4 @@
-import {Layer, formatCount, animateMessage, reducedMotion, truncate, termClass, textWidth} from './drawing.js';
+import {Layer, formatCount, animateMessage, reducedMotion, tokenMark, truncate, termClass, textWidth} from './drawing.js';
 
 /** Draws one Raft group: its nodes and their roles, the links between them, and their logs. */
 const MIN_ENTRY_WIDTH = 56;
@@ -150,7 +150,8 @@ export class GroupView {
     const height = Math.min(52, logs.step - 4);
     const nameWidth = Math.min(170, Math.max(44, ...members.map(node => textWidth(node.name, 18, 700)))) + 14;
     const hasTexts = height >= 38 && !scene.isBusy;
-    const textOf = (replica, index) => hasTexts && hasEntry(replica, index) ? scene.textOf(index, termAt(replica.terms, index)) : undefined;
+    const textOf = (replica, index) => hasTexts && hasEntry(replica, index) ? scene.textOf(index, termAt(replica.terms, index))
+      ?.replace(/(?<= if .*)v(\d+)(?= \(refused|$)/, (whole, version) => whole + tokenMark(scene.lesson?.tokens, version)) : undefined;
     const columns = this.#layoutColumns(scene, logs.x + nameWidth, right, index =>
       Math.max(MIN_ENTRY_WIDTH, ...members.map(node => entryWidth(parseEntry(textOf(node.replica, index))))));
     layer.put('title', 'text', {class: 'strong', x: logs.x, y: logs.y, style: 'font-size:18px'}, 'Logs');
@@ -198,6 +199,7 @@ export class GroupView {
       const minCommitIndex = Math.min(...active.map(node => node.replica.committed)); // Start diverging logs where they still agree.
       this.first = minCommitIndex >= earliest ? Math.min(this.first, minCommitIndex) : this.first;
     }
+    this.first = Math.max(this.first, Math.min(scene.lesson?.firstIndex ?? 1, ...active.map(node => node.replica.last)));
     const columns = [];
     for (let index = this.first, x = left; x + widthOf(index) <= right; x += widthOf(index++)) {
       columns.push({index, x, width: widthOf(index)});
@@ -219,9 +221,10 @@ export class GroupView {
         'soft');
       return false;
     }
+    const firstLost = scene.lesson ? 0 : replica.lost; // In a lesson, the class predicts which entries will be overwritten.
     const held = columns.filter(column => hasEntry(replica, column.index));
     for (const {index, x, width: columnWidth} of held) {
-      const isLost = replica.lost > 0 && index >= replica.lost;
+      const isLost = firstLost > 0 && index >= firstLost;
       const term = termAt(replica.terms, index);
       const text = textOf(replica, index);
       const {write, condition, isRefused} = parseEntry(text);
@@ -247,7 +250,7 @@ export class GroupView {
       put('rect', {x: left, y, width: columnWidth - 3, height, rx: 8});
       put('text', {class: 'soft middle', x: left + columnWidth / 2, y: y + height / 2 + 6}, truncate('snapshot', columnWidth - 6, 16));
     }
-    const lost = replica.lost > 0 && held.some(column => column.index >= replica.lost);
+    const lost = firstLost > 0 && held.some(column => column.index >= firstLost);
     const end = held.length ? held.at(-1).x + held.at(-1).width + 8 : left;
     if (replica.last < this.first) {
       putStatus(`ends at entry ${replica.last}, ${(this.maxLastIndex - replica.last).toLocaleString('en')} behind`, left + 4, 'soft');
@@ -388,7 +391,7 @@ function ringPositions(count, {ring, width: totalWidth, isPhone}) {
 function parseEntry(text = '') {
   const isRefused = text.endsWith(REFUSED_SUFFIX);
   const summary = isRefused ? text.slice(0, -REFUSED_SUFFIX.length) : text;
-  const [, write = summary, version] = summary.match(/^(.*) if (?:\S+ )?(v\d+)$/) ?? [];
+  const [, write = summary, version] = summary.match(/^(.*) if (?:\S+ )?(v\d+(?: \S)?)$/) ?? [];
   return {write, isRefused, condition: (version ? ` · if ${version}` : '') + (isRefused ? ' ✗' : '')};
 }
 
@@ -426,7 +429,7 @@ function hasEntry(replica, index) {
 }
 
 /** Returns the endpoints of the line that connects two circles. */
-function lineBetween(one, other) {
+export function lineBetween(one, other) {
   const length = Math.hypot(other.x - one.x, other.y - one.y);
   const [dx, dy] = [(other.x - one.x) / length, (other.y - one.y) / length];
   return {
@@ -467,7 +470,9 @@ function describeRole(scene, node, isInactive, isCurrentLeader, lostVotes) {
   const voted = replica.vote && `voted for ${replica.vote === node.id ? 'itself' : scene.name(replica.vote)}`;
   if (replica.role === 'pre-candidate' || !replica.leader) {
     const isElection = voted && scene.members.some(other => other.id === replica.vote && other.replica?.role === 'candidate');
-    return [replica.role, isElection ? voted : 'knows no leader'];
+    const hasLost = replica.vote === node.id && replica.role === 'follower' && termAt(replica.terms, replica.last) < replica.term;
+    const hasRefused = !replica.vote && scene.members.some(other => other.replica?.term === replica.term && other.replica.vote === other.id);
+    return [replica.role, isElection ? voted : hasRefused && !scene.leader ? 'refused its vote' : hasLost ? 'lost the election' : 'knows no leader'];
   }
   return [replica.role, replica.role === 'forgetful' ? 'recovering its data' : replica.vote === replica.leader ? voted : `follows ${scene.name(replica.leader)}`];
 }

@@ -15,6 +15,7 @@ const $ = id => document.getElementById(id);
 const svg = $('drawing');
 let selectHandler = () => {};
 const seekListeners = [];
+const drawListeners = [];
 let pastEndHandler = () => {};
 const groupView = new GroupView(svg, (element, target) => selectHandler(element, target));
 export const shardsView = new ShardsView(svg);
@@ -31,7 +32,8 @@ let latest = null;         // the newest frame
 let previous = null;      // the frame before the newest
 let displayed = null;     // the scene that was drawn last
 let startedAt = 0;
-let comingFaults = [];      // the commands passed to previewFaults
+let lesson = null;          // the settings passed to setLesson
+let pinnedFrame = null;     // the frame that pinFrame keeps on the screen
 let pausedIndex = -1;       // index in history of the paused frame, or -1 when live
 
 // --- incoming data ---
@@ -47,7 +49,7 @@ export function addEvents(events) {
   const newEvents = events.filter(each => !timeline.events.some(known => known.at === each.at && known.node === each.node && known.kind === each.kind &&
     known.text === each.text && known.group === each.group));
   timeline.addEvents(newEvents);
-  if (pausedIndex < 0 && latest && typeof activeTab === 'number') {
+  if (pausedIndex < 0 && !pinnedFrame && latest && typeof activeTab === 'number') {
     newEvents.filter(each => each.group === activeTab && each.at > latest.at - 1000).forEach(event => animateVotes(event, latest));
   }
 }
@@ -66,7 +68,7 @@ export function addFrame(text) {
   startedAt ||= latest.at;
   latest.faults.forEach(fault => faultTexts.set(fault.id, fault.text || fault.id));
   sampleRates();
-  if (pausedIndex < 0) {
+  if (pausedIndex < 0 && !pinnedFrame) {
     followLesson();
     draw(latest);
     animateReplication(previous, latest);
@@ -101,6 +103,22 @@ export function isPaused() {
 /** Adds a listener for the playback position. It receives {index, last}, where index is -1 when the view is live. */
 export function onSeek(callback) {
   seekListeners.push(callback);
+}
+
+/** Adds a listener that draws on top of each frame. It receives the scene and the frame. */
+export function onDraw(callback) {
+  drawListeners.push(callback);
+}
+
+/** Keeps a frame on the screen, however old it is, or releases it if `frame` is null. Unlike a pause, it does not stop a simulation. */
+export function pinFrame(frame) {
+  pinnedFrame = frame;
+  redraw();
+}
+
+/** Handles a click on a node that another script has drawn. */
+export function select(element, target) {
+  selectHandler(element, target);
 }
 
 /** Sets the callback for a step past the newest frame. The callback may add the next frame. */
@@ -142,13 +160,14 @@ export function addTab(name) {
 }
 
 /**
- * Draws faults faintly before they are injected, so that a lesson can ask about them. An empty list removes the preview.
+ * Adapts the drawing to a lesson's slide, or ends that if `settings` is null.
  *
- * @param commands command lines with node names, such as 'isolate n1' or 'cut n2,n3-n4,n5'; commands that are not faults are ignored
+ * @param settings.faults commands such as 'isolate n1' or 'cut n2,n3-n4,n5', which are drawn faintly before they run
+ * @param settings.firstIndex the log index at which the lesson began; earlier entries are left out
+ * @param settings.tokens the versions that the lesson uses as fencing tokens, as strings
  */
-export function previewFaults(commands) {
-  comingFaults = commands;
-  redraw();
+export function setLesson(settings) {
+  lesson = settings;
 }
 
 /** Shows the path of a key in the shards view, as if it had been typed there. An empty key removes the path. */
@@ -231,7 +250,7 @@ function buildScene(frame) {
   const layout = computeLayout(svg, members.length);
   const hasNoRoles = members.some(node => node.replica) && members.every(node => !node.replica || node.replica.role === 'untold');
   return {slow: frame.slow > 1, map, group: activeGroup, members, leader, rules, term, isBusy, layout, name, textOf, hasNoRoles, traffic: frame.traffic,
-    at: frame.at, messages: frame.messages ?? [], preview: parsePreview(comingFaults), faultText: id => faultTexts.get(id) ?? id};
+    lesson, at: frame.at, messages: frame.messages ?? [], preview: parsePreview(lesson?.faults ?? []), faultText: id => faultTexts.get(id) ?? id};
 }
 
 /** Parses a link fault rule such as `delay 1>2 80ms jitter 20ms`. Returns null if the rule is not about a link. */
@@ -277,12 +296,14 @@ function draw(frame) {
   if (scene.group) {
     shardsView.hide();
     groupView.draw(scene);
+    scene.positions = groupView.positions;
   } else {
     groupView.hide();
     shardsView.draw(map, frame, id => leaderOf(frame, id));
   }
   timeline.draw(scene, startedAt, frame.at);
   drawStatus(scene, frame);
+  drawListeners.forEach(callback => callback(scene, frame));
   notifyPosition();
 }
 
@@ -408,7 +429,7 @@ function frameAt(index) {
 
 function redraw() {
   if (latest) {
-    draw(frameAt(pausedIndex));
+    draw(pinnedFrame ?? frameAt(pausedIndex));
   }
 }
 

@@ -1,8 +1,7 @@
-import {formatCount} from './drawing.js';
+import {formatCount, groupStyle} from './drawing.js';
 
 /** Derives what the shards view shows from a shard map and a frame. A node's home page has frames without load and migrations. */
 export const SLOT_COUNT = 16384;
-const COLOUR_COUNT = 9;
 
 /** Returns a key's hash slot, as Shards.hashSlot does: the CRC16 of the key or of its {tag}. */
 export function hashSlot(key) {
@@ -28,18 +27,16 @@ export function buildModel(map, frame, leaderOf) {
     const isKnown = !!frame.groups || frame.nodes.some(node => node.replicas.some(replica => replica.group === id));
     const hasNoMajority = frame.groups?.find(each => each.id === id)?.spare < 0;
     return {
-      id, name, shards: 0, keys: 0, bytes: 0, rate: 0,
+      id, name, ...groupStyle(name), shards: 0, keys: 0, bytes: 0, rate: 0,
       leader: leader && !hasNoMajority ? nodeName(leader.id) : null,
       isKnown,
       problem: hasNoMajority ? 'no majority' : isKnown && !leader ? 'no leader' : '',
       nodes: nodes.map(nodeId => ({
-        name: nodeName(nodeId), isDown: !['up', 'older', 'unseen'].includes(frame.nodes.find(node => node.id === nodeId)?.state),
+        id: nodeId, name: nodeName(nodeId), isDown: !['up', 'older', 'unseen'].includes(frame.nodes.find(node => node.id === nodeId)?.state),
       })),
     };
   });
   const groups = all.filter(group => group.id !== 0);
-  const colours = new Set();
-  groups.forEach(group => colours.add(group.colour = freeColour(group.id, colours)));
   const byId = new Map(groups.map(group => [group.id, group]));
   const loads = new Map(frame.load?.map(([shard, ...values]) => [shard, values]));
   const moves = new Map(frame.moves?.map(move => [move.shard, move]));
@@ -59,14 +56,7 @@ export function buildModel(map, frame, leaderOf) {
   });
   return {
     map, groups, byId, shards, controller: all.find(group => group.id === 0), hasLoad: !!frame.load, hotShard: findHotShard(shards),
-    nextColour: freeColour((groups.at(-1)?.id ?? 0) + 1, colours),
   };
-}
-
-/** Returns a colour class that follows from the group's id, so that groups keep their colours when another one leaves. */
-function freeColour(groupId, taken) {
-  const candidates = Array.from({length: COLOUR_COUNT}, (_, i) => `c${(groupId - 1 + i) % COLOUR_COUNT}`);
-  return candidates.find(colour => !taken.has(colour)) ?? candidates[0];
 }
 
 /** Returns the busiest shard and its share of the requests, if it has at least a quarter of them and thrice the load of any other shard. */

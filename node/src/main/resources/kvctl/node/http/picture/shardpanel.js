@@ -25,12 +25,12 @@ function bar(share) {
   return element('span', 'bar', fill);
 }
 
-/** Describes each group in a card, whose bar is the group's share of the keys, or of the shards while there are no keys. */
-export function describeGroups({groups, hasLoad}) {
-  const size = groups.some(group => group.keys) ? group => group.keys : group => group.shards;
+/** Describes each group in a card. Its bar is its share of the requests if a shard is hot, and otherwise of the keys or the shards. */
+export function describeGroups({groups, hasLoad, hotShard}) {
+  const size = group => hotShard ? group.rate : groups.some(each => each.keys) ? group.keys : group.shards;
   const largest = Math.max(1, ...groups.map(size));
   return groups.map(group => element('div', `group ${group.colour} ${group.problem ? 'down' : ''}`,
-    element('b', 'name', group.name),
+    element('b', 'name', `${group.symbol} ${group.name}`),
     element('span', 'nodes', ...group.nodes.flatMap(node => [element(node.isDown ? 's' : node.name === group.leader ? 'b' : 'span', '', node.name), ' '])),
     element('span', 'counts', formatCount(group.shards, 'shard'), hasLoad && ` · ${formatCount(group.keys, 'key')}`,
       hasLoad && element('span', 'size', ` · ${formatBytes(group.bytes)}`)),

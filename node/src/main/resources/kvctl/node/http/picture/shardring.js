@@ -2,7 +2,7 @@ import {Layer, textWidth, truncate} from './drawing.js';
 import {SLOT_COUNT} from './shardmodel.js';
 
 const MARGIN = 44;
-const MAX_LABELLED_VNODES = 30;
+const MAX_DRAWN_VNODES = 30;
 
 /** Draws the hash space as a ring that starts at the top: shards as arcs, virtual nodes outside them, and load as bars inside. */
 export class ShardRing {
@@ -86,7 +86,7 @@ export class ShardRing {
     }
   }
 
-  /** Draws the virtual nodes, and names the groups: at their virtual nodes if there are few, and otherwise at long runs of shards. */
+  /** Draws a few virtual nodes as shapes, each with a line from the ends of its shards. Otherwise it names the groups at long runs of shards. */
   #drawOwners(layer, {map, byId, groups, shards}) {
     const vnodes = map.vnodes ?? [];
     const labels = [];
@@ -97,11 +97,17 @@ export class ShardRing {
         layer.put(`label${labels.push({x, y})}`, 'text', {class: `owner ${group.colour}`, x, y: y + 6}, text);
       }
     };
-    if (vnodes.length && vnodes.length <= MAX_LABELLED_VNODES) {
-      vnodes.filter(([, id]) => byId.has(id)).forEach(([slot, id], i) => {
-        const [cx, cy] = point(slot / SLOT_COUNT, this.#outer + 11);
-        layer.put(`vnode${i}`, 'circle', {class: `vnode ${byId.get(id).colour}`, cx, cy, r: 6});
-        putLabel(slot / SLOT_COUNT, byId.get(id), 31);
+    if (vnodes.length && vnodes.length <= MAX_DRAWN_VNODES && !document.body.classList.contains('teaching')) {
+      const known = vnodes.filter(([, id]) => byId.has(id));
+      const slots = known.map(([slot]) => slot);
+      const [lanes, reaches] = [assignLanes(slots, this.#outer, 14), findFirstShardEnds(slots, this.#count)];
+      known.forEach(([slot, id], i) => {
+        const {colour, shape} = byId.get(id);
+        const radius = this.#outer + 13 + 13 * lanes[i];
+        layer.put(`vnode${i}`, 'path', {class: `vnode ${colour}`, d: shape(...point(slot / SLOT_COUNT, radius), 6)});
+        if (reaches[i] !== null) {
+          layer.put(`reach${i}`, 'path', {class: `reach ${colour}`, d: `M${point(reaches[i], this.#outer)}L${arcPath(reaches[i], slot / SLOT_COUNT, radius).slice(1)}`});
+        }
       });
       return;
     }
@@ -136,11 +142,40 @@ export class ShardRing {
 }
 
 /** Returns the point at a fraction of a clockwise turn from the top. */
-function point(turn, radius) {
+export function point(turn, radius) {
   return [Math.sin(turn * 2 * Math.PI) * radius, -Math.cos(turn * 2 * Math.PI) * radius].map(value => Math.round(value * 10) / 10);
 }
 
-function sectorPath(from, to, inner, outer) {
+/** Returns the clockwise arc between two fractions of a turn. */
+export function arcPath(from, to, radius) {
+  const end = to < from ? to + 1 : to;
+  return `M${point(from, radius)}${[(from + end) / 2, end].map(turn => `A${radius} ${radius} 0 0 1 ${point(turn, radius)}`).join('')}`;
+}
+
+/** Gives each of the ascending hash slots the first lane in which its mark is at least `spacing` pixels from the others. */
+export function assignLanes(slots, radius, spacing) {
+  const lanes = [];
+  const isClose = (one, other) => Math.min(other - one, SLOT_COUNT - other + one) / SLOT_COUNT * 2 * Math.PI * radius < spacing;
+  for (const slot of slots) {
+    const taken = lanes.filter((lane, i) => isClose(slots[i], slot));
+    lanes.push([...Array(taken.length + 1).keys()].find(lane => !taken.includes(lane)));
+  }
+  return lanes;
+}
+
+/**
+ * Returns, for each of the ascending slots of the virtual nodes, the fraction of a turn at which the first of its shards ends, or
+ * null if it has no shard. A shard belongs to the first virtual node at or after its end.
+ */
+export function findFirstShardEnds(slots, shardCount) {
+  return slots.map((slot, i) => {
+    const previous = i ? slots[i - 1] : slots.at(-1) - SLOT_COUNT;
+    const end = (Math.floor(previous * shardCount / SLOT_COUNT) + 1) / shardCount;
+    return end <= slot / SLOT_COUNT ? end : null;
+  });
+}
+
+export function sectorPath(from, to, inner, outer) {
   const middle = (from + to) / 2; // Two arcs per edge, because one arc cannot span a nearly full circle accurately.
   const arc = (radius, sweep, end) => [middle, end].map(turn => `A${radius} ${radius} 0 0 ${sweep} ${point(turn, radius)}`).join('');
   return `M${point(from, outer)}${arc(outer, 1, to)}L${point(to, inner)}${arc(inner, 0, from)}Z`;

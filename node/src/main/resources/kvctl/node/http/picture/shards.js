@@ -1,7 +1,7 @@
 import {SLOT_COUNT, buildModel, describeAvailability, hashSlot} from './shardmodel.js';
 import {PHASES, describeGroups, describeKey, describeLegend, describeMigration, describeNotices, describePlan, describeShard, element} from './shardpanel.js';
 import {ShardRing} from './shardring.js';
-import {createSvgElement} from './drawing.js';
+import {createSvgElement, groupStyle} from './drawing.js';
 
 /**
  * The shards view: the hash ring with a key's path, beside the groups, the current migration, and a selected shard or a plan. It only
@@ -99,6 +99,9 @@ export class ShardsView {
     this.root.hidden = false;
     document.body.classList.add('shards');
     this.model = buildModel(map, frame, leaderOf);
+    if (this.plan?.configuration < map.number) { // The plan describes an earlier change than the one that is shown.
+      this.plan = null;
+    }
     this.redraw();
   }
 
@@ -127,8 +130,7 @@ export class ShardsView {
   /** Returns the colour of each shard's new owner while a plan that has not run is shown, and otherwise null. */
   #plannedColours() {
     const {plan, model} = this;
-    const colourOf = name => model.groups.find(group => group.name === name)?.colour ?? model.nextColour;
-    return plan?.configuration > model.map.number ? new Map(plan.rows.map(row => [row.shard, colourOf(row.to)])) : null;
+    return plan?.configuration > model.map.number ? new Map(plan.rows.map(row => [row.shard, groupStyle(row.to).colour])) : null;
   }
 
   #drawMigration(migration) {

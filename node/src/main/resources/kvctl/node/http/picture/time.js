@@ -10,6 +10,7 @@ const BOTTOM = 654;
 export class TimelineView {
   constructor(svg) {
     this.eventLog = new Layer(svg);
+    this.eventLog.root.classList.add('events');
     this.chart = new Layer(svg);
     this.samples = new Map();
     this.events = [];

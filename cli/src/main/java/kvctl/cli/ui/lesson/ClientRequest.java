@@ -1,0 +1,58 @@
+package kvctl.cli.ui.lesson;
+
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import kvctl.cli.core.output.JsonWriter;
+import kvctl.cli.ui.lesson.LessonCluster.CommandResult;
+import kvctl.cli.ui.lesson.LessonCluster.Responder;
+import kvctl.text.ExitCode;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A lesson's request for a key, as the web UI draws it.
+ *
+ * @param id the number of the request within its lesson
+ * @param result the outcome, or null while the client is waiting
+ * @param attempts how often the other client has sent the request, or 0 for the lesson's own client
+ */
+public record ClientRequest(
+        int id,
+        String command,
+        boolean isOtherClient,
+        @Nullable CommandResult result,
+        int attempts) {
+    private static final Pattern JSON_FIELD = Pattern.compile("\"(value|version)\":\"?([^\",}]*)");
+
+    void writeTo(JsonWriter json) {
+        Responder responder = result == null ? null : result.responder();
+        json.beginContainer('{').writeFieldName("id").writeNumber(id);
+        json.writeFieldName("command").writeString(command);
+        json.writeFieldName("other").writeBoolean(isOtherClient);
+        json.writeFieldName("state").writeString(result == null ? "waiting" : result.exitCode() == 0 ? "ok" : "failed");
+        json.writeFieldName("reply").writeString(result == null ? "waiting" : describeReply(result));
+        json.writeFieldName("node").writeNumber(responder == null ? 0 : responder.nodeId());
+        json.writeFieldName("group").writeNumber(responder == null ? 0 : responder.groupId());
+        json.writeFieldName("attempts").writeNumber(attempts).endContainer('}');
+    }
+
+    private String describeReply(CommandResult outcome) {
+        int code = outcome.exitCode();
+        if (code != 0) {
+            return code == ExitCode.NOT_FOUND.code()
+                    ? "not found"
+                    : code == ExitCode.CONFLICT.code()
+                            ? "refused"
+                            : code == ExitCode.UNKNOWN_OUTCOME.code()
+                                    ? "no reply"
+                                    : code == ExitCode.NO_QUORUM.code() ? "timed out" : "failed";
+        }
+        boolean isGet = command.startsWith("get ");
+        boolean isJson = outcome.output().startsWith("{");
+        for (Matcher field = JSON_FIELD.matcher(outcome.output()); isJson && field.find(); ) {
+            if (field.group(1).equals(isGet ? "value" : "version")) {
+                return (isGet ? "" : "version ") + field.group(2);
+            }
+        }
+        return isGet ? outcome.output() : "ok";
+    }
+}

@@ -1,0 +1,151 @@
+package kvctl.cli.ui.lesson;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import kvctl.cli.core.shell.GlobalSettings;
+import kvctl.cli.core.shell.Shell;
+import kvctl.client.KvException;
+import kvctl.cluster.process.LocalNodes;
+import kvctl.node.topology.Topology;
+import kvctl.protocol.ShardMap;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The lessons that the user has selected by name, and the cluster on which they run. A whole lecture or a file gets a
+ * temporary cluster if the current one cannot show it. Closing this object removes that cluster.
+ */
+public final class Lecture implements AutoCloseable {
+    /** The names of the built-in lectures. */
+    static final List<String> NAMES = List.of("raft", "sharding");
+
+    /** The clusters of {@code examples/class.yaml} and {@code examples/sharding.yaml}, without their nodes. */
+    private static final String RAFT_TOPOLOGY =
+            "controller: [n1, n2, n3, n4, n5]\ngroups: { g1: [n1, n2, n3, n4, n5] }";
+
+    private static final String SHARDING_TOPOLOGY =
+            "shards: 32\nplacement: ring\nvnodes: 10\ncontroller: [n1, n4, n5]\n"
+                    + "groups: { g1: [n1, n2, n3], g2: [n4, n5, n6] }";
+
+    private final Shell shell;
+    private final List<Lesson> lessons;
+    private final @Nullable LocalNodes temporaryNodes;
+
+    private Lecture(Shell shell, List<Lesson> lessons, @Nullable LocalNodes temporaryNodes) {
+        this.shell = shell;
+        this.lessons = lessons;
+        this.temporaryNodes = temporaryNodes;
+    }
+
+    /**
+     * Selects a built-in lesson, a built-in lecture or the lessons of a file, in that order of precedence.
+     *
+     * @throws UserException if there is none of them, or if the file has a mistake
+     */
+    public static Lecture open(Shell shell, String name) {
+        List<Lesson> lessons;
+        if (NAMES.contains(name)) {
+            lessons = Lesson.loadStandardLessons().stream()
+                    .filter(lesson -> lesson.lecture().equalsIgnoreCase(name))
+                    .toList();
+        } else if (!builtInNames().contains(name) && (name.matches(".*[./].*") || Files.exists(Path.of(name)))) {
+            lessons = LessonFile.read(name);
+        } else {
+            return new Lecture(shell, List.of(findBuiltInLesson(shell, name)), null);
+        }
+        if (fitsCurrentCluster(shell, lessons)) {
+            return new Lecture(shell, lessons, null);
+        }
+        boolean isSharded = lessons.stream().anyMatch(ShardingVariables::needsSeveralGroups);
+        int nodeCount = isSharded ? 6 : 5;
+        shell.printInfo("Starting a temporary cluster of " + nodeCount + " nodes, which is removed at the end.");
+        String settings = isSharded ? SHARDING_TOPOLOGY : RAFT_TOPOLOGY;
+        return new Lecture(shell, lessons, LocalNodes.start(nodeCount, ports -> createTopology(ports, settings)));
+    }
+
+    static List<String> builtInNames() {
+        return List.of(Lesson.loadStandardLessons(), Lesson.loadExternalProgramLessons()).stream()
+                .flatMap(List::stream)
+                .map(Lesson::name)
+                .toList();
+    }
+
+    /** Returns the built-in lessons that the shell's cluster can run. */
+    static List<Lesson> builtInLessons(Shell shell) {
+        return shell.targetsExternalProgram() ? Lesson.loadExternalProgramLessons() : Lesson.loadStandardLessons();
+    }
+
+    private static Lesson findBuiltInLesson(Shell shell, String name) {
+        List<Lesson> lessons = builtInLessons(shell);
+        if (builtInNames().contains(name)
+                && lessons.stream().noneMatch(lesson -> lesson.name().equals(name))) {
+            boolean isProgramCluster = shell.targetsExternalProgram();
+            throw new UserException(
+                    ExitCode.CONFLICT,
+                    "The lesson '" + name + "' needs "
+                            + (isProgramCluster ? "kvctl's own nodes" : "a program with a mistake") + ".",
+                    "kvctl cluster up "
+                            + (isProgramCluster
+                                    ? "--name demo"
+                                    : "--program 'examples/programs/mistakes.py 3 {data}'"));
+        }
+        return Lesson.findByName(lessons, name);
+    }
+
+    /** A cluster that the user has named is used in any case, so that a mistake in its name is reported. */
+    private static boolean fitsCurrentCluster(Shell shell, List<Lesson> lessons) {
+        if (shell.settings().cluster() != null) {
+            return true;
+        }
+        try {
+            ShardMap map = shell.connection().fetchShardMapOrCached();
+            return !map.isOfPrograms() && lessons.stream().allMatch(lesson -> LessonVariables.canBind(lesson, map));
+        } catch (KvException | UserException e) {
+            return false;
+        }
+    }
+
+    private static Topology createTopology(List<Integer> ports, String settings) {
+        String nodes = IntStream.range(0, ports.size())
+                .mapToObj(i -> "n" + (i + 1) + ": { port: " + ports.get(i) + " }")
+                .collect(Collectors.joining(", "));
+        return Topology.parse(
+                "lecture", "cluster: " + LocalNodes.CLUSTER_NAME + "\nnodes: { " + nodes + " }\n" + settings);
+    }
+
+    public List<Lesson> lessons() {
+        return lessons;
+    }
+
+    public boolean hasTemporaryCluster() {
+        return temporaryNodes != null;
+    }
+
+    /** Returns the environment variables under which commands reach the lecture's cluster. */
+    public Map<String, String> environment() {
+        Map<String, String> env = new HashMap<>(shell.console().env());
+        if (temporaryNodes != null) {
+            env.keySet().removeAll(List.of("KVCTL_TOKEN", "KVCTL_TLS"));
+            env.put("KVCTL_HOME", temporaryNodes.home().toString());
+        }
+        return env;
+    }
+
+    /** Returns the settings that select the lecture's cluster. */
+    public GlobalSettings settings() {
+        return temporaryNodes == null ? shell.settings() : shell.settings().withCluster(LocalNodes.CLUSTER_NAME);
+    }
+
+    @Override
+    public void close() {
+        if (temporaryNodes != null) {
+            temporaryNodes.close();
+        }
+    }
+}

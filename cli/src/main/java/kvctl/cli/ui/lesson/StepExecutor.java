@@ -1,0 +1,220 @@
+package kvctl.cli.ui.lesson;
+
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.BooleanSupplier;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import kvctl.cli.core.output.JsonWriter;
+import kvctl.cli.ui.lesson.LessonCluster.CommandResult;
+import kvctl.cli.ui.lesson.LessonCluster.CommandRunMode;
+import kvctl.cluster.SlowMotion;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
+
+/** Performs the actions of a lesson's steps on the cluster: commands, assertions and directives. */
+final class StepExecutor {
+    static final String DIRECTIVE_REGEX = "ready|quick|watch|slow|still|hold|shards|controller|load|groups( \\S+){1,3}"
+            + "|ring (" + RingFigure.STAGES_REGEX + ")";
+
+    private final Lesson lesson;
+    private final LessonCluster cluster;
+    private final LessonEnvironment fixture;
+    private final LessonVariables variables;
+    private final LessonView view;
+    private final BooleanSupplier isStopped;
+    private final Map<String, String> versionsByVariable = new LinkedHashMap<>();
+    private @Nullable RingFigure ring;
+    private int requestCount;
+
+    StepExecutor(
+            Lesson lesson,
+            LessonCluster cluster,
+            LessonEnvironment fixture,
+            LessonVariables variables,
+            LessonView view,
+            BooleanSupplier isStopped) {
+        this.lesson = lesson;
+        this.cluster = cluster;
+        this.fixture = fixture;
+        this.variables = variables;
+        this.view = view;
+        this.isStopped = isStopped;
+    }
+
+    /**
+     * Performs the actions of a step, until the lesson is stopped.
+     *
+     * @param isShown false if the step is being repeated, which the students do not see
+     * @throws UserException if the cluster does not behave as the lesson expects
+     */
+    void perform(Lesson.Step step, boolean isShown) {
+        for (int i = 0; i < step.actions().size() && !isStopped.getAsBoolean(); i++) {
+            char prefix = step.actions().get(i).charAt(0);
+            String line = step.actions().get(i).substring(2);
+            if (prefix == '!') {
+                awaitAssertion(line, isShown);
+            } else if (prefix != '*') {
+                runCommand(variables.expandInCommand(line).strip(), isShown && prefix == '$');
+            } else if (!applyClusterDirective(line) && isShown) {
+                applyViewDirective(List.of(variables.expandInCommand(line).split(" ")));
+            }
+        }
+    }
+
+    private void awaitAssertion(String line, boolean isShown) {
+        if (isShown) {
+            view.showWaitingFor(variables.expandInText(line));
+        }
+        String assertion = variables.expandInCommand(line);
+        BooleanSupplier shardAssertion = cluster.findShardAssertion(assertion);
+        if (shardAssertion == null && !LessonAssertion.isKnown(assertion)) {
+            throw unexpectedBehaviorError("'" + assertion + "' is not an assertion.");
+        }
+        BooleanSupplier holds = shardAssertion != null
+                ? shardAssertion
+                : () -> LessonAssertion.evaluate(assertion, cluster.captureState(), variables.groupId());
+        if (!cluster.awaitCondition(() -> isStopped.getAsBoolean() || holds.getAsBoolean())) {
+            throw unexpectedBehaviorError("the nodes do not confirm that " + variables.expandInText(line) + ".");
+        }
+        view.showWaitingFor(null);
+    }
+
+    /** Returns false if the directive does not act on the cluster. */
+    private boolean applyClusterDirective(String directive) {
+        switch (directive) {
+            case "ready" -> {
+                if (fixture.findClusterProblem() != null) {
+                    // A node that was just restarted or resumed may not be following the leader yet.
+                    fixture.repairCluster();
+                }
+                fixture.runCommandOrThrow(variables.expandInCommand("transfer {group} {leader}"));
+            }
+            case "quick" -> fixture.setSlowMotionFactor(1);
+            case "watch" ->
+                fixture.setSlowMotionFactor(
+                        view.hasVisualization()
+                                ? LessonEnvironment.DEMO_SLOW_FACTOR
+                                : fixture.defaultSlowMotionFactor());
+            case "slow" -> fixture.setSlowMotionFactor(LessonEnvironment.DEMO_SLOW_FACTOR);
+            case "still" -> fixture.setSlowMotionFactor(SlowMotion.FACTOR_MOST);
+            default -> {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    private void applyViewDirective(List<String> words) {
+        switch (words.get(0)) {
+            case "hold" -> view.freezeVisualization();
+            case "controller" -> view.showController();
+            case "shards" -> view.showShards(null);
+            case "groups", "load" -> view.showShards(describeGroupsFigure(words));
+            case "ring" -> {
+                if (ring == null) {
+                    List<String> keys = fixture.listKeys(variables.expandInCommand("{prefix}"), RingFigure.MAX_KEYS);
+                    ring = new RingFigure(keys, cluster.shardMap(), variables.expandInCommand("{new}"));
+                }
+                view.showShards(ring.describe(words.get(1), words.size() > 2, cluster.shardMap(), variables));
+            }
+            default -> throw new IllegalArgumentException("unknown directive: " + words);
+        }
+    }
+
+    private String describeGroupsFigure(List<String> words) {
+        JsonWriter json = new JsonWriter().beginContainer('{');
+        json.writeFieldName("kind").writeString(words.get(0));
+        json.writeFieldName("shard").writeNumber(Integer.parseInt(variables.expandInCommand("{shard}")));
+        json.writeFieldName("groups").beginContainer('[');
+        words.subList(1, words.size()).forEach(json::writeString);
+        return json.endContainer(']').endContainer('}').toString();
+    }
+
+    private void runCommand(String text, boolean isShown) {
+        LessonCommandLine line = LessonCommandLine.parse(text);
+        String problem = line.findProblem(); // A variable may have brought in text from the cluster.
+        if (problem != null) {
+            throw UserException.usage(problem, null);
+        }
+        String command = line.command();
+        boolean isDrawn = isShown && line.isKeyRequest();
+        if (isShown) {
+            view.showCommand(command);
+        }
+        if (isDrawn) {
+            view.showRequest(new ClientRequest(++requestCount, command, line.isOtherClient(), null, 0));
+        }
+        CommandRunMode mode = line.isOtherClient()
+                ? CommandRunMode.OTHER_CLIENT
+                : isShown ? CommandRunMode.VISIBLE : CommandRunMode.QUIET;
+        CommandResult result = cluster.runCommand(line.savedFields() == null ? command : command + " -o json", mode);
+        int attempts = line.isOtherClient() ? cluster.otherClientAttempts() : 0;
+        if (isDrawn) {
+            view.showRequest(new ClientRequest(requestCount, command, line.isOtherClient(), result, attempts));
+        }
+        String fields = line.savedFields() == null || result.exitCode() != 0
+                ? null
+                : saveFields(line.savedFields(), result.output());
+        if (isShown && fields == null) {
+            view.showCommandResult(result.output(), result.errorSummary());
+        } else if (isShown) {
+            view.showResultFields(fields + (line.isOtherClient() ? ", attempts " + attempts : ""));
+        }
+        if (!isStopped.getAsBoolean()) {
+            checkResult(line, result);
+        }
+    }
+
+    private void checkResult(LessonCommandLine line, CommandResult result) {
+        if (result.exitCode() != line.expectedExitCode()) {
+            String outcome = result.exitCode() == 0
+                    ? "succeeded."
+                    : result.error() == null ? "failed." : "failed: " + result.errorSummary();
+            throw unexpectedBehaviorError("'" + line.command() + "' " + outcome);
+        } else if (line.expectedOutput() != null && !line.expectedOutput().equals(result.output())) {
+            throw unexpectedBehaviorError(
+                    "'" + line.command() + "' printed '" + result.output() + "', not '" + line.expectedOutput() + "'.");
+        }
+    }
+
+    /**
+     * Stores fields of a command's JSON output in lesson variables.
+     *
+     * @param fields space-separated pairs of the form {@code VARIABLE=FIELD}
+     * @return a line that shows the fields and their values
+     */
+    private String saveFields(String fields, String json) {
+        List<String> shown = new ArrayList<>();
+        for (String pair : fields.split(" ")) {
+            String[] variableAndField = pair.split("=");
+            String field = variableAndField[1];
+            Matcher value = Pattern.compile("\"" + field + "\":\"?([^\",}]*)").matcher(json);
+            if (!value.find()) {
+                throw unexpectedBehaviorError("the result has no field '" + field + "'.");
+            }
+            variables.set(variableAndField[0], value.group(1));
+            if (field.equals("version")) {
+                versionsByVariable.put(variableAndField[0], value.group(1));
+                view.showTokens(List.copyOf(versionsByVariable.values()));
+            }
+            shown.add(field + " " + value.group(1));
+        }
+        return (fields.endsWith("=version") ? "ok  " : "") + String.join(", ", shown);
+    }
+
+    /**
+     * Creates the error for a cluster that did not behave as the lesson expects.
+     *
+     * @param detail a sentence that describes what happened
+     */
+    private UserException unexpectedBehaviorError(String detail) {
+        return new UserException(
+                ExitCode.EXPECTATION,
+                "The cluster did not behave as this lesson expects: " + detail,
+                "the cluster has been repaired; you can start the lesson '" + lesson.name() + "' again");
+    }
+}
