@@ -68,7 +68,7 @@ public final class UiCommand implements Callable<Integer> {
 
     @Option(
             names = "--simulated",
-            description = "Serve the web UI with five simulated nodes that run in the browser; it needs no cluster.")
+            description = "Serve the web UI with simulated nodes that run in the browser; it needs no cluster.")
     private boolean simulated;
 
     @Option(

@@ -40,7 +40,7 @@ final class WebUiServer implements AutoCloseable {
 
     /**
      * The static files specific to this UI; all others are shared visualization files, see {@link StaticAsset}. Files
-     * in a subdirectory are not bundled into the in-browser simulation.
+     * in {@code programs} are not bundled into the in-browser simulation.
      */
     private static final Set<String> UI_FILES = Set.of(
             "picture.html",

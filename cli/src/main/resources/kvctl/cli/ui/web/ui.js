@@ -22,7 +22,7 @@ source.addEventListener('moment', () => {
   if (moment.traffic) {
     import('./programs/programs.js');
   }
-  if (map?.groups.some(each => each.id === 0) && !document.body.classList.contains('simulated')) {
+  if (map?.groups.some(each => each.id === 0)) {
     import('./shards/controls.js');
   }
   $('slow').hidden = !!map?.programs;
