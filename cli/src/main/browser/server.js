@@ -1,9 +1,9 @@
 import './tour.js';
-import {discardAfter, pauseAtLatest, seek, pausedFrame, showError, onSeek, onStepPastEnd} from './picture.js';
+import {discardAfter, pauseAtLatest, seek, pausedFrame, showError, showTab, onSeek, onStepPastEnd} from './picture.js';
 
 /**
  * Replaces the 'kvctl ui' server on the simulator page. The compiled core runs in the browser and emits the same events. Simulated time
- * stops while the visualization is paused.
+ * stops while the visualization is paused. The address selects the cluster: one Raft group, or with '#sharding' a sharded cluster.
  */
 const $ = id => document.getElementById(id);
 const TICK_MS = 100;
@@ -11,14 +11,19 @@ const START_TIME_MS = 1_000_000;
 const FIRST_ELECTION_TICKS = 10;
 const SPEEDS = [1, 4, 16];
 
-/** Limits the length of a run, because opening a link or rewinding replays the run from its start. */
+/** A device that is too slow for the chosen speed runs fewer ticks, and still responds to input. */
+const MAX_BUSY_MS = 50;
+
+/** Limits the length of a run of the Raft group, because opening a link or rewinding replays the run from its start. */
 const MAX_TICKS = 36_000;
 
 export const source = new EventTarget();
 
 const params = new URLSearchParams(location.hash.slice(1));
 const seed = /^\d{1,9}$/.test(params.get('seed')) ? Number(params.get('seed')) : 1 + Math.floor(Math.random() * 9999);
+const isSharded = params.has('sharding'); // A run of the sharded cluster is never replayed, because that would take too long.
 let core = null;
+let lessons = [];
 let currentTick = 0;       // the tick that the simulation has reached
 let pausedTick = null;     // the tick on which the view is paused, or null when live
 let speed = 1;
@@ -26,13 +31,24 @@ let speed = 1;
 const emit = (kind, data) => source.dispatchEvent(new MessageEvent(kind, {data}));
 const isTeaching = () => document.body.classList.contains('teaching');
 
+source.addEventListener('lessons', event => lessons = JSON.parse(event.data));
+
+/** Passes a line to the lessons. A lesson of the other lecture needs the other cluster, so the page is loaded again for it. */
+function postLessonLine(line) {
+  const lesson = lessons.find(each => line === `begin ${each.name}`);
+  if (lesson?.lecture === (isSharded ? 'Raft' : 'Sharding')) {
+    location.hash = `${isSharded ? '' : 'sharding&'}lesson=${lesson.name}`;
+    return {code: 0};
+  }
+  if (!line.endsWith(' next') || !document.body.classList.contains('held')) { // Otherwise the lesson decides when to resume.
+    seek(-1);
+  }
+  return new Promise(resolve => core.lesson(line, (kind, json) => resolve(JSON.parse(json))));
+}
+
 export function post(path, body) {
   if (path === 'lesson') {
-    if (!body.endsWith(' next') || !document.body.classList.contains('held')) { // Otherwise the lesson decides when to resume.
-      seek(-1);
-    }
-    core.lesson(body);
-    return {code: 0};
+    return postLessonLine(body);
   }
   return new Promise(resolve => core.run(body.replace(/^kvctl /, '').replaceAll('\n', ' '), (kind, json) => resolve(JSON.parse(json))));
 }
@@ -53,11 +69,11 @@ function dropMessage(id) {
 source.addEventListener('drop', event => dropMessage(event.data));
 
 export function link() {
-  return '#' + new URLSearchParams({seed, at: (pausedTick ?? currentTick) / 10, do: core.orders()});
+  return isSharded ? '#sharding' : '#' + new URLSearchParams({seed, at: (pausedTick ?? currentTick) / 10, do: core.orders()});
 }
 
 function tick() {
-  if (currentTick >= MAX_TICKS) {
+  if (currentTick >= MAX_TICKS && !isSharded) {
     showError('The simulation ends after an hour. Open the page again for a new one.');
     return;
   }
@@ -65,13 +81,13 @@ function tick() {
   core.tick();
 }
 
-/** Resuming from an earlier frame replays the run up to that frame. A lesson cannot be rewound, so it resumes from the newest frame. */
+/** Resuming from an earlier frame replays the run up to that frame. A lesson or a sharded cluster resumes from the newest frame. */
 onSeek(({index}) => {
   const previousTick = pausedTick;
   pausedTick = index < 0 ? null : Math.round((pausedFrame().at - START_TIME_MS) / TICK_MS);
   if (index >= 0) {
     $('ago').textContent = `at ${(pausedTick / 10).toFixed(1)} s`;
-  } else if (previousTick !== null && previousTick < currentTick && !isTeaching()) {
+  } else if (previousTick !== null && previousTick < currentTick && !isTeaching() && !isSharded) {
     currentTick = previousTick;
     core.goBackTo(currentTick);
     discardAfter(START_TIME_MS + currentTick * TICK_MS);
@@ -82,18 +98,25 @@ onStepPastEnd(tick);
 function startClock() {
   let last = performance.now();
   let dueMs = 0;
-  setInterval(() => {
+  const timer = setInterval(() => {
     const now = performance.now();
     dueMs = pausedTick === null && !document.hidden ? Math.min(dueMs + (now - last) * speed, 2 * speed * TICK_MS) : 0;
     last = now;
-    for (; dueMs >= TICK_MS; dueMs -= TICK_MS) {
-      tick();
+    try {
+      for (; dueMs >= TICK_MS && performance.now() - now < MAX_BUSY_MS; dueMs -= TICK_MS) {
+        tick();
+      }
+    } catch (error) {
+      clearInterval(timer);
+      showError(`The simulation has failed: ${error.message}. Open the page again for a new one.`);
+      throw error;
     }
   }, 20);
 }
 
 function adaptPage() {
   document.body.classList.add('simulated');
+  document.body.classList.toggle('sharded', isSharded);
   const faster = Object.assign(document.createElement('button'), {id: 'faster', type: 'button', textContent: 'Faster', title: 'Speeds up simulated time'});
   faster.onclick = () => {
     speed = SPEEDS[(SPEEDS.indexOf(speed) + 1) % SPEEDS.length];
@@ -101,9 +124,12 @@ function adaptPage() {
     faster.setAttribute('aria-pressed', speed > 1);
   };
   $('slow').after(faster);
+  $('lessons').disabled = true;
   $('pause').title = 'Stops time (space bar); the arrow keys move one step at a time';
-  document.querySelector('h1').firstChild.textContent = 'Raft in your browser';
-  $('help').querySelector('h2').textContent = "kvctl's own Raft, on five simulated nodes in this page";
+  const other = Object.assign(document.createElement('a'), {id: 'other', href: isSharded ? '#raft' : '#sharding', textContent: isSharded ? 'Raft' : 'Sharding'});
+  document.querySelector('h1').firstChild.replaceWith(isSharded ? 'Sharding' : 'Raft in your browser', other);
+  $('help').querySelector('h2').textContent = isSharded ? "kvctl's own code, on six simulated nodes in this page" :
+    "kvctl's own Raft, on five simulated nodes in this page";
   [...$('help').querySelectorAll('dd')].find(each => each.textContent.startsWith('freeze')).textContent = 'stop time';
 }
 
@@ -118,11 +144,17 @@ function commandsFromLink() {
   return (params.get('do') ?? '').split('\n').filter(line => /^\d{1,7} \d{1,7} ./.test(line)).join('\n');
 }
 
-export const ready = loadCore().then(compiled => {
-  core = compiled;
-  adaptPage();
-  emit('prefix', '"kvctl"');
-  core.begin(seed, commandsFromLink(), $('lessons-text').textContent, emit);
+function waitForPaint() {
+  return new Promise(resolve => requestAnimationFrame(() => setTimeout(resolve)));
+}
+
+function startShardedCluster() {
+  showTab('shards');
+  core.beginSharded(seed, emit);
+}
+
+function startRaftGroup() {
+  core.begin(seed, commandsFromLink(), emit);
   const ticks = Math.min(MAX_TICKS, Math.round(Number(params.get('at')) * 10) || 0);
   if (ticks > 0) {
     pauseAtLatest(); // Skip drawing while fast-forwarding.
@@ -136,8 +168,21 @@ export const ready = loadCore().then(compiled => {
     }
     post('run', 'slow');
   }
-  document.title = 'Raft in your browser – kvctl';
+}
+
+export const ready = loadCore().then(async compiled => {
+  core = compiled;
+  adaptPage();
+  source.addEventListener('map', () => document.title = `${isSharded ? 'Sharding' : 'Raft'} in your browser – kvctl`);
+  emit('prefix', '"kvctl"');
+  isSharded ? startShardedCluster() : startRaftGroup();
+  await waitForPaint(); // Parsing the lessons must not delay the first picture.
+  core.loadLessons($('lessons-text').textContent);
+  $('lessons').disabled = false;
   startClock();
+  if (lessons.some(each => each.name === params.get('lesson'))) {
+    post('lesson', `begin ${params.get('lesson')}`);
+  }
   return core;
 }).catch(error => showError(`This browser can't run the page: ${error}`));
 

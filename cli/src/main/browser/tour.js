@@ -40,12 +40,16 @@ function nextHint({members, leader}) {
   return 'Click any node or message to look inside it. Then open Lessons, and predict what Raft does next.';
 }
 
+const SHARDING_HINT = 'Open Lessons to predict what the cluster does next, or click Slow and add a group to watch shards move.';
+
 onSeek(() => {
   const scene = displayedScene();
   panel.hidden ||= document.body.classList.contains('teaching');
-  const text = scene && !panel.hidden ? nextHint(scene) : '';
+  const isSharded = document.body.classList.contains('sharded');
+  const text = !scene || panel.hidden ? '' : isSharded ? SHARDING_HINT : nextHint(scene);
   if (hint.textContent !== text) {
     hint.textContent = text;
-    heading.textContent = `Five nodes agree on one log, with the Raft code of the key-value store kvctl · ${step} of ${STEP_COUNT}`;
+    heading.textContent = isSharded ? 'Six simulated nodes run the controller and migration code of the key-value store kvctl' :
+      `Five nodes agree on one log, with the Raft code of the key-value store kvctl · ${step} of ${STEP_COUNT}`;
   }
 });

@@ -18,7 +18,7 @@ import kvctl.protocol.ShardMap;
 import kvctl.protocol.ShardStatus;
 
 /** Prints the {@link PlacementComparison} of a planned join or leave, based on the key counts that leaders report. */
-final class PlanComparisonPrinter {
+public final class PlanComparisonPrinter {
     private final List<Outcome> outcomes;
     private final int shardCount;
     private final long totalKeys;
@@ -52,7 +52,8 @@ final class PlanComparisonPrinter {
         rows.writeTrailingArray("comparison", outcomes, PlanComparisonPrinter::writeOutcome);
     }
 
-    private static void writeOutcome(JsonWriter json, Outcome outcome) {
+    /** Writes one element of the JSON array {@code comparison}. */
+    public static void writeOutcome(JsonWriter json, Outcome outcome) {
         json.beginContainer('{');
         json.writeFieldName("strategy").writeString(outcome.strategy().name().toLowerCase(Locale.ROOT));
         json.writeFieldName("vnodes").writeNumber(outcome.vnodes());

@@ -32,7 +32,8 @@ public final class ShardLoadMeter {
      * Records a report and returns the current rates. A shard that has just arrived, or a restarted node, has rate 0.
      * Writes count only if the replica had caught up in its current term when the window began.
      */
-    synchronized List<ShardLoad> update(List<ShardStatus> statuses, List<NodeSight.Replica> replicas, long nowMs) {
+    public synchronized List<ShardLoad> update(
+            List<ShardStatus> statuses, List<NodeSight.Replica> replicas, long nowMs) {
         Map<Integer, Long> terms = new HashMap<>();
         replicas.stream().filter(each -> !isCatchingUp(each)).forEach(each -> terms.put(each.groupId(), each.term()));
         Map<ReplicaShard, ShardStatus> byShard = new HashMap<>();

@@ -11,15 +11,12 @@ import kvctl.protocol.MigrationStatus;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.ShardStatus;
 
-/**
- * Adds the data of the shards view to the JSON objects of {@link SnapshotJsonEncoder}. It is a separate class because
- * the browser simulation, which has no shards, includes that encoder.
- */
-final class ShardsJsonEncoder {
+/** Adds the data of the shards view to the JSON objects of {@link SnapshotJsonEncoder}. */
+public final class ShardsJsonEncoder {
     private ShardsJsonEncoder() {}
 
     /** Adds the migration settings and the virtual nodes, each as {@code [slot, group id]}, to an encoded shard map. */
-    static String extendShardMap(String encoded, ShardMap map) {
+    public static String extendShardMap(String encoded, ShardMap map) {
         JsonWriter json = new JsonWriter().beginContainer('{');
         ShardMap.Steering settings = map.steering();
         json.writeFieldName("paused").writeBoolean(settings.paused());
@@ -41,7 +38,7 @@ final class ShardsJsonEncoder {
     }
 
     /** Adds the size and load of each shard, and the migrations, to an encoded snapshot. */
-    static String extendSnapshot(String encoded, ClusterSnapshot snapshot) {
+    public static String extendSnapshot(String encoded, ClusterSnapshot snapshot) {
 
         JsonWriter json = new JsonWriter().beginContainer('{');
         writeLoad(json.writeFieldName("load"), snapshot);

@@ -2,12 +2,14 @@ package kvctl.cli.ui.browser;
 
 import java.util.ArrayList;
 import java.util.List;
+import kvctl.cli.core.monitor.ShardsJsonEncoder;
 import kvctl.cli.core.monitor.SnapshotJsonEncoder;
 import kvctl.cli.core.output.JsonWriter;
 import kvctl.cli.ui.lesson.Lesson;
 import kvctl.cli.ui.lesson.LessonCluster.CommandResult;
 import kvctl.cli.ui.lesson.WebLessonController;
 import kvctl.cluster.view.Poll;
+import kvctl.protocol.ShardMap;
 import kvctl.sim.SeedRun;
 import org.teavm.jso.JSExport;
 import org.teavm.jso.JSFunctor;
@@ -23,9 +25,12 @@ public final class BrowserMain {
 
     private static final long POLL_INTERVAL_MS = 40;
 
+    private static final int MAX_STARTUP_TICKS = 50;
+
     private static JsEventListener uiListener;
     private static ReplayableSimulation simulation;
     private static WebLessonController lessons;
+    private static long publishedRevision = -1;
 
     /** A JavaScript callback that receives an event name and its JSON payload. */
     @JSFunctor
@@ -36,30 +41,44 @@ public final class BrowserMain {
     private BrowserMain() {}
 
     /**
-     * Starts a simulation with the given seed.
+     * Starts a simulation of one Raft group with the given seed.
      *
      * @param orders recorded commands to replay, in the format returned by {@link #orders}
-     * @param lessonsText the contents of {@code lessons.txt}
      */
     @JSExport
-    public static void begin(int seed, String orders, String lessonsText, JsEventListener listener) {
+    public static void begin(int seed, String orders, JsEventListener listener) {
         List<ReplayableSimulation.RecordedCommand> recorded = new ArrayList<>();
         for (String command : orders.isEmpty() ? new String[0] : orders.split("\n")) {
             String[] fields = command.split(" ", 3);
             recorded.add(new ReplayableSimulation.RecordedCommand(
                     Integer.parseInt(fields[0]), Integer.parseInt(fields[1]), fields[2]));
         }
+        start(ReplayableSimulation.ofRaftGroup(seed, recorded), listener);
+    }
+
+    /** Starts a simulation of a sharded cluster with the given seed, and runs it until its groups have leaders. */
+    @JSExport
+    public static void beginSharded(int seed, JsEventListener listener) {
+        ReplayableSimulation sharded = ReplayableSimulation.ofShardedCluster(seed);
+        for (int i = 0; i < MAX_STARTUP_TICKS && sharded.cluster().findHealthProblem() != null; i++) {
+            sharded.tick();
+        }
+        start(sharded, listener);
+    }
+
+    private static void start(ReplayableSimulation newSimulation, JsEventListener listener) {
         uiListener = listener;
-        simulation = new ReplayableSimulation(seed, recorded);
+        simulation = newSimulation;
+        publishState();
+    }
+
+    /** Parses the lessons of all lectures, and publishes those that one of the simulated clusters can run. */
+    @JSExport
+    public static void loadLessons(String lessonsText) {
         lessons = new WebLessonController(
                 SimulatedLessonCluster.filterSupportedLessons(Lesson.parse(lessonsText)),
                 () -> new SimulatedLessonCluster(simulation, () -> Poll.sleep(POLL_INTERVAL_MS)),
                 (kind, json) -> uiListener.onEvent(kind, json));
-        uiListener.onEvent(
-                "map",
-                SnapshotJsonEncoder.encodeShardMap(
-                        "simulated", simulation.raftGroup().shardMap()));
-        publishState();
     }
 
     /** Advances the simulation by one tick (100 ms) and publishes the new state. */
@@ -72,13 +91,18 @@ public final class BrowserMain {
     /** Publishes the current state, including the messages in flight, without advancing the simulation. */
     @JSExport
     public static void publishState() {
-        SimulatedRaftGroup group = simulation.raftGroup();
-        String events = SnapshotJsonEncoder.encodeEvents(group.drainEvents());
+        SimulatedCluster cluster = simulation.cluster();
+        ShardMap map = cluster.shardMap();
+        if (map.revision() != publishedRevision) {
+            publishedRevision = map.revision();
+            String encoded = SnapshotJsonEncoder.encodeShardMap(SimulatedCluster.NAME, map);
+            uiListener.onEvent("map", ShardsJsonEncoder.extendShardMap(encoded, map));
+        }
+        String events = SnapshotJsonEncoder.encodeEvents(cluster.drainEvents());
         if (!events.equals("[]")) {
             uiListener.onEvent("news", events);
         }
-        String snapshot = SnapshotJsonEncoder.encodeSnapshot(group.captureState(), group.nowMs(), text -> true);
-        uiListener.onEvent("moment", "{\"messages\":" + group.messages().toJson() + "," + snapshot.substring(1));
+        uiListener.onEvent("moment", cluster.encodeFrame());
     }
 
     /** Rewinds the simulation by replaying it up to the given tick. It then continues from that tick. */
@@ -104,10 +128,13 @@ public final class BrowserMain {
                 .toString();
     }
 
-    /** Passes a lesson request to {@link WebLessonController#handleRequest} on a new thread, because that call may block. */
+    /**
+     * Passes a lesson request to {@link WebLessonController#handleRequest} on a new thread, because that call may block,
+     * and passes its status to the listener.
+     */
     @JSExport
-    public static void lesson(String line) {
-        new Thread(() -> lessons.handleRequest(line)).start();
+    public static void lesson(String line, JsEventListener statusListener) {
+        new Thread(() -> statusListener.onEvent("answer", lessons.handleRequest(line))).start();
     }
 
     /** Returns all recorded commands, one per line, in the format {@code TICK TIMEOUT_MS COMMAND}. */

@@ -3,19 +3,20 @@ package kvctl.cli.ui.browser;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
-import kvctl.cli.ui.browser.SimulatedGroupClient.PendingCommand;
+import java.util.function.Supplier;
+import kvctl.cli.ui.browser.SimulatedCommandRunner.PendingCommand;
 import kvctl.cli.ui.lesson.LessonCluster.CommandResult;
 import kvctl.text.ExitCode;
 
 /**
- * A deterministic, replayable run of a {@link SimulatedRaftGroup}. The seed and the recorded commands with their ticks
+ * A deterministic, replayable run of a {@link SimulatedCluster}. The seed and the recorded commands with their ticks
  * determine everything that happens, so a URL can encode any point of the run and rewinding is exact.
  */
 final class ReplayableSimulation {
-    private final long seed;
+    private final Supplier<SimulatedCommandRunner> clusterFactory;
     private final List<RecordedCommand> commandLog;
     private final List<InFlightCommand> inFlight = new ArrayList<>();
-    private SimulatedRaftGroup group;
+    private SimulatedCluster cluster;
     private SimulatedCommandRunner commands;
 
     /** The number of commands in the command log that have been started so far, and thus the index of the next one. */
@@ -26,19 +27,28 @@ final class ReplayableSimulation {
 
     private record InFlightCommand(PendingCommand pending, Consumer<CommandResult> callback) {}
 
-    /**
-     * Creates a simulation that replays the given commands.
-     *
-     * @param commandLog the commands in tick order; each is issued when its tick is reached
-     */
-    ReplayableSimulation(long seed, List<RecordedCommand> commandLog) {
-        this.seed = seed;
+    private ReplayableSimulation(Supplier<SimulatedCommandRunner> clusterFactory, List<RecordedCommand> commandLog) {
+        this.clusterFactory = clusterFactory;
         this.commandLog = new ArrayList<>(commandLog);
         reset();
     }
 
-    SimulatedRaftGroup raftGroup() {
-        return group;
+    /**
+     * Creates a simulation of a {@link SimulatedRaftGroup} that replays the given commands.
+     *
+     * @param commandLog the commands in tick order; each is issued when its tick is reached
+     */
+    static ReplayableSimulation ofRaftGroup(long seed, List<RecordedCommand> commandLog) {
+        return new ReplayableSimulation(() -> new RaftGroupCommandRunner(new SimulatedRaftGroup(seed)), commandLog);
+    }
+
+    /** Creates a simulation of a {@link SimulatedShardedCluster}. */
+    static ReplayableSimulation ofShardedCluster(long seed) {
+        return new ReplayableSimulation(() -> new ShardedCommandRunner(new SimulatedShardedCluster(seed)), List.of());
+    }
+
+    SimulatedCluster cluster() {
+        return cluster;
     }
 
     SimulatedCommandRunner commandRunner() {
@@ -58,15 +68,15 @@ final class ReplayableSimulation {
         while (commandLog.size() > startedCount) {
             commandLog.remove(commandLog.size() - 1);
         }
-        commandLog.add(new RecordedCommand(group.tickCount(), timeoutMs, line));
+        commandLog.add(new RecordedCommand(cluster.tickCount(), timeoutMs, line));
         startNextCommand(callback);
     }
 
     void tick() {
-        while (startedCount < commandLog.size() && commandLog.get(startedCount).tick() <= group.tickCount()) {
+        while (startedCount < commandLog.size() && commandLog.get(startedCount).tick() <= cluster.tickCount()) {
             startNextCommand(result -> {});
         }
-        group.tick();
+        cluster.tick();
         for (InFlightCommand each : List.copyOf(inFlight)) {
             completeIfDone(each);
         }
@@ -74,21 +84,21 @@ final class ReplayableSimulation {
 
     /** Rewinds to an earlier tick by replaying the run from the start. Pending commands fail as interrupted. */
     void rewindTo(int tick) {
-        CommandResult interrupted = SimulatedGroupClient.errorResult(
+        CommandResult interrupted = SimulatedCommandRunner.errorResult(
                 ExitCode.INTERRUPTED, "The simulation was rewound before the command finished.");
         List.copyOf(inFlight).forEach(each -> each.callback().accept(interrupted));
         reset();
-        while (group.tickCount() < tick) {
+        while (cluster.tickCount() < tick) {
             tick();
             // Capture the state on every tick, because a node that is down is shown with its last known state.
-            group.captureState();
+            cluster.captureState();
         }
-        group.drainEvents();
+        cluster.drainEvents();
     }
 
     private void reset() {
-        group = new SimulatedRaftGroup(seed);
-        commands = new SimulatedCommandRunner(group);
+        commands = clusterFactory.get();
+        cluster = commands.cluster();
         inFlight.clear();
         startedCount = 0;
     }

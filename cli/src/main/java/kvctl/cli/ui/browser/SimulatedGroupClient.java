@@ -1,10 +1,13 @@
 package kvctl.cli.ui.browser;
 
+import static kvctl.cli.ui.browser.SimulatedCommandRunner.SUCCESS;
+import static kvctl.cli.ui.browser.SimulatedCommandRunner.errorResult;
 import static kvctl.cli.ui.browser.SimulatedRaftGroup.GROUP_ID;
 
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.function.Function;
+import kvctl.cli.ui.browser.SimulatedCommandRunner.PendingCommand;
 import kvctl.cli.ui.lesson.LessonCluster.CommandResult;
 import kvctl.node.kv.command.LogCommandFormatter;
 import kvctl.node.kv.command.WriteCommand;
@@ -15,7 +18,6 @@ import kvctl.raft.Entry;
 import kvctl.sim.SimNode;
 import kvctl.text.Bytes;
 import kvctl.text.ExitCode;
-import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -24,30 +26,13 @@ import org.jspecify.annotations.Nullable;
  * are no client sessions, so a write with an unknown outcome is not retried.
  */
 final class SimulatedGroupClient {
-    static final CommandResult SUCCESS = new CommandResult(0, "", null);
-
     private static final Request.Tag FIXED_REQUEST_ID = new Request.Tag(1, 1, 1, 1);
 
     private final SimulatedRaftGroup group;
     private long writeCount;
 
-    /** A command that may take several ticks to complete. */
-    interface PendingCommand {
-        /**
-         * Advances the command. Called once per tick.
-         *
-         * @return the result, or null if the command has not completed yet
-         */
-        @Nullable
-        CommandResult poll();
-    }
-
     SimulatedGroupClient(SimulatedRaftGroup group) {
         this.group = group;
-    }
-
-    static CommandResult errorResult(ExitCode code, String message) {
-        return new CommandResult(code.code(), "", new UserException(code, message, null));
     }
 
     static String describeLogEntry(Entry entry) {

@@ -5,20 +5,26 @@ import java.util.function.BooleanSupplier;
 import kvctl.cli.core.monitor.ClusterSnapshot;
 import kvctl.cli.ui.lesson.Lesson;
 import kvctl.cli.ui.lesson.LessonCluster;
+import kvctl.cli.ui.lesson.ShardAssertion;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Adapts a {@link ReplayableSimulation} to {@link LessonCluster}, so that the interactive Raft lessons can run in the
+ * Adapts a {@link ReplayableSimulation} to {@link LessonCluster}, so that the lessons can run in the
  * in-browser simulation.
  */
 final class SimulatedLessonCluster implements LessonCluster {
+    private static final String SHARDING_LECTURE = "Sharding";
+
     private final ReplayableSimulation simulation;
     private final Runnable waitForTicks;
     private boolean isCancelled;
     private boolean isCleaningUp;
+
+    /** The shard map when the lesson first asked for it, before the lesson changed anything. */
+    private @Nullable ShardMap initialMap;
 
     /**
      * Creates a handle through which lessons control a simulated cluster.
@@ -32,46 +38,62 @@ final class SimulatedLessonCluster implements LessonCluster {
     }
 
     /**
-     * Returns the lessons that the simulation can run, namely those that need no disk, no client session and no second
-     * group.
+     * Returns the lessons that one of the simulated clusters can run. A lesson on Raft must need no disk, no client
+     * session and no second group.
      */
     static List<Lesson> filterSupportedLessons(List<Lesson> lessons) {
         return lessons.stream()
-                .filter(lesson -> lesson.commands().stream()
-                        .allMatch(line -> SimulatedCommandRunner.isSupported(line.replace("other client: ", ""))))
+                .filter(lesson -> lesson.lecture().equals(SHARDING_LECTURE)
+                        || lesson.commands().stream()
+                                .map(line -> line.replace(SimulatedCommandRunner.OTHER_CLIENT_PREFIX, ""))
+                                .allMatch(RaftGroupCommandRunner::isSupported))
                 .toList();
     }
 
     @Override
     public CommandResult runCommand(String command, CommandRunMode mode) {
         CommandResult[] completed = new CommandResult[1];
-        simulation.submitCommand(command, TIMEOUT_MS, result -> completed[0] = result);
+        String line =
+                mode == CommandRunMode.OTHER_CLIENT ? SimulatedCommandRunner.OTHER_CLIENT_PREFIX + command : command;
+        simulation.submitCommand(line, TIMEOUT_MS, result -> completed[0] = result);
         while (completed[0] == null && !isCancelled) {
             waitForTicks.run();
         }
         return completed[0] == null
-                ? SimulatedGroupClient.errorResult(ExitCode.INTERRUPTED, "Cancelled.")
+                ? SimulatedCommandRunner.errorResult(ExitCode.INTERRUPTED, "Cancelled.")
                 : completed[0];
     }
 
     @Override
     public ShardMap shardMap() {
-        return simulation.raftGroup().shardMap();
+        ShardMap map = simulation.cluster().shardMap();
+        initialMap = initialMap == null ? map : initialMap;
+        return map;
+    }
+
+    @Override
+    public @Nullable BooleanSupplier findShardAssertion(String sentence) {
+        return ShardAssertion.usingSnapshots(this, initialMap).findCheck(sentence);
+    }
+
+    @Override
+    public int otherClientAttempts() {
+        return simulation.commandRunner().otherClientAttempts();
     }
 
     @Override
     public ClusterSnapshot captureState() {
-        return simulation.raftGroup().captureState();
+        return simulation.cluster().captureState();
     }
 
     @Override
     public List<FaultStatus> faults() {
-        return simulation.raftGroup().faults();
+        return simulation.cluster().faults();
     }
 
     @Override
     public @Nullable String findHealthProblem() {
-        return simulation.commandRunner().findHealthProblem();
+        return simulation.cluster().findHealthProblem();
     }
 
     @Override
@@ -81,9 +103,9 @@ final class SimulatedLessonCluster implements LessonCluster {
 
     @Override
     public boolean awaitCondition(BooleanSupplier condition) {
-        long deadlineMs = simulation.raftGroup().nowMs() + TIMEOUT_MS;
+        long deadlineMs = simulation.cluster().nowMs() + TIMEOUT_MS;
         while (!condition.getAsBoolean()) {
-            if (simulation.raftGroup().nowMs() >= deadlineMs) {
+            if (simulation.cluster().nowMs() >= deadlineMs) {
                 return false;
             }
             waitForTicks.run();
@@ -100,7 +122,12 @@ final class SimulatedLessonCluster implements LessonCluster {
     public void runCleanup(Runnable steps) {
         isCancelled = false;
         isCleaningUp = true;
-        steps.run();
-        isCleaningUp = false;
+        try {
+            steps.run();
+        } finally {
+            simulation.commandRunner().closeOtherClient();
+            initialMap = null;
+            isCleaningUp = false;
+        }
     }
 }

@@ -20,10 +20,10 @@ import kvctl.text.Bytes;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Checks one assertion about shards, migrations or load against what a real cluster reports. An instance is polled until
+ * Checks one assertion about shards, migrations or load against what the cluster reports. An instance is polled until
  * the assertion holds. {@link LessonAssertion} covers the assertions about a single Raft group.
  */
-final class ShardAssertion {
+public final class ShardAssertion {
     /** The number of requests from which the distribution of the load is judged. */
     private static final long LOAD_SAMPLE_REQUESTS = 200;
 
@@ -50,10 +50,9 @@ final class ShardAssertion {
             Map.entry("shards have moved only to (\\S+)", (state, match) -> state.haveMovedOnlyTo(match.group(1))),
             Map.entry(
                     "every shard is back in its group",
-                    (state, match) -> Arrays.equals(state.view().map().shardGroups(), state.initialMap.shardGroups())),
-            Map.entry(
-                    "the controller has no leader",
-                    (state, match) -> state.view().leader(ShardMap.CONTROLLER) == null),
+                    (state, match) ->
+                            Arrays.equals(state.probe.shardMap().shardGroups(), state.initialMap.shardGroups())),
+            Map.entry("the controller has no leader", (state, match) -> !state.probe.hasLeader(ShardMap.CONTROLLER)),
             Map.entry("every data group has a leader", (state, match) -> state.doAllDataGroupsHaveLeaders()),
             Map.entry("the client was redirected", (state, match) -> state.cluster.otherClientAttempts() > 1),
             Map.entry("the client needed one attempt", (state, match) -> state.cluster.otherClientAttempts() == 1),
@@ -77,8 +76,56 @@ final class ShardAssertion {
         }
     }
 
+    /** Reads the parts of a cluster's state that the {@code shards} command does not report. */
+    private interface ClusterProbe {
+        ShardMap shardMap();
+
+        boolean hasLeader(int groupId);
+
+        /** Returns the latest migration of each shard, by shard id. */
+        Map<Integer, MigrationStatus> migrations();
+    }
+
+    private record ConnectionProbe(ClusterConnection connection) implements ClusterProbe {
+        @Override
+        public ShardMap shardMap() {
+            return connection.fetchClusterView(null).map();
+        }
+
+        @Override
+        public boolean hasLeader(int groupId) {
+            return connection.fetchClusterView(null).leader(groupId) != null;
+        }
+
+        @Override
+        public Map<Integer, MigrationStatus> migrations() {
+            ClusterView view = connection.fetchClusterView(null);
+            Map<Integer, List<MigrationStatus>> reports = connection.sendAndAwait(client -> view.queryEachNode(
+                    id -> client.admin().migrationsAsync(id, Duration.ofMillis(ClusterView.NODE_TIMEOUT_MS))));
+            return MigrationStatus.merge(
+                    view.map(), reports.values().stream().flatMap(List::stream).toList());
+        }
+    }
+
+    private record SnapshotProbe(LessonCluster cluster) implements ClusterProbe {
+        @Override
+        public ShardMap shardMap() {
+            return cluster.captureState().map();
+        }
+
+        @Override
+        public boolean hasLeader(int groupId) {
+            return cluster.captureState().leaderId(groupId) != 0;
+        }
+
+        @Override
+        public Map<Integer, MigrationStatus> migrations() {
+            return cluster.captureState().migrations();
+        }
+    }
+
     private final LessonCluster cluster;
-    private final ClusterConnection connection;
+    private final ClusterProbe probe;
     private final ShardMap initialMap;
 
     /** The request counters of all shards at the start of the current load sample. */
@@ -90,8 +137,12 @@ final class ShardAssertion {
      * @param initialMap the shard map at the start of the lesson
      */
     ShardAssertion(LessonCluster cluster, ClusterConnection connection, ShardMap initialMap) {
+        this(cluster, new ConnectionProbe(connection), initialMap);
+    }
+
+    private ShardAssertion(LessonCluster cluster, ClusterProbe probe, ShardMap initialMap) {
         this.cluster = cluster;
-        this.connection = connection;
+        this.probe = probe;
         this.initialMap = initialMap;
     }
 
@@ -99,9 +150,13 @@ final class ShardAssertion {
         return CHECKS_BY_PATTERN.keySet().stream().anyMatch(sentence::matches);
     }
 
+    /** Creates the state for one assertion about a cluster whose snapshots include its migrations. */
+    public static ShardAssertion usingSnapshots(LessonCluster cluster, ShardMap initialMap) {
+        return new ShardAssertion(cluster, new SnapshotProbe(cluster), initialMap);
+    }
+
     /** Returns the check for the sentence, or null if the sentence is not an assertion about shards. */
-    @Nullable
-    BooleanSupplier findCheck(String sentence) {
+    public @Nullable BooleanSupplier findCheck(String sentence) {
         for (Map.Entry<String, BiPredicate<ShardAssertion, Matcher>> check : CHECKS_BY_PATTERN.entrySet()) {
             Matcher match = Pattern.compile(check.getKey()).matcher(sentence);
             if (match.matches()) {
@@ -115,10 +170,6 @@ final class ShardAssertion {
         return Integer.parseInt(match.group(group));
     }
 
-    private ClusterView view() {
-        return connection.fetchClusterView(null);
-    }
-
     private List<Shard> shards() {
         return cluster.runCommand("shards -o tsv --no-header", CommandRunMode.QUIET)
                 .output()
@@ -128,13 +179,7 @@ final class ShardAssertion {
     }
 
     private boolean isInPhase(int shardId, String phase) {
-        ClusterView view = view();
-        Map<Integer, List<MigrationStatus>> reports = connection.sendAndAwait(client -> view.queryEachNode(
-                id -> client.admin().migrationsAsync(id, Duration.ofMillis(ClusterView.NODE_TIMEOUT_MS))));
-        MigrationStatus status = MigrationStatus.merge(
-                        view.map(),
-                        reports.values().stream().flatMap(List::stream).toList())
-                .get(shardId);
+        MigrationStatus status = probe.migrations().get(shardId);
         return status != null && status.phase() != null && status.phase().word().equals(phase);
     }
 
@@ -146,7 +191,7 @@ final class ShardAssertion {
     }
 
     private boolean haveMovedOnlyTo(String groupName) {
-        ShardMap map = view().map();
+        ShardMap map = probe.shardMap();
         ShardMap.Group target = map.group(groupName);
         int[] owners = map.shardGroups();
         int[] before = initialMap.shardGroups();
@@ -158,8 +203,7 @@ final class ShardAssertion {
     }
 
     private boolean doAllDataGroupsHaveLeaders() {
-        ClusterView view = view();
-        return view.map().dataGroups().stream().allMatch(group -> view.leader(group.groupId()) != null);
+        return probe.shardMap().dataGroups().stream().allMatch(group -> probe.hasLeader(group.groupId()));
     }
 
     /**

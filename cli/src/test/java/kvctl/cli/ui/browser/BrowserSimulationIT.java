@@ -2,13 +2,20 @@ package kvctl.cli.ui.browser;
 
 import static kvctl.Rounds.LONG;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import kvctl.Chromium;
 import kvctl.cli.BuildArtifacts;
+import kvctl.cli.ui.lesson.Lesson;
 import kvctl.e2e.BrowserPage;
+import kvctl.protocol.HashRing;
 import kvctl.sim.SeedRun;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -16,6 +23,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
 
 /**
  * Tests the in-browser simulation by opening {@code raft.html}, the single file that the build produces, from disk in a
@@ -29,6 +38,9 @@ final class BrowserSimulationIT {
     private static final String DETAILS_JS = "document.getElementById('details').textContent";
     private static final String NODES_AND_ENTRIES_JS =
             "[...document.querySelectorAll('.figure, .entry')].map(each => each.textContent).sort().join()";
+
+    private static final String ALL_SHARDS_AVAILABLE = "all 32 shards are available";
+    private static final Duration LESSON_TIMEOUT = Duration.ofMinutes(3);
 
     private static BrowserPage page;
 
@@ -48,6 +60,7 @@ final class BrowserSimulationIT {
     @BeforeEach
     void loadSimulation() {
         page.navigateViaBlankPage(HTML_FILE_URL + "#seed=7");
+        page.awaitExpressionValue("document.querySelector('.simulated #lessons')?.disabled", "false");
         page.awaitExpressionValue(STATE_TEXT_JS, "g1 is available · survives 2 more failures");
     }
 
@@ -119,6 +132,78 @@ final class BrowserSimulationIT {
         page.click("document.querySelector('.figure.leads circle.body')");
         page.click(BrowserPage.buttonLookupScript("#menu", "Kill"));
         page.awaitExpressionValue(STATE_TEXT_JS, "g1 is available · survives 1 more failure");
+        page.click("document.getElementById('other')");
+        page.awaitExpressionValue(STATE_TEXT_JS, ALL_SHARDS_AVAILABLE);
+    }
+
+    private static void openShardedCluster() {
+        page.navigateViaBlankPage(HTML_FILE_URL + "#sharding&seed=7");
+        page.awaitExpressionValue(STATE_TEXT_JS, ALL_SHARDS_AVAILABLE);
+    }
+
+    private static String runCommand(String line) {
+        return page.evaluate(
+                "import('server.js').then(it => it.post('run', '" + line + "')).then(it => it.out ?? it.err)");
+    }
+
+    /** Chooses the first answer to every question of the running lesson, and requires that the lesson reaches its end. */
+    private static void finishLesson() {
+        page.awaitExpressionValue("document.body.classList.contains('teaching')", "true");
+        page.evaluate("document.getElementById('faster').click()");
+        await().atMost(LESSON_TIMEOUT)
+                .until(() -> page.evaluate("/done|failed/.test(document.getElementById('lesson').className)"
+                                + " || !!document.querySelector('#choices button:enabled')?.click()")
+                        .equals("true"));
+        assertThat(page.evaluate("document.getElementById('lesson').textContent"))
+                .contains("The lesson is over");
+    }
+
+    @Test
+    void lessonOnShardingSwitchesClusterAndRunsWithoutNetwork() {
+        page.click("document.getElementById('lessons')");
+        page.click(BrowserPage.buttonLookupScript("#menu", "A shard that moves"));
+        page.awaitExpressionValue("!!document.body?.classList.contains('sharded')", "true");
+        finishLesson();
+        // The observer also receives the requests that the page's Content-Security-Policy has blocked.
+        assertThat(page.evaluate("(observer => (observer.observe(), observer.takeRecords().length))"
+                        + "(new ReportingObserver(() => {}, {buffered: true, types: ['csp-violation']}))"))
+                .isEqualTo("0");
+        assertThat(page.evaluate("performance.getEntriesByType('resource').map(each => each.name)"))
+                .isEmpty();
+    }
+
+    @Test
+    void addedGroupGetsTheSameShardsAsOnJvmAndKeepsKeysAfterCrash() {
+        openShardedCluster();
+        runCommand("bench --fill --keys 200");
+        page.click(BrowserPage.buttonLookupScript("#shards", "Add a group"));
+        page.click(BrowserPage.buttonLookupScript("#shards", "Run: join g3"));
+        page.awaitExpressionValue("document.getElementById('said').textContent.startsWith('configuration 2')", "true");
+        runCommand("wait migrated");
+        runCommand("kill all");
+        runCommand("start all");
+        assertThat(runCommand("scan --keys-only --limit 1000 --timeout 20s")).hasLineCount(200);
+        List<HashRing.Member> groups = IntStream.rangeClosed(1, 3)
+                .mapToObj(id -> new HashRing.Member(id, "g" + id, 1))
+                .toList();
+        assertThat(runCommand("shards").lines().map(row -> row.split("\t")[1]))
+                .isEqualTo(IntStream.of(new HashRing(10, groups).owners(32))
+                        .mapToObj(id -> "g" + id)
+                        .toList());
+    }
+
+    static Stream<String> lessonsOnSharding() {
+        return Lesson.loadStandardLessons().stream()
+                .filter(lesson -> lesson.lecture().equals("Sharding"))
+                .map(Lesson::name);
+    }
+
+    @Tag("long")
+    @ParameterizedTest
+    @MethodSource("lessonsOnSharding")
+    void linkOpensLessonOnShardingThatRunsToItsEnd(String name) {
+        page.navigateViaBlankPage(HTML_FILE_URL + "#sharding&seed=7&lesson=" + name);
+        finishLesson();
     }
 
     @Tag("long")

@@ -22,58 +22,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 final class ReplayableSimulationTest {
     private static final int SEEDS = Integer.getInteger("kvctl.seeds", 10);
 
-    /**
-     * A test implementation of the lesson UI that imitates students who think about each question for up to 30 seconds.
-     *
-     * @param interferingCommand a command to run at each question, or null for none
-     */
-    private record SlowStudentLessonView(ReplayableSimulation simulation, Random random, String interferingCommand)
-            implements LessonView {
-        @Override
-        public boolean confirmRepair(String problem) {
-            return true;
-        }
-
-        @Override
-        public void onLessonStarted(String title, int groupId) {}
-
-        @Override
-        public void onStepStarted(int number, int stepCount) {}
-
-        @Override
-        public void showText(String text) {
-            assertThat(text).doesNotContain("{");
-        }
-
-        @Override
-        public QuestionReply askQuestion(String question, List<String> choices) {
-            if (interferingCommand != null) {
-                simulation.submitCommand(interferingCommand, 2_000, result -> {});
-            }
-            advanceTicks(simulation, random.nextInt(300));
-            return new QuestionReply(NavigationChoice.CONTINUE, 1);
-        }
-
-        @Override
-        public void showCommand(String command) {}
-
-        @Override
-        public void showCommandResult(String output, String error) {}
-
-        @Override
-        public void revealAnswer(int number, String choice, String verdict) {}
-
-        @Override
-        public NavigationChoice awaitNextStep() {
-            return NavigationChoice.CONTINUE;
-        }
-
-        @Override
-        public boolean hasVisualization() {
-            return true;
-        }
-    }
-
     private static void advanceTicks(ReplayableSimulation simulation, int ticks) {
         for (int i = 0; i < ticks; i++) {
             simulation.tick();
@@ -82,6 +30,7 @@ final class ReplayableSimulationTest {
 
     static List<String> lessons() {
         return SimulatedLessonCluster.filterSupportedLessons(Lesson.loadStandardLessons()).stream()
+                .filter(lesson -> lesson.lecture().equals("Raft"))
                 .map(Lesson::name)
                 .toList();
     }
@@ -106,11 +55,11 @@ final class ReplayableSimulationTest {
     @MethodSource("lessons")
     void lessonRunsAsScriptedAndLeavesClusterHealthy(String name) {
         for (int seed = 1; seed <= SEEDS; seed++) {
-            ReplayableSimulation simulation = new ReplayableSimulation(seed, List.of());
+            ReplayableSimulation simulation = ReplayableSimulation.ofRaftGroup(seed, List.of());
             LessonCluster cluster = new SimulatedLessonCluster(simulation, simulation::tick);
             List<String> leftoverFaults = List.of("slow", "pause n2", "cut n1-n3", "kill n4");
             cluster.runCommand(leftoverFaults.get(seed % leftoverFaults.size()), LessonCluster.CommandRunMode.VISIBLE);
-            LessonView view = new SlowStudentLessonView(simulation, new Random(seed), null);
+            LessonView view = new SlowStudentLessonView(simulation, new Random(seed), 300, null);
             assertThat(new LessonRunner(
                                     cluster, Lesson.findByName(Lesson.loadStandardLessons(), name), view, () -> false)
                             .run())
@@ -124,12 +73,12 @@ final class ReplayableSimulationTest {
     @ParameterizedTest
     @MethodSource("lessons")
     void lessonLeavesExistingKeysUnchanged(String name) {
-        ReplayableSimulation simulation = new ReplayableSimulation(1, List.of());
+        ReplayableSimulation simulation = ReplayableSimulation.ofRaftGroup(1, List.of());
         LessonCluster cluster = new SimulatedLessonCluster(simulation, simulation::tick);
         LessonCluster.CommandRunMode mode = LessonCluster.CommandRunMode.QUIET;
         List<String> keys = List.of("lesson", "lesson.tmp1");
         keys.forEach(key -> cluster.runCommand("put " + key + " mine", mode));
-        LessonView view = new SlowStudentLessonView(simulation, new Random(1), null);
+        LessonView view = new SlowStudentLessonView(simulation, new Random(1), 300, null);
         new LessonRunner(cluster, Lesson.findByName(Lesson.loadStandardLessons(), name), view, () -> false).run();
         assertThat(keys)
                 .extracting(key -> cluster.runCommand("get " + key, mode).output())
@@ -141,9 +90,9 @@ final class ReplayableSimulationTest {
     @ValueSource(strings = {"kill n2", "pause n3", "isolate n4"})
     void lessonRemovesFaultThatUserInjectsDuringIt(String interferingCommand) {
         for (int seed = 1; seed <= SEEDS; seed++) {
-            ReplayableSimulation simulation = new ReplayableSimulation(seed, List.of());
+            ReplayableSimulation simulation = ReplayableSimulation.ofRaftGroup(seed, List.of());
             LessonCluster cluster = new SimulatedLessonCluster(simulation, simulation::tick);
-            LessonView view = new SlowStudentLessonView(simulation, new Random(seed), interferingCommand);
+            LessonView view = new SlowStudentLessonView(simulation, new Random(seed), 300, interferingCommand);
             assertThat(new LessonRunner(
                                     cluster,
                                     Lesson.findByName(Lesson.loadStandardLessons(), "minority"),
@@ -158,9 +107,9 @@ final class ReplayableSimulationTest {
     @Test
     void leaderIsElectedWithinOneSecond() {
         for (int seed = 1; seed <= 200; seed++) {
-            ReplayableSimulation simulation = new ReplayableSimulation(seed, List.of());
+            ReplayableSimulation simulation = ReplayableSimulation.ofRaftGroup(seed, List.of());
             advanceTicks(simulation, 10);
-            assertThat(simulation.commandRunner().findHealthProblem())
+            assertThat(simulation.cluster().findHealthProblem())
                     .as("seed %d", seed)
                     .isNull();
         }
@@ -177,7 +126,7 @@ final class ReplayableSimulationTest {
                         .split(" "));
         for (int seed = 1; seed <= SEEDS; seed++) {
             Random random = new Random(seed);
-            ReplayableSimulation first = new ReplayableSimulation(seed, List.of());
+            ReplayableSimulation first = ReplayableSimulation.ofRaftGroup(seed, List.of());
             List<String> snapshots = new ArrayList<>();
             for (int tick = 0; tick < 600; tick++) {
                 StringBuilder line = new StringBuilder(tokens.get(random.nextInt(17)));
@@ -187,7 +136,7 @@ final class ReplayableSimulationTest {
                 first.tick();
                 snapshots.add(snapshotJson(first));
             }
-            ReplayableSimulation replay = new ReplayableSimulation(seed, first.commandLog());
+            ReplayableSimulation replay = ReplayableSimulation.ofRaftGroup(seed, first.commandLog());
             for (String snapshot : snapshots) {
                 replay.tick();
                 assertThat(snapshotJson(replay)).isEqualTo(snapshot);
@@ -209,27 +158,27 @@ final class ReplayableSimulationTest {
                 "put a --ttl"
             })
     void rejectsUnsupportedOrInvalidArguments(String line) {
-        ReplayableSimulation simulation = new ReplayableSimulation(1, List.of());
+        ReplayableSimulation simulation = ReplayableSimulation.ofRaftGroup(1, List.of());
         List<Integer> codes = new ArrayList<>();
         simulation.submitCommand(line, 2_000, result -> codes.add(result.exitCode()));
         assertThat(codes).containsExactly(2);
-        assertThat(simulation.raftGroup().faults()).isEmpty();
+        assertThat(simulation.cluster().faults()).isEmpty();
     }
 
     @Test
     void droppedMessageNeverArrivesEvenAfterRewind() {
-        ReplayableSimulation simulation = new ReplayableSimulation(1, List.of());
+        ReplayableSimulation simulation = ReplayableSimulation.ofRaftGroup(1, List.of());
         advanceTicks(simulation, 10);
         simulation.submitCommand("slow", 2_000, result -> {});
         simulation.submitCommand("put a 1", 2_000, result -> {});
         simulation.tick();
         Matcher message = Pattern.compile("\"id\":(\\d+),\"from\":\\d,\"to\":(\\d)[^}]*\\[a=1]")
-                .matcher(simulation.raftGroup().messages().toJson());
+                .matcher(((SimulatedRaftGroup) simulation.cluster()).messages().toJson());
         assertThat(message.find()).isTrue();
         simulation.submitCommand("drop-message " + message.group(1), 2_000, result -> {});
         advanceTicks(simulation, 7);
         simulation.rewindTo(18);
-        assertThat(simulation.raftGroup().cluster().nodes())
+        assertThat(((SimulatedRaftGroup) simulation.cluster()).cluster().nodes())
                 .filteredOn(node -> node.status(SimulatedRaftGroup.GROUP_ID).lastLogIndex() < 2)
                 .extracting(node -> Integer.toString(node.nodeId()))
                 .containsExactly(message.group(2));
@@ -237,7 +186,7 @@ final class ReplayableSimulationTest {
 
     @Test
     void rewindInterruptsPendingWrite() {
-        ReplayableSimulation simulation = new ReplayableSimulation(1, List.of());
+        ReplayableSimulation simulation = ReplayableSimulation.ofRaftGroup(1, List.of());
         simulation.submitCommand("kill n1 n2 n3", 2_000, result -> {});
         List<Integer> codes = new ArrayList<>();
         simulation.submitCommand("put a 1", 2_000, result -> codes.add(result.exitCode()));
@@ -248,6 +197,6 @@ final class ReplayableSimulationTest {
 
     private static String snapshotJson(ReplayableSimulation simulation) {
         return SnapshotJsonEncoder.encodeSnapshot(
-                simulation.raftGroup().captureState(), simulation.raftGroup().nowMs(), text -> true);
+                simulation.cluster().captureState(), simulation.cluster().nowMs(), text -> true);
     }
 }
