@@ -24,6 +24,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Walks through every step of the lessons in the web UI, at the size of a projector, on one cluster. Ordinary builds run
@@ -128,13 +129,10 @@ final class LectureIT {
         inspectSlide(name + "-takeaway");
     }
 
-    static List<String> migrationLessons() {
-        return LONG ? List.of("move", "handover") : List.of("handover");
-    }
-
     /** Odd steps are restored with the button, and even ones by continuing. */
+    @Tag("long")
     @ParameterizedTest
-    @MethodSource("migrationLessons")
+    @ValueSource(strings = {"move", "handover"})
     void lessonSurvivesKillMendAndBackAtEveryStep(String name) throws Exception {
         Lesson lesson = begin(name);
         for (int step = 1; step <= lesson.steps().size(); step++) {

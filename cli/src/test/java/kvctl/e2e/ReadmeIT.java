@@ -88,7 +88,7 @@ final class ReadmeIT {
             // No fault fits into the shortened run, and a program does not pass without the requested faults.
             new CommandRewriteRule(" --nemesis isolate$", ""),
             new CommandRewriteRule("--duration \\S+", "--duration 300ms"),
-            new CommandRewriteRule("--keys \\d+", "--keys 500"),
+
             // Allow for slow elections on a busy machine.
             new CommandRewriteRule("(kvctl verify \\w+.*)", "$1 --patience 4"),
             new CommandRewriteRule("--seeds 1\\.\\.\\d+", "--seeds 1"),

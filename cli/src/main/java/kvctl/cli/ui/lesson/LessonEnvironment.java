@@ -70,7 +70,11 @@ final class LessonEnvironment {
      * wait for a state that never occurs. A difference is checked twice, because a busy node may miss one poll.
      */
     boolean hasUnexpectedState() {
-        return !observeState().equals(expectedState) && !observeState().equals(expectedState);
+        boolean isExpected = false;
+        for (int attempt = 0; attempt < 2 && !isExpected; attempt++) {
+            isExpected = observeState().equals(expectedState);
+        }
+        return !isExpected;
     }
 
     private ObservedState observeState() {

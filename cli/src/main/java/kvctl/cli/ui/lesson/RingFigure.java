@@ -22,7 +22,7 @@ final class RingFigure {
     private static final int MAX_DRAWN_KEYS = 60;
 
     /** The number of stored keys from which the drawn ones are chosen. */
-    static final int MAX_KEYS = 2000;
+    static final int MAX_KEYS = 1000;
 
     static final String STAGES_REGEX = "keys|shards|(mod|points|vnodes)( joined)?";
 
