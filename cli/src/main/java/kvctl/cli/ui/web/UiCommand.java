@@ -11,9 +11,11 @@ import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.shell.StopSignalHandler;
 import kvctl.cli.core.shell.Target;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.cli.ui.lesson.Lecture;
+import kvctl.cluster.view.Time;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
@@ -136,7 +138,10 @@ public final class UiCommand implements Callable<Integer> {
         if (simulated) {
             throw UserException.usage("--lesson needs real nodes, so it can't be combined with --simulated.", null);
         }
-        try (Lecture lecture = Lecture.open(shell, lesson)) {
+        // Without a signal handler, the shutdown hooks would remove a temporary cluster while the lesson is repairing
+        // it.
+        try (Lecture lecture = Lecture.open(shell, lesson);
+                StopSignalHandler stop = new StopSignalHandler(shell)) {
             if (!lecture.hasTemporaryCluster()) {
                 shell.connection().shardMap(); // Fails with a helpful error if the cluster is unreachable.
             }
@@ -146,8 +151,8 @@ public final class UiCommand implements Callable<Integer> {
                 if (shell.console().isStdoutTty()) {
                     shell.printInfo("Open the address in a browser. Ctrl-C ends the lecture.");
                 }
-                shell.sleep(Long.MAX_VALUE);
-                return 0;
+                stop.awaitStop(Time.FOREVER_MS);
+                return stop.exitCode();
             }
         }
     }
