@@ -49,7 +49,7 @@ export function drawClientOfGroup(layer, {requests, tokens}, scene) {
   put('text', {class: 'strong middle', x: left + 45, y: middle + 7, style: 'font-size:20px'}, 'client');
   lines.forEach((request, i) => layer.put(`line${i}`, 'text', {
     class: `request strong ${request.state}`, x: left + 110, y: middle + 7 + (i - (lines.length - 1) / 2) * 28, style: `font-size:${size}px`,
-  }, markTokens(describeRequest(request, right - left - 140, size), tokens)));
+  }, markTokens(describeRequest(request, right - left - 150, size), tokens)));
 }
 
 function findTarget({id, command, node, state}, scene) {

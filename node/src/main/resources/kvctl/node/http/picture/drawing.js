@@ -90,10 +90,10 @@ export function formatCount(number, noun) {
   return `${number.toLocaleString('en')} ${noun}${number === 1 ? '' : 's'}`;
 }
 
-/** Returns a space and a circled number if a version is one of a lesson's fencing tokens, which often differ only in their last digit. */
+/** Returns a space and a letter in brackets if a version is one of a lesson's fencing tokens, which often differ only in their last digit. */
 export function tokenMark(tokens, version) {
   const index = tokens?.indexOf(version) ?? -1;
-  return index >= 0 && index < 9 ? ` ${'❶❷❸❹❺❻❼❽❾'[index]}` : '';
+  return index >= 0 && index < 26 ? ` [${String.fromCharCode(65 + index)}]` : '';
 }
 
 /** Returns the CSS colour class of a term. The last four terms cycle through four colours; the term number is always shown too. */

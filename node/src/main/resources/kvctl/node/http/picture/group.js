@@ -3,7 +3,7 @@ import {Layer, formatCount, animateMessage, reducedMotion, tokenMark, truncate, 
 /** Draws one Raft group: its nodes and their roles, the links between them, and their logs. */
 const MIN_ENTRY_WIDTH = 56;
 const MAX_ENTRY_WIDTH = 136;
-const MAX_CONDITIONAL_ENTRY_WIDTH = 190;
+const MAX_CONDITIONAL_ENTRY_WIDTH = 210;
 const REFUSED_SUFFIX = ' (refused: condition failed)';
 const FRAME_MS = 100;
 const MAX_ANIMATED_MESSAGES = 40;
@@ -391,7 +391,7 @@ function ringPositions(count, {ring, width: totalWidth, isPhone}) {
 function parseEntry(text = '') {
   const isRefused = text.endsWith(REFUSED_SUFFIX);
   const summary = isRefused ? text.slice(0, -REFUSED_SUFFIX.length) : text;
-  const [, write = summary, version] = summary.match(/^(.*) if (?:\S+ )?(v\d+(?: \S)?)$/) ?? [];
+  const [, write = summary, version] = summary.match(/^(.*) if (?:\S+ )?(v\d+(?: \S+)?)$/) ?? [];
   return {write, isRefused, condition: (version ? ` · if ${version}` : '') + (isRefused ? ' ✗' : '')};
 }
 
