@@ -363,6 +363,9 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
         try {
             return new RandomAccessFile(logFilePath(address).toFile(), "r").getChannel();
         } catch (IOException e) {
+            if (Files.notExists(logFilePath(address))) {
+                throw failOnCorruption(logFilePath(address) + " is missing");
+            }
             throw new UncheckedIOException(e.getMessage(), e);
         }
     }
