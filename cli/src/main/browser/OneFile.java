@@ -15,8 +15,8 @@ import java.util.stream.Stream;
 import java.util.zip.GZIPOutputStream;
 
 /**
- * Bundles the web UI and the simulated clusters into one self-contained HTML file. The build runs this class from source in the module's
- * directory: {@code java OneFile.java CORE.js OUT.html}.
+ * Bundles the web UI and the simulated clusters into one self-contained HTML file. The build runs this class from
+ * source in the module's directory: {@code java OneFile.java CORE.js OUT.html}.
  */
 final class OneFile {
     private static final Path WEB_UI_DIR = Path.of("src/main/resources/kvctl/cli/ui/web");

@@ -27,11 +27,12 @@ import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Walks through every step of the lessons in the web UI, at the size of a projector, on one cluster. Ordinary builds run
- * one lesson of each lecture; long rounds run both lectures completely.
+ * Walks through every step of the lessons in the web UI, at the size of a projector, on one cluster. Ordinary builds
+ * run one lesson of each lecture; long rounds run both lectures completely.
  *
- * <p>{@code -Dkvctl.screenshots=DIR} saves a picture of every question, result and takeaway. {@code -Dkvctl.lessons=A,B}
- * selects lessons, and {@code -Dkvctl.topology=class.yaml} selects another topology from {@code examples}.
+ * <p>{@code -Dkvctl.screenshots=DIR} saves a picture of every question, result and takeaway.
+ * {@code -Dkvctl.lessons=A,B} selects lessons, and {@code -Dkvctl.topology=class.yaml} selects another topology from
+ * {@code examples}.
  */
 @Tag("alone") // Among other tests' nodes, the browser can get too little CPU time to respond.
 @Timeout(value = 10, unit = TimeUnit.MINUTES)

@@ -132,8 +132,8 @@ final class LessonIT {
 
     /**
      * Ordinary builds run only three lessons on real processes in this test. {@code -Dkvctl.rounds=long} runs all
-     * lessons that work on any cluster, adding those that {@code ReplayableSimulationTest} runs in virtual time, those that other tests in this
-     * class use, and the lesson "behind", which makes 13,000 writes.
+     * lessons that work on any cluster, adding those that {@code ReplayableSimulationTest} runs in virtual time, those
+     * that other tests in this class use, and the lesson "behind", which makes 13,000 writes.
      */
     @Test
     void lessonsCompleteOnTwoGroupsAndLeaveExistingKeysUnchanged() throws Exception {

@@ -3,8 +3,8 @@ package kvctl.storage;
 import java.util.Set;
 
 /**
- * The rare branches of the write path, from admission to the flush. Each branch calls {@link #hit}, so that a simulation
- * can report which of them its seeds have reached. Outside a simulation, that call does nothing.
+ * The rare branches of the write path, from admission to the flush. Each branch calls {@link #hit}, so that a
+ * simulation can report which of them its seeds have reached. Outside a simulation, that call does nothing.
  */
 public enum CodeProbe {
     REQUESTS_DEFERRED("new requests wait for the next iteration"),

@@ -8,9 +8,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The tables of one group's state machine, together with the index of the last entry applied to them. Inside
- * {@link Storage#applyAtomically} and {@link Storage#save}, reads see the writes of the current transaction. Outside, reads see
- * the last commit and writes are not allowed. Only the storage's owning thread may use this class, and neither side may
- * modify an array after passing or receiving it.
+ * {@link Storage#applyAtomically} and {@link Storage#save}, reads see the writes of the current transaction. Outside,
+ * reads see the last commit and writes are not allowed. Only the storage's owning thread may use this class, and
+ * neither side may modify an array after passing or receiving it.
  */
 public final class GroupTables {
     private final Storage storage;

@@ -5,8 +5,9 @@ import java.lang.invoke.VarHandle;
 import java.nio.ByteOrder;
 
 /**
- * Caches the records of inner Patricia nodes by their address in the log, which is never reused. The nodes on a path lie
- * on different pages, each among kilobytes of values, so a page cache of the same size would hold a hundredth as many.
+ * Caches the records of inner Patricia nodes by their address in the log, which is never reused. The nodes on a path
+ * lie on different pages, each among kilobytes of values, so a page cache of the same size would hold a hundredth as
+ * many.
  *
  * <p>The records are copied into a ring buffer, which overwrites the oldest ones. A record that is read shortly before
  * that is appended again. The buffer starts small and grows to its limit. Not thread-safe.

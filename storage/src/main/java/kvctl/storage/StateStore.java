@@ -26,8 +26,8 @@ final class StateStore {
     private static final int MAX_FLUSH_DEFERRALS = 8;
 
     /**
-     * The write load counts as light, so that periodic flushes are not deferred, while the bytes written between two calls
-     * to {@link #runMaintenance} are at most the flush threshold divided by this value.
+     * The write load counts as light, so that periodic flushes are not deferred, while the bytes written between two
+     * calls to {@link #runMaintenance} are at most the flush threshold divided by this value.
      */
     private static final int LIGHT_LOAD_DIVISOR = 64;
 
@@ -231,7 +231,10 @@ final class StateStore {
         transactionTimer.restart();
     }
 
-    /** Returns whether the current transaction should end, because of its size or duration, or the size of the memtables. */
+    /**
+     * Returns whether the current transaction should end, because of its size or duration, or the size of the
+     * memtables.
+     */
     boolean isTransactionFull() {
         boolean isFull = transactionBytes >= fullTransactionBytes
                 || memtableBytes() >= fullMemtableBytes

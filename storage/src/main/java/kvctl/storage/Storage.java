@@ -22,9 +22,9 @@ import org.jspecify.annotations.Nullable;
  * on disk or in memory, and the code above the storage engine is the same in both cases.
  *
  * <p>Only one thread may use an instance. Data passed to {@link #save} is durable when the call returns. Changes made
- * by {@link #applyAtomically} can be lost in a crash and are then restored from the log. The first failure is fatal: every later
- * call throws {@link StorageException}, and nothing is retried (HAZARDS D8). A pending interrupt of the calling thread
- * is preserved, and neither aborts nor corrupts a save (D3).
+ * by {@link #applyAtomically} can be lost in a crash and are then restored from the log. The first failure is fatal:
+ * every later call throws {@link StorageException}, and nothing is retried (HAZARDS D8). A pending interrupt of the
+ * calling thread is preserved, and neither aborts nor corrupts a save (D3).
  */
 public final class Storage implements RaftStore {
     static final String META_TABLE = "meta";

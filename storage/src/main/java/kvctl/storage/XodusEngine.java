@@ -50,8 +50,8 @@ final class XodusEngine implements StorageEngine {
     private static final long PAUSE_NS = 300_000;
 
     /**
-     * The size of Xodus's own page cache, which serves only the B+trees. Xodus allocates an array for every page that it
-     * writes, and a larger cache would make more of them survive each garbage collection.
+     * The size of Xodus's own page cache, which serves only the B+trees. Xodus allocates an array for every page that
+     * it writes, and a larger cache would make more of them survive each garbage collection.
      */
     private static final long XODUS_CACHE_BYTES = 256 << 10;
 

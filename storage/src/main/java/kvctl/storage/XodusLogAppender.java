@@ -130,8 +130,9 @@ final class XodusLogAppender {
     }
 
     /**
-     * Writes the buffer. Xodus would allocate two arrays and make one system call for each page, so it receives only the
-     * first and the last page, which lets it open and close the file. The pages between them go directly to the file.
+     * Writes the buffer. Xodus would allocate two arrays and make one system call for each page, so it receives only
+     * the first and the last page, which lets it open and close the file. The pages between them go directly to the
+     * file.
      */
     private void drainBuffer() {
         long start = log.getWrittenHighAddress();

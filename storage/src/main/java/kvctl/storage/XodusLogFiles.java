@@ -322,8 +322,8 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
     }
 
     /**
-     * Reads until {@code count} bytes or the end of the file. An interrupt closes a channel for all threads, so the read
-     * is then repeated on a new one, and the interrupt status is restored afterwards (HAZARDS D3).
+     * Reads until {@code count} bytes or the end of the file. An interrupt closes a channel for all threads, so the
+     * read is then repeated on a new one, and the interrupt status is restored afterwards (HAZARDS D3).
      */
     private int readFully(long address, byte[] output, long position, int offset, int count) {
         boolean wasInterrupted = false;
@@ -371,8 +371,8 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
     }
 
     /**
-     * Verifies a cache page that has just been read into {@code output}. If its own checksum is not known, the enclosing
-     * page is read and verified against the trailer, and supplies the content.
+     * Verifies a cache page that has just been read into {@code output}. If its own checksum is not known, the
+     * enclosing page is read and verified against the trailer, and supplies the content.
      */
     private void verifyCachePage(long address, byte[] output, int offset, long position) {
         CachePageChecksums.Verdict verdict = cachePages.verify(address, position, output, offset);

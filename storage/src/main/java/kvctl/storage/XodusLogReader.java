@@ -42,7 +42,9 @@ final class XodusLogReader {
     private final long[] pageAddresses;
     private long waitNs;
 
-    /** The array that holds the addresses from {@link #windowStart} to {@link #windowEnd}: a page or a cached record. */
+    /**
+     * The array that holds the addresses from {@link #windowStart} to {@link #windowEnd}: a page or a cached record.
+     */
     private byte[] window = new byte[0];
 
     private int windowOffset;

@@ -25,8 +25,8 @@ import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 
 /**
- * The node processes and the directory of a temporary cluster, for a test or a lecture. Both are removed by {@link #close}, which
- * also runs as a shutdown hook.
+ * The node processes and the directory of a temporary cluster, for a test or a lecture. Both are removed by
+ * {@link #close}, which also runs as a shutdown hook.
  *
  * <p>This class is thread-safe. Its lock is held while processes are launched or signaled, but not while waiting for
  * nodes to become ready, so that {@link #close} is never delayed for long.
@@ -68,7 +68,8 @@ public final class LocalNodes implements AutoCloseable {
     /**
      * Starts all nodes of a topology on free ports in a new directory, and waits until they follow their leaders.
      *
-     * @param topologyForPorts creates the topology, which must be named {@link #CLUSTER_NAME}, from a port for each node
+     * @param topologyForPorts creates the topology, which must be named {@link #CLUSTER_NAME}, from a port for each
+     *     node
      */
     public static LocalNodes start(int nodeCount, Function<List<Integer>, Topology> topologyForPorts) {
         for (int attempt = 1; ; attempt++) {

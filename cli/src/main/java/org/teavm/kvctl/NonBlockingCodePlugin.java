@@ -18,8 +18,8 @@ import org.teavm.vm.spi.TeaVMPlugin;
  *
  * <p>TeaVM emulates threads by compiling every method that might block into a state machine, which is much larger and
  * slower than a plain function. A lesson blocks inside callbacks of streams and lists, so by that analysis nearly every
- * method might block. TeaVM has no annotation that overrides the analysis, so this plugin removes the other callers from
- * the call graph that the analysis follows.
+ * method might block. TeaVM has no annotation that overrides the analysis, so this plugin removes the other callers
+ * from the call graph that the analysis follows.
  */
 public final class NonBlockingCodePlugin extends AbstractDependencyListener implements TeaVMPlugin {
     /** The prefixes of the names of all classes of kvctl that may be on the stack of a blocked thread. */

@@ -22,9 +22,9 @@ import org.teavm.classlib.java.lang.invoke.TVarHandle;
 import org.teavm.classlib.java.util.concurrent.TConcurrentHashMap$KeySetView;
 
 /**
- * Methods that {@link SubstituteMethodsPlugin} adds to other classes, or replaces in them, in the browser build. Most are
- * missing from TeaVM's Java library, or faulty there. The others need files or sockets, and the simulation refers to them but never calls
- * them.
+ * Methods that {@link SubstituteMethodsPlugin} adds to other classes, or replaces in them, in the browser build. Most
+ * are missing from TeaVM's Java library, or faulty there. The others need files or sockets, and the simulation refers
+ * to them but never calls them.
  */
 public final class SubstituteMethods {
     private SubstituteMethods() {}

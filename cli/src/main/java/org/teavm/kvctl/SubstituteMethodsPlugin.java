@@ -12,7 +12,10 @@ import org.teavm.parsing.ClassRefsRenamer;
 import org.teavm.vm.spi.TeaVMHost;
 import org.teavm.vm.spi.TeaVMPlugin;
 
-/** A plugin for the TeaVM compiler that copies the {@link SubstituteMethods} into the classes for which they are written. */
+/**
+ * A plugin for the TeaVM compiler that copies the {@link SubstituteMethods} into the classes for which they are
+ * written.
+ */
 public final class SubstituteMethodsPlugin implements TeaVMPlugin, ClassHolderTransformer {
     private static final Map<String, Class<?>> SOURCES_BY_TARGET = Map.ofEntries(
             Map.entry("java.lang.Math", SubstituteMethods.ForMath.class),

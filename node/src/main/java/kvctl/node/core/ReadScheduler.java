@@ -10,8 +10,9 @@ import kvctl.storage.DiskWaitTimer;
 
 /**
  * Holds the confirmed reads that cannot be served yet, because there is no memory for their responses or because the
- * current iteration has read enough, in bytes or in time (HAZARDS A1). Serving a read later is safe, since it then sees a newer committed
- * state. Waiting reads are served oldest first, except that a client that does not read delays only its own.
+ * current iteration has read enough, in bytes or in time (HAZARDS A1). Serving a read later is safe, since it then sees
+ * a newer committed state. Waiting reads are served oldest first, except that a client that does not read delays only
+ * its own.
  */
 final class ReadScheduler {
     private final long maxIterationBytes;

@@ -49,7 +49,9 @@ final class ShardCounts {
         static final Totals ZERO = new Totals(0, 0);
     }
 
-    /** An approximation of {@link Totals}. It is a separate type, so that it cannot be passed where those are needed. */
+    /**
+     * An approximation of {@link Totals}. It is a separate type, so that it cannot be passed where those are needed.
+     */
     record Estimate(long keys, long bytes) {}
 
     /** The running totals of one shard. They are too high by the rows that blind writes have replaced. */

@@ -89,7 +89,8 @@ public final class ShardReader {
 
     /**
      * Reads one page of a shard. A page has at most {@link Limits#MAX_PAGE_ROWS} rows and ends with the row that
-     * reaches {@link Limits#TARGET_PAGE_BYTES}, or earlier on a slow disk. The next page starts right after the last key of this one.
+     * reaches {@link Limits#TARGET_PAGE_BYTES}, or earlier on a slow disk. The next page starts right after the last
+     * key of this one.
      *
      * @return {@link Response.Page}; {@link Response.Counted} with the key to continue from if only expired keys were
      *     found; or {@link Response.Refused} if the limit is below 1 or, with WRONG_GROUP, if this group does not serve
@@ -116,8 +117,8 @@ public final class ShardReader {
     /**
      * Reads one page of the requested shards that this group serves, merged in key order.
      *
-     * @return {@link Response.MergedPage}, or {@link Response.Refused} with WRONG_GROUP if this group does not serve the
-     *     first shard (HAZARDS G5)
+     * @return {@link Response.MergedPage}, or {@link Response.Refused} with WRONG_GROUP if this group does not serve
+     *     the first shard (HAZARDS G5)
      */
     public Response scan(Request.MergedScan scan) {
         ShardMetadata first = shards.getOrDefault(scan.shardIds().get(0));

@@ -311,7 +311,8 @@ public final class SimServer extends SimProcess {
     }
 
     /**
-     * Makes the node accept fault injection requests from its next start on; see {@link SimKvCluster#enableFaultCommands}.
+     * Makes the node accept fault injection requests from its next start on; see
+     * {@link SimKvCluster#enableFaultCommands}.
      */
     void enableFaultCommands() {
         faultCommandsEnabled = true;

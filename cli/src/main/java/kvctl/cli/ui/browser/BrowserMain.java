@@ -129,8 +129,8 @@ public final class BrowserMain {
     }
 
     /**
-     * Passes a lesson request to {@link WebLessonController#handleRequest} on a new thread, because that call may block,
-     * and passes its status to the listener.
+     * Passes a lesson request to {@link WebLessonController#handleRequest} on a new thread, because that call may
+     * block, and passes its status to the listener.
      */
     @JSExport
     public static void lesson(String line, JsEventListener statusListener) {

@@ -10,7 +10,9 @@ import kvctl.protocol.Op;
 import kvctl.sim.SimNode;
 import kvctl.text.Bytes;
 
-/** Runs the commands for the keys, the leader and the messages of a {@link SimulatedRaftGroup}. Timeouts are in UI time. */
+/**
+ * Runs the commands for the keys, the leader and the messages of a {@link SimulatedRaftGroup}. Timeouts are in UI time.
+ */
 final class RaftGroupCommandRunner extends SimulatedCommandRunner {
     private static final List<String> COMMANDS =
             List.of("put", "append", "delete", "get", "campaign", "transfer", "log", "drop-message");

@@ -23,7 +23,8 @@ import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs commands on a {@link SimulatedShardedCluster} through real clients. Timeouts are in virtual time, so slow motion lengthens them.
+ * Runs commands on a {@link SimulatedShardedCluster} through real clients. Timeouts are in virtual time, so slow motion
+ * lengthens them.
  */
 final class ShardedCommandRunner extends SimulatedCommandRunner {
     private static final List<String> COMMANDS = List.of(

@@ -21,8 +21,9 @@ import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Interprets the commands of the web UI and its lessons against a {@link SimulatedCluster}. The syntax is that of the CLI,
- * with fewer options. This class has the commands for processes and faults, and a subclass adds those for its cluster.
+ * Interprets the commands of the web UI and its lessons against a {@link SimulatedCluster}. The syntax is that of the
+ * CLI, with fewer options. This class has the commands for processes and faults, and a subclass adds those for its
+ * cluster.
  */
 abstract class SimulatedCommandRunner {
     /** Marks a command that the second client of a lesson runs. */

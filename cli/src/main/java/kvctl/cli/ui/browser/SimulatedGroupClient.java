@@ -21,9 +21,9 @@ import kvctl.text.ExitCode;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A key-value client for a {@link SimulatedRaftGroup}. Each log entry that it writes holds a unique number, by which the
- * simulator's invariant checks identify the entry, followed by the same {@link WriteCommand} that real nodes use. There
- * are no client sessions, so a write with an unknown outcome is not retried.
+ * A key-value client for a {@link SimulatedRaftGroup}. Each log entry that it writes holds a unique number, by which
+ * the simulator's invariant checks identify the entry, followed by the same {@link WriteCommand} that real nodes use.
+ * There are no client sessions, so a write with an unknown outcome is not retried.
  */
 final class SimulatedGroupClient {
     private static final Request.Tag FIXED_REQUEST_ID = new Request.Tag(1, 1, 1, 1);

@@ -27,8 +27,8 @@ import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The commands that send many requests to a {@link SimulatedShardedCluster}: {@code bench --fill}, {@code delete --prefix}
- * and {@code check}. Their limits keep the page responsive on a phone.
+ * The commands that send many requests to a {@link SimulatedShardedCluster}: {@code bench --fill}, {@code delete
+ * --prefix} and {@code check}. Their limits keep the page responsive on a phone.
  */
 final class SimulatedWorkloads {
     private static final int MAX_KEYS = 10_000;
@@ -115,7 +115,9 @@ final class SimulatedWorkloads {
                         .thenApply(ignored -> output.formatRow(List.of("deleted"), rows.size())));
     }
 
-    /** Writes the keys in rounds, with a pause between them so that no tick has much work. Stops at the first failure. */
+    /**
+     * Writes the keys in rounds, with a pause between them so that no tick has much work. Stops at the first failure.
+     */
     private CompletableFuture<Void> writeAll(
             Iterator<byte[]> keys, int concurrency, Function<byte[], CompletableFuture<Result>> write) {
         CompletableFuture<Void> outcome = new CompletableFuture<>();

@@ -85,7 +85,8 @@ public record Lesson(
     }
 
     /**
-     * Parses lessons from valid text. The in-browser simulation calls this directly, because it has no classpath resources.
+     * Parses lessons from valid text. The in-browser simulation calls this directly, because it has no classpath
+     * resources.
      */
     public static List<Lesson> parse(String text) {
         List<Lesson> lessons = new ArrayList<>();

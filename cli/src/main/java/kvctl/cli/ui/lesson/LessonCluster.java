@@ -21,8 +21,8 @@ public interface LessonCluster extends AutoCloseable {
         /** The command is shown to the students, and Ctrl-C cancels it. */
         VISIBLE,
         /**
-         * Like {@link #VISIBLE}, but the command is run by a second client, which has its own session and its own copy of
-         * the shard map. That client connects for its first command and lasts until the lesson ends.
+         * Like {@link #VISIBLE}, but the command is run by a second client, which has its own session and its own copy
+         * of the shard map. That client connects for its first command and lasts until the lesson ends.
          */
         OTHER_CLIENT,
         /** The command is hidden from the students, and its error is not printed. */
@@ -105,8 +105,8 @@ public interface LessonCluster extends AutoCloseable {
     void cancelRunningCommand();
 
     /**
-     * Runs the cleanup steps of a lesson, even after {@link #cancelRunningCommand}, and ignores their errors. Does nothing if the
-     * cluster has been shut down.
+     * Runs the cleanup steps of a lesson, even after {@link #cancelRunningCommand}, and ignores their errors. Does
+     * nothing if the cluster has been shut down.
      */
     void runCleanup(Runnable steps);
 

@@ -8,8 +8,8 @@ import kvctl.cli.core.syntax.Tokenizer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A command of a lesson, with what the lesson expects of it. A lesson file may come from anyone, so its commands can act
- * only on the cluster: they cannot read or write files, start programs or select another cluster.
+ * A command of a lesson, with what the lesson expects of it. A lesson file may come from anyone, so its commands can
+ * act only on the cluster: they cannot read or write files, start programs or select another cluster.
  *
  * @param savedFields space-separated pairs of the form {@code VARIABLE=FIELD}, or null
  * @param expectedOutput the output that the command must print, or null if it may print anything

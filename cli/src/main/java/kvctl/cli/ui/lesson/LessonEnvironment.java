@@ -32,7 +32,7 @@ final class LessonEnvironment {
     /** The state in which the lesson's last step has left the cluster. */
     private @Nullable ObservedState expectedState;
 
-    /** What a user's experiment may change. The shard map's parts are null if no node provides it. */
+    /** The state that a user's experiment may change. The shard map's parts are null if no node provides it. */
     private record ObservedState(
             List<String> faultIds,
             List<String> downNodes,

@@ -168,7 +168,9 @@ public final class LessonRunner {
         return navigation;
     }
 
-    /** Performs a step from the state that the previous one left, and repeats it if the user's experiment makes it fail. */
+    /**
+     * Performs a step from the state that the previous one left, and repeats it if the user's experiment makes it fail.
+     */
     private void performStep(int index) {
         if (!isStopped.getAsBoolean() && (view.takeUserExperiment() || fixture.hasUnexpectedState())) {
             restoreStateAfter(index);

@@ -12,8 +12,8 @@ import kvctl.text.Bytes;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Computes the pictures that build up consistent hashing in stages, from stored keys and with {@link HashRing}. The early
- * stages are what-if calculations; the stage {@code shards} shows the cluster's own assignment.
+ * Computes the pictures that build up consistent hashing in stages, from stored keys and with {@link HashRing}. The
+ * early stages are what-if calculations; the stage {@code shards} shows the cluster's own assignment.
  *
  * <p>A group is identified by its position in {@link #groups}, where the group that joins comes last.
  */
@@ -49,7 +49,9 @@ final class RingFigure {
         groups.add(new HashRing.Member(groups.size(), newGroup, 1));
     }
 
-    /** Returns the variables that a stage sets: the keys that have moved, and those of the fullest and emptiest group. */
+    /**
+     * Returns the variables that a stage sets: the keys that have moved, and those of the fullest and emptiest group.
+     */
     static List<String> variableNames(String stage) {
         return List.of(stage + "Moved", stage + "Fullest", stage + "Emptiest");
     }

@@ -38,8 +38,8 @@ public final class WebLessonController {
 
     /**
      * Handles a lesson request from the web UI and returns a JSON status. The request is {@code begin NAME},
-     * {@code end}, {@code experiment} if the user has run a command, or a prompt number followed by the input for {@link WebLessonView#submitReply}. May be called from any
-     * thread.
+     * {@code end}, {@code experiment} if the user has run a command, or a prompt number followed by the input for
+     * {@link WebLessonView#submitReply}. May be called from any thread.
      */
     public String handleRequest(String line) {
         String[] tokens = line.split(" ", 2);

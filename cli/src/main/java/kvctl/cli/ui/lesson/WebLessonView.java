@@ -231,8 +231,8 @@ final class WebLessonView implements LessonView {
     }
 
     /**
-     * Shows the start of the error, the value that a {@code get} returned, or just "done". Tables are omitted, because the
-     * visualization already shows the same information.
+     * Shows the start of the error, the value that a {@code get} returned, or just "done". Tables are omitted, because
+     * the visualization already shows the same information.
      */
     @Override
     public void showCommandResult(String output, @Nullable String error) {

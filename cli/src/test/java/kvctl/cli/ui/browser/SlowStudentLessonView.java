@@ -7,7 +7,8 @@ import java.util.Random;
 import kvctl.cli.ui.lesson.LessonView;
 
 /**
- * A test implementation of the lesson UI that imitates students who think about each question for up to {@code maxTicks}.
+ * A test implementation of the lesson UI that imitates students who think about each question for up to
+ * {@code maxTicks}.
  *
  * @param interferingCommand a command to run at each question, or null for none
  */

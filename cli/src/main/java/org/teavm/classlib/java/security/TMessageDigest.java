@@ -5,8 +5,8 @@ import java.util.Arrays;
 import java.util.stream.IntStream;
 
 /**
- * A {@link java.security.MessageDigest} for the browser build, which computes only SHA-256 (FIPS 180-4). The browser's own
- * implementation is asynchronous, so the hash ring cannot use it.
+ * A {@link java.security.MessageDigest} for the browser build, which computes only SHA-256 (FIPS 180-4). The browser's
+ * own implementation is asynchronous, so the hash ring cannot use it.
  */
 public final class TMessageDigest {
     private static final int BLOCK_BYTES = 64;

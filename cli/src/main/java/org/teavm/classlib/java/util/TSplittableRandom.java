@@ -2,7 +2,10 @@ package org.teavm.classlib.java.util;
 
 import org.teavm.classlib.java.util.random.TRandomGenerator$SplittableGenerator;
 
-/** A {@link java.util.SplittableRandom} for the browser build. It is SplitMix64 too, but its sequences differ from the JDK's. */
+/**
+ * A {@link java.util.SplittableRandom} for the browser build. It is SplitMix64 too, but its sequences differ from the
+ * JDK's.
+ */
 public final class TSplittableRandom implements TRandomGenerator$SplittableGenerator {
     private long state;
 

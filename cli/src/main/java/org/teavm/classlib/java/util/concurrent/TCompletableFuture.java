@@ -11,8 +11,8 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The part of {@link java.util.concurrent.CompletableFuture} that the browser build uses. It is single-threaded and cannot
- * block, so {@link #join} requires a completed future.
+ * The part of {@link java.util.concurrent.CompletableFuture} that the browser build uses. It is single-threaded and
+ * cannot block, so {@link #join} requires a completed future.
  */
 public class TCompletableFuture<T> implements TCompletionStage<T> {
     private final List<Runnable> callbacks = new ArrayList<>();

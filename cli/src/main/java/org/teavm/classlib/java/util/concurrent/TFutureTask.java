@@ -4,7 +4,9 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutionException;
 import org.jspecify.annotations.Nullable;
 
-/** A {@link java.util.concurrent.FutureTask} for the browser build. It cannot block, so it must run before {@link #get}. */
+/**
+ * A {@link java.util.concurrent.FutureTask} for the browser build. It cannot block, so it must run before {@link #get}.
+ */
 public class TFutureTask<T> implements Runnable {
     private final Callable<T> work;
     private boolean isStarted;
