@@ -13,6 +13,9 @@ import kvctl.protocol.ShardMap;
  * reads the same settings from the shard map and restarts the delay.
  */
 final class MigrationPhaseGate {
+    /** How long a node waits for newer settings that the other group of a migration seems to have received. */
+    private static final int SETTINGS_PROPAGATION_MS = 1_000;
+
     private final Supplier<ShardMap> map;
     private final MigrationProposalTracker proposals;
     private final Map<StepId, PhaseEnd> phaseEnds = new TreeMap<>();
@@ -28,13 +31,14 @@ final class MigrationPhaseGate {
     /** Returns whether a migration that has done the work of a phase may leave it now. */
     boolean mayLeave(StepId step, MigrationPhase phase) {
         ShardMap.Steering settings = map.get().steering();
-        if (settings.phaseDelayMs() == 0) {
+        int delayMs = Math.max(settings.phaseDelayMs(), mayBeOutdated(settings, phase) ? SETTINGS_PROPAGATION_MS : 0);
+        if (delayMs == 0) {
             return settings.pauseAt() != phase;
         }
         PhaseEnd end = phaseEnds.compute(
                 step,
                 (key, known) -> known != null && known.phase == phase ? known : new PhaseEnd(phase, proposals.nowMs()));
-        long dueMs = end.readyAtMs + settings.phaseDelayMs();
+        long dueMs = end.readyAtMs + delayMs;
         if (dueMs > proposals.nowMs()) {
             proposals.scheduleWakeUp(dueMs);
             return false;
@@ -42,11 +46,21 @@ final class MigrationPhaseGate {
         return settings.pauseAt() != phase;
     }
 
+    /**
+     * Returns whether the other group has ended the previous phase although these settings pause in it. That group
+     * probably has newer settings, which may pause in this phase. The wait for them is bounded, because the migration
+     * may instead have passed the previous phase before the pause was requested.
+     */
+    private static boolean mayBeOutdated(ShardMap.Steering settings, MigrationPhase phase) {
+        return (phase == MigrationPhase.CATCH_UP && settings.pauseAt() == MigrationPhase.COPY)
+                || (phase == MigrationPhase.FREEZE && settings.pauseAt() == MigrationPhase.CATCH_UP);
+    }
+
     /** Discards the delays of earlier configurations, except those of deletions, which can outlast their configuration. */
     void discardObsoleteState(ShardMap current) {
         phaseEnds
                 .entrySet()
-                .removeIf(each -> current.steering().phaseDelayMs() == 0
+                .removeIf(each -> !current.steering().controlsPhases()
                         || each.getKey().configNumber() < current.number()
                                 && (each.getValue().phase != MigrationPhase.DELETE
                                         || each.getValue().readyAtMs + 2L * ShardMap.Steering.MAX_PHASE_DELAY_MS

@@ -18,12 +18,14 @@ import kvctl.protocol.MigrationPhase;
 import kvctl.protocol.MigrationStatus;
 import kvctl.protocol.Request;
 import kvctl.protocol.ShardMap;
+import kvctl.sim.LinkFaults;
 import kvctl.sim.Simulation;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests pausing and slowing a migration in each phase, and what nodes report about it. */
 class MigrationPauseTest {
@@ -109,6 +111,24 @@ class MigrationPauseTest {
         }
         cluster.startAllNodes();
         resumeAndVerify();
+    }
+
+    /** The source and the target end alternate phases, and one of them learns of the next pause before the other. */
+    @ParameterizedTest(name = "node {0} is behind")
+    @ValueSource(ints = {2, 3, 4, 5, 6})
+    void pauseCanBeAdvancedOnePhaseAtATime(int slowNode) {
+        for (int seed = 1; seed <= 4; seed++) {
+            startMigration(seed, MigrationPhase.COPY, -1);
+            cluster.network().setFaults(1, slowNode, new LinkFaults(100_000, 100_000, 0, 0, 0, 0, 0));
+            for (MigrationPhase phase : MigrationPhase.values()) {
+                cluster.await(
+                        admin.admin().updateMigrationSettingsAsync(new Request.SteerMoves(false, -1, phase, -1)),
+                        TIMEOUT_MS);
+                cluster.runFor(2_000);
+                assertThat(reportedStatus().phase()).as("seed %d", seed).isEqualTo(phase);
+            }
+            resumeAndVerify();
+        }
     }
 
     /** Each DROP entry deletes thousands of rows, so repeated ones would make an overloaded group even slower. */
