@@ -12,8 +12,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * Searches for a linearization of one key's operations, using the Wing and Gong algorithm with Lowe's cache of visited
  * (linearized set, state) pairs. The search is exponential in the worst case, so it gives up when its budget is
- * exhausted. Two optimizations prune it: writes with an unknown outcome are tried only when no other operation fits,
- * and writes with reported versions are tried only in version order.
+ * exhausted. Three optimizations prune it: a read that matches the current state is taken without trying alternatives,
+ * writes with an unknown outcome are tried only when no other operation fits, and writes with reported versions are
+ * tried only in version order.
  */
 final class LinearizationSearch {
     /** An invocation or response in the doubly linked list of events that have not been linearized yet. */
@@ -56,9 +57,17 @@ final class LinearizationSearch {
         }
     }
 
-    /** An entry of the backtracking stack: the operation that was linearized, and the search state before that step. */
+    /**
+     * An entry of the backtracking stack: the operation that was linearized, and the search state before that step.
+     *
+     * @param isOnlyChoice whether the operation is a matching read, which has no alternatives that are worth trying
+     */
     private record BacktrackFrame(
-            EventListNode event, RegisterModel state, LinearizedOperationSet linearized, int branch) {}
+            EventListNode event,
+            RegisterModel state,
+            LinearizedOperationSet linearized,
+            int branch,
+            boolean isOnlyChoice) {}
 
     private record VisitedState(LinearizedOperationSet linearized, RegisterModel state) {
         /** Returns the approximate memory footprint of this cache entry. */
@@ -115,7 +124,9 @@ final class LinearizationSearch {
         int remaining = buildEventList();
         RegisterModel state = initialState;
         LinearizedOperationSet linearized = new LinearizedOperationSet(optionalWords);
-        EventListNode cursor = head.next;
+        EventListNode matchingRead = findMatchingRead(state);
+        EventListNode cursor = matchingRead != null ? matchingRead : head.next;
+        boolean isOnlyChoice = matchingRead != null;
         int branch = 0;
         boolean tryingOptional = false;
         for (long steps = 0; remaining > 0; steps++) {
@@ -123,7 +134,8 @@ final class LinearizationSearch {
             if (giveUpReason != null) {
                 return Verdict.unknown(key, giveUpReason);
             }
-            if (cursor != null && cursor.call != null) {
+            boolean hasNoAlternative = isOnlyChoice && branch > 0;
+            if (!hasNoAlternative && cursor != null && cursor.call != null) {
                 boolean eligible =
                         cursor.call.hasEndTime() != tryingOptional && isPreviousWriteLinearized(cursor, linearized);
                 List<RegisterModel> after = eligible ? state.nextStates(cursor.call) : List.of();
@@ -139,22 +151,26 @@ final class LinearizationSearch {
                     continue;
                 }
                 visitedBytes += visitedState.estimatedBytes();
-                choices.add(new BacktrackFrame(cursor, state, linearized, branch));
+                choices.add(new BacktrackFrame(cursor, state, linearized, branch, isOnlyChoice));
                 state = after.get(branch);
                 linearized = extended;
                 remaining -= cursor.call.hasEndTime() ? 1 : 0;
                 cursor.unlink();
-                cursor = head.next;
+                matchingRead = findMatchingRead(state);
+                isOnlyChoice = matchingRead != null;
+                cursor = matchingRead != null ? matchingRead : head.next;
                 branch = 0;
                 tryingOptional = false;
-            } else if (!tryingOptional) {
+            } else if (!hasNoAlternative && !tryingOptional) {
                 tryingOptional = true;
                 cursor = head.next;
                 branch = 0;
             } else {
-                // Reached the response of an operation that is not linearized yet, so the last choice was wrong:
-                // backtrack.
-                recordLongestPartialLinearization(cursor);
+                // The last choice was wrong: either the matching read that followed it has led nowhere, or the cursor
+                // is at the response of an operation that is not linearized yet. Backtrack.
+                if (!hasNoAlternative) {
+                    recordLongestPartialLinearization(cursor);
+                }
                 if (choices.isEmpty()) {
                     return violationVerdict();
                 }
@@ -165,6 +181,7 @@ final class LinearizationSearch {
                 linearized = last.linearized;
                 remaining += cursor.call.hasEndTime() ? 1 : 0;
                 branch = last.branch + 1;
+                isOnlyChoice = last.isOnlyChoice;
                 tryingOptional = !cursor.call.hasEndTime();
             }
         }
@@ -174,6 +191,23 @@ final class LinearizationSearch {
     /** Returns the operations that have been linearized, in order. After the verdict OK, this is a complete order. */
     List<Operation> linearization() {
         return choices.stream().map(choice -> choice.event.call).toList();
+    }
+
+    /**
+     * Returns an operation that may be linearized next, has written nothing and agrees with the state without refining
+     * it, or null if there is none. If any linearization of the remaining operations exists, then moving such an
+     * operation to its front gives another one. Without this rule, n concurrent reads would yield 2^n states.
+     */
+    private @Nullable EventListNode findMatchingRead(RegisterModel state) {
+        for (EventListNode event = head.next; event != null && event.call != null; event = event.next) {
+            Operation op = event.call;
+            if (op.hasEndTime()
+                    && op.isKnownToChangeNothing()
+                    && state.nextStates(op).equals(List.of(state))) {
+                return event;
+            }
+        }
+        return null;
     }
 
     private boolean isPreviousWriteLinearized(EventListNode event, LinearizedOperationSet linearized) {

@@ -111,6 +111,11 @@ public record Operation(
         return outcome == Outcome.DONE;
     }
 
+    /** Returns whether this is a completed get, or a CAS or delete that has reported no effect. */
+    boolean isKnownToChangeNothing() {
+        return hasCompletedWithResult() && !effective && kind() != Kind.PUT && kind() != Kind.APPEND;
+    }
+
     boolean isWrite() {
         return kind() != Kind.GET;
     }

@@ -267,6 +267,27 @@ class LinearizabilityTest {
         assertThat(late.counts().undecided()).isEqualTo(1);
     }
 
+    /** The search first tries the wrong order of the writes, and must not refute it once per subset of the reads. */
+    @Test
+    void concurrentOperationsThatChangeNothingAreLinearizedWithoutBranching() {
+        List<Operation> all = new ArrayList<>();
+        all.add(Call.put(0, "k", "1", 0).written(1_000, Operation.NOT_TOLD));
+        all.add(Call.put(1, "k", "2", 1).written(1_001, Operation.NOT_TOLD));
+        for (int i = 10; i < 110; i++) {
+            all.add(Call.get(i, "k", i).read(1_000 + i, "1", Operation.NOT_TOLD));
+            all.add(Call.casValue(100 + i, "k", "3", "4", i).unchanged(1_000 + i, Operation.NOT_TOLD));
+        }
+        all.add(Call.get(2, "k", 2_000).read(2_001, "1", Operation.NOT_TOLD));
+        Budget budget = Budget.steps(10_000);
+        assertThat(Linearizability.checkBySearch("k", all, budget)).isEqualTo(Verdict.OK);
+
+        all.add(Call.get(2, "k", 2_002).read(2_003, "2", Operation.NOT_TOLD));
+        assertThat(new LinearizationSearch("k", all, budget)
+                        .run(RegisterModel.INITIAL)
+                        .kind())
+                .isEqualTo(Verdict.Kind.VIOLATED);
+    }
+
     @Test
     void largeValuesCountTowardMemoryBudget() {
         String chunk = "x".repeat(10_000);
