@@ -138,6 +138,23 @@ final class VerifyProgramIT {
     }
 
     @Test
+    void programThatKeepsItsDataInAServiceFails() throws Exception {
+        Files.writeString(temp.resolve("proxy.py"), """
+                import json, sys
+                init = json.loads(input())
+                body = {"type": "init_ok", "in_reply_to": init["body"]["msg_id"]}
+                print(json.dumps({"dest": init["src"], "body": body}), flush=True)
+                for line in sys.stdin:
+                    print(json.dumps({**json.loads(line), "dest": "lin-kv"}), flush=True)
+                """);
+
+        assertThat(kvctl.run("verify", "--program", "python3 proxy.py", "Startup")
+                        .assertExitCode(10)
+                        .out())
+                .contains("lin-kv", "services are turned off while a program is graded");
+    }
+
+    @Test
     void interruptedRunStopsItsNodes() throws Exception {
         KvctlRunner.RunningCommand running = kvctl.startCommand("verify", "--program", programWith("none"));
         assertThat(Poll.until(60_000, 20, () -> running.readStderr().contains("succeeded")))

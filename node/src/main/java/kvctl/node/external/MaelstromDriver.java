@@ -294,8 +294,21 @@ final class MaelstromDriver implements ExternalProgramDriver {
         boolean isForNode = nodeIdsByName.containsKey(request.src());
         boolean isForClient = !isForNode && MessageLogEntry.isClientName(request.src());
         String caller = isForNode || isForClient ? request.src() : node;
+        // Faults do not affect the services, so a program that kept its data there would pass every scenario.
+        boolean isGraded = host.interceptor() != null;
+        if (isGraded) {
+            host.reportDiagnostic(
+                    node,
+                    Kind.DEST,
+                    node + " called " + request.dest() + ", but Maelstrom's services are turned off while a program is"
+                            + " graded. The nodes must replicate the data themselves.");
+        }
         MaelstromMessage reply = MaelstromMessage.of(
-                request.dest(), caller, services.handleRequest(request.dest(), caller, request.bodyAsJson()));
+                request.dest(),
+                caller,
+                isGraded
+                        ? MaelstromServices.refuseRequest(request.dest(), request.bodyAsJson())
+                        : services.handleRequest(request.dest(), caller, request.bodyAsJson()));
         ExternalProgramNode receiver = host.findRunningNode(reply.dest());
         ProcessState receiverState = receiver == null ? notYetStarted.get(reply.dest()) : running.get(receiver);
         if (receiverState != null) {

@@ -26,6 +26,15 @@ final class MaelstromServices {
         ObjectNode reply = service.equals(TIMESTAMP_SERVICE)
                 ? handleTimestampRequest(type)
                 : handleKeyValueRequest(service, caller, type, request);
+        return inReplyTo(request, reply);
+    }
+
+    /** Returns the body of the error reply to a request that arrives while the services are turned off. */
+    static ObjectNode refuseRequest(String service, JsonNode request) {
+        return inReplyTo(request, errorBody(LinKvCodec.NOT_SUPPORTED, service + " is turned off"));
+    }
+
+    private static ObjectNode inReplyTo(JsonNode request, ObjectNode reply) {
         return request.has("msg_id") ? reply.set("in_reply_to", request.get("msg_id")) : reply;
     }
 

@@ -120,10 +120,10 @@ public final class ScenarioRunner {
             }
             cluster.stop();
             profile = context.profile();
-            Verdict verdict = HistoryChecker.check(context.client().history(), MinimumLoad.ANY);
+            Verdict verdict = HistoryChecker.check(context.client().history(), MinimumLoad.ANY, null, stopRequested);
             failure = findWorstFailure(verdict, context.client(), cluster.diagnostics(), failure);
             if (skipReason == null && verdict.kind() == Verdict.Kind.UNKNOWN) {
-                skipReason = "the checker " + verdict.reason();
+                skipReason = stopRequested.getAsBoolean() ? "interrupted" : "the checker " + verdict.reason();
             }
             shouldRepeat = failure == null && (skipReason != null || context.isInconclusive());
             if (failure != null) {
@@ -163,7 +163,8 @@ public final class ScenarioRunner {
         } else if (thrown == null || diagnostics.isEmpty()) {
             return thrown;
         }
-        String seen = thrown.actual() + ". " + diagnostics.get(0).text();
+        String seen = thrown.actual().replaceFirst("\\.$", "") + ". "
+                + diagnostics.get(0).text();
         return new CaseFailedException(thrown.expected(), seen, "", false);
     }
 

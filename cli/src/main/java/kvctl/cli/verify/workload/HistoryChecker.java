@@ -1,6 +1,7 @@
 package kvctl.cli.verify.workload;
 
 import java.util.List;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import kvctl.check.Budget;
 import kvctl.check.FirstValue;
@@ -37,13 +38,20 @@ public final class HistoryChecker {
      *     staleness bound if there is one, and any other level, or null, requires linearizability
      */
     public static Verdict check(History history, MinimumLoad minimumLoad, @Nullable Reads reads) {
+        return check(history, minimumLoad, reads, () -> false);
+    }
+
+    /** Checks a history, and gives up with an unknown verdict as soon as {@code isStopRequested} returns true. */
+    public static Verdict check(
+            History history, MinimumLoad minimumLoad, @Nullable Reads reads, BooleanSupplier isStopRequested) {
         boolean stale = reads != null && reads.level() == Freshness.Level.STALE;
         Function<Budget, Verdict> checker = budget -> stale
                 ? Staleness.check(history, reads.maxAgeMs(), budget, minimumLoad)
                 : Linearizability.check(history, budget, minimumLoad);
-        Verdict verdict = checker.apply(Budget.USUAL);
+        Budget usual = new Budget(Budget.USUAL.stepsMax(), Budget.USUAL.bytesMax(), isStopRequested);
+        Verdict verdict = checker.apply(usual);
         boolean budgetExhausted = verdict.kind() == Verdict.Kind.UNKNOWN && verdict.key() != null;
-        return budgetExhausted ? checker.apply(Budget.USUAL.times(RETRY_BUDGET_FACTOR)) : verdict;
+        return budgetExhausted ? checker.apply(usual.times(RETRY_BUDGET_FACTOR)) : verdict;
     }
 
     /**
