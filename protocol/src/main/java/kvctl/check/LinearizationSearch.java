@@ -57,17 +57,9 @@ final class LinearizationSearch {
         }
     }
 
-    /**
-     * An entry of the backtracking stack: the operation that was linearized, and the search state before that step.
-     *
-     * @param isOnlyChoice whether the operation is a matching read, which has no alternatives that are worth trying
-     */
+    /** An entry of the backtracking stack: the operation that was linearized, and the search state before that step. */
     private record BacktrackFrame(
-            EventListNode event,
-            RegisterModel state,
-            LinearizedOperationSet linearized,
-            int branch,
-            boolean isOnlyChoice) {}
+            EventListNode event, RegisterModel state, LinearizedOperationSet linearized, int branch) {}
 
     private record VisitedState(LinearizedOperationSet linearized, RegisterModel state) {
         /** Returns the approximate memory footprint of this cache entry. */
@@ -124,9 +116,7 @@ final class LinearizationSearch {
         int remaining = buildEventList();
         RegisterModel state = initialState;
         LinearizedOperationSet linearized = new LinearizedOperationSet(optionalWords);
-        EventListNode matchingRead = findMatchingRead(state);
-        EventListNode cursor = matchingRead != null ? matchingRead : head.next;
-        boolean isOnlyChoice = matchingRead != null;
+        EventListNode cursor = findFirstCandidate(state);
         int branch = 0;
         boolean tryingOptional = false;
         for (long steps = 0; remaining > 0; steps++) {
@@ -134,7 +124,7 @@ final class LinearizationSearch {
             if (giveUpReason != null) {
                 return Verdict.unknown(key, giveUpReason);
             }
-            boolean hasNoAlternative = isOnlyChoice && branch > 0;
+            boolean hasNoAlternative = branch > 0 && isMatchingRead(cursor, state);
             if (!hasNoAlternative && cursor != null && cursor.call != null) {
                 boolean eligible =
                         cursor.call.hasEndTime() != tryingOptional && isPreviousWriteLinearized(cursor, linearized);
@@ -151,14 +141,12 @@ final class LinearizationSearch {
                     continue;
                 }
                 visitedBytes += visitedState.estimatedBytes();
-                choices.add(new BacktrackFrame(cursor, state, linearized, branch, isOnlyChoice));
+                choices.add(new BacktrackFrame(cursor, state, linearized, branch));
                 state = after.get(branch);
                 linearized = extended;
                 remaining -= cursor.call.hasEndTime() ? 1 : 0;
                 cursor.unlink();
-                matchingRead = findMatchingRead(state);
-                isOnlyChoice = matchingRead != null;
-                cursor = matchingRead != null ? matchingRead : head.next;
+                cursor = findFirstCandidate(state);
                 branch = 0;
                 tryingOptional = false;
             } else if (!hasNoAlternative && !tryingOptional) {
@@ -166,11 +154,8 @@ final class LinearizationSearch {
                 cursor = head.next;
                 branch = 0;
             } else {
-                // The last choice was wrong: either the matching read that followed it has led nowhere, or the cursor
-                // is at the response of an operation that is not linearized yet. Backtrack.
-                if (!hasNoAlternative) {
-                    recordLongestPartialLinearization(cursor);
-                }
+                // Backtrack from the response of an operation that is not linearized yet, or from a matching read.
+                recordLongestPartialLinearization(cursor);
                 if (choices.isEmpty()) {
                     return violationVerdict();
                 }
@@ -181,7 +166,6 @@ final class LinearizationSearch {
                 linearized = last.linearized;
                 remaining += cursor.call.hasEndTime() ? 1 : 0;
                 branch = last.branch + 1;
-                isOnlyChoice = last.isOnlyChoice;
                 tryingOptional = !cursor.call.hasEndTime();
             }
         }
@@ -193,21 +177,27 @@ final class LinearizationSearch {
         return choices.stream().map(choice -> choice.event.call).toList();
     }
 
-    /**
-     * Returns an operation that may be linearized next, has written nothing and agrees with the state without refining
-     * it, or null if there is none. If any linearization of the remaining operations exists, then moving such an
-     * operation to its front gives another one. Without this rule, n concurrent reads would yield 2^n states.
-     */
-    private @Nullable EventListNode findMatchingRead(RegisterModel state) {
+    /** Returns a matching read that may be linearized next or, if there is none, the first event of the list. */
+    private @Nullable EventListNode findFirstCandidate(RegisterModel state) {
         for (EventListNode event = head.next; event != null && event.call != null; event = event.next) {
-            Operation op = event.call;
-            if (op.hasEndTime()
-                    && op.isKnownToChangeNothing()
-                    && state.nextStates(op).equals(List.of(state))) {
+            if (isMatchingRead(event, state)) {
                 return event;
             }
         }
-        return null;
+        return head.next;
+    }
+
+    /**
+     * Returns whether the event invokes an operation that has written nothing and agrees with the state without
+     * refining it. If any linearization of the remaining operations exists, then moving such an operation to its front
+     * gives another one, so no alternative is tried. Without this rule, n concurrent reads would yield 2^n states.
+     */
+    private static boolean isMatchingRead(@Nullable EventListNode event, RegisterModel state) {
+        Operation op = event == null ? null : event.call;
+        return op != null
+                && op.hasEndTime()
+                && op.isKnownToChangeNothing()
+                && state.nextStates(op).equals(List.of(state));
     }
 
     private boolean isPreviousWriteLinearized(EventListNode event, LinearizedOperationSet linearized) {
@@ -293,7 +283,7 @@ final class LinearizationSearch {
     }
 
     private void recordLongestPartialLinearization(@Nullable EventListNode cursor) {
-        if (cursor != null && (stuckAt == null || choices.size() > longestPrefix.size())) {
+        if (cursor != null && cursor.call == null && (stuckAt == null || choices.size() > longestPrefix.size())) {
             stuckAt = byId[cursor.id];
             longestPrefix = linearization();
         }
