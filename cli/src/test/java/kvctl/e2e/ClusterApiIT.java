@@ -19,7 +19,10 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import javax.tools.ToolProvider;
 import kvctl.cli.BuildArtifacts;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.Launch;
 import kvctl.cluster.local.ProcessRef;
+import kvctl.cluster.process.LocalNodes;
 import org.apiguardian.api.API;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -240,7 +243,19 @@ final class ClusterApiIT {
             }
         }
         // Starting a cluster also deletes the directories that killed test runs have left behind.
-        assertThat(listTestClusterDirs(systemTempDir)).isSubsetOf(before);
+        // Concurrent tests share the directory, and their clusters briefly have no owner while they start or close.
+        await().atMost(Duration.ofSeconds(60))
+                .untilAsserted(() -> assertThat(listTestClusterDirs(systemTempDir))
+                        .filteredOn(home -> !belongsToAnotherProcess(home))
+                        .isSubsetOf(before));
+    }
+
+    private static boolean belongsToAnotherProcess(Path home) {
+        return ClusterDir.of(home, LocalNodes.CLUSTER_NAME)
+                .launch()
+                .flatMap(Launch::launcher)
+                .filter(launcher -> launcher.pid() != ProcessHandle.current().pid())
+                .isPresent();
     }
 
     private static Object newInstanceByReflection(Class<?> type) throws ReflectiveOperationException {
