@@ -210,14 +210,19 @@ final class BrowserSimulationIT {
 
     @Tag("long")
     @Test
-    void lessonShowsOverwrittenLogEntries() {
+    void lessonShowsConflictingLogEntriesWithoutMarkingThemAsLost() {
         page.click("document.getElementById('faster')");
         page.click("document.getElementById('lessons')");
         page.click(BrowserPage.buttonLookupScript("#menu", "overwritten"));
         for (String choice : new String[] {"Next", "2  ", "Next", "2  "}) {
             page.click(BrowserPage.buttonLookupScript("#choices", choice));
         }
-        page.awaitExpressionValue("document.querySelectorAll('.entry.lost').length", "6");
+        page.awaitExpressionValue(
+                "[...document.querySelectorAll('.entry:not(.open)')].filter(e => /Pune/.test(e.textContent)).length",
+                "3");
+        // Marking the minority's entries as lost would answer the next question.
+        page.awaitExpressionValue("document.querySelectorAll('.entry.open').length", "6");
+        page.awaitExpressionValue("document.querySelectorAll('.entry.lost').length", "0");
         page.click("document.getElementById('leave')");
         page.awaitExpressionValue("document.getElementById('lesson').hidden", "true");
         page.awaitExpressionValue(STATE_TEXT_JS, "g1 is available · survives 2 more failures");
