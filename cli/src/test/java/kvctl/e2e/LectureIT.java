@@ -139,6 +139,10 @@ final class LectureIT {
         for (int step = 1; step <= lesson.steps().size(); step++) {
             String prompt = awaitStep(step);
             String text = page.evaluate(TEXT);
+            if (name.equals("handover") ? step == 1 : step == 3) {
+                // The migration has just reached its pause, and the picture shows that only after the next poll.
+                page.awaitExpressionValue(PHASE, name.equals("handover") ? "freeze" : "catch up");
+            }
             String phase = page.evaluate(PHASE);
             killNodeAndMend();
             if (step > 1) {
