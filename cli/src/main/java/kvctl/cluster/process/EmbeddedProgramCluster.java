@@ -25,6 +25,9 @@ import kvctl.protocol.Response;
  * temporary directory, so any number of these clusters can run at once. This class is used by a single thread.
  */
 public final class EmbeddedProgramCluster implements AutoCloseable {
+    /** The value of <code>{snapshot_entries}</code>. It is small, so that a few writes cause a snapshot. */
+    public static final int SNAPSHOT_ENTRIES = 5;
+
     private static final long EXIT_TIMEOUT_MS = 10_000;
     private static final long POLL_INTERVAL_MS = 2;
 
@@ -54,8 +57,9 @@ public final class EmbeddedProgramCluster implements AutoCloseable {
     /** Starts a node's process without waiting until it {@linkplain #isReady is ready}. */
     public void start(String node) throws IOException {
         ClusterDir.createDirectories(dir.dataDir(node));
-        ClusterDir.writeAtomically(NodeLauncher.jvmOutputFile(dir, node), new byte[0]);
-        running.put(node, ExternalProgramSupervisor.start(dir, topology, topology.node(node), Map.of(), host));
+        ClusterDir.createDirectories(dir.logDir(node));
+        Map<String, String> values = Map.of("snapshot_entries", Integer.toString(SNAPSHOT_ENTRIES));
+        running.put(node, ExternalProgramSupervisor.startEmbedded(dir, topology, topology.node(node), values, host));
     }
 
     /** Returns whether a started node has answered {@code init}. */
@@ -75,12 +79,20 @@ public final class EmbeddedProgramCluster implements AutoCloseable {
         Poll.until(EXIT_TIMEOUT_MS, POLL_INTERVAL_MS, supervisor::isFinished);
     }
 
+    /**
+     * Suspends a node's processes, and returns once SIGSTOP has been sent. Does nothing if the node is not running.
+     */
     public void pause(String node) throws IOException {
-        dir.run(node).orElseThrow().process().signalGroup("STOP");
+        if (running.containsKey(node)) {
+            running.get(node).pause();
+        }
     }
 
+    /** Resumes a node's processes, and returns once SIGCONT has been sent. Does nothing if the node is not running. */
     public void resume(String node) throws IOException {
-        dir.run(node).orElseThrow().process().signalGroup("CONT");
+        if (running.containsKey(node)) {
+            running.get(node).resume();
+        }
     }
 
     /** Sends a request to one node, once. The future is not completed unless the node replies. */

@@ -35,6 +35,7 @@ public record ExternalProgramCommand(String line, String workingDir) {
 
     private static final Pattern SHELL_TOKEN = Pattern.compile("'([^']*)'|\"([^\"]*)\"|(\\S+)");
     private static final Pattern ERROR_LINE = Pattern.compile("(?i)^(?!\\s|note:).*(error|exception|panic|fatal)");
+    private static final int DEFAULT_SNAPSHOT_ENTRIES = 1_000;
     private static final int EXIT_NOT_EXECUTABLE = 126;
     private static final int EXIT_NOT_FOUND = 127;
     private static final int SIGNAL_EXIT_BASE = 128;
@@ -53,6 +54,7 @@ public record ExternalProgramCommand(String line, String workingDir) {
     public static ExternalProgramCommand forNode(
             ClusterDir dir, Topology topology, Topology.Node node, Map<String, String> hostValues) {
         Map<String, String> values = new HashMap<>(hostValues);
+        values.putIfAbsent("snapshot_entries", Integer.toString(DEFAULT_SNAPSHOT_ENTRIES));
         values.put("name", node.name());
         values.put("data", dir.dataDir(node.name()).toAbsolutePath().toString());
         return new ExternalProgramCommand(

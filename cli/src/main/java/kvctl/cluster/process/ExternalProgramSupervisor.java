@@ -23,13 +23,9 @@ import kvctl.node.external.ExternalProgramNode;
 import kvctl.node.topology.Topology;
 
 /**
- * Supervises one run of an external program, from its start until it and all of its child processes have exited. The
- * program leads its own process group. A guard shell kills that group as soon as its pipe from this JVM is closed,
- * which the operating system does however this JVM exits.
+ * Supervises one run of an external program, from its start until its whole {@link ProgramProcessTree} has exited.
  */
 final class ExternalProgramSupervisor {
-    private static final String GUARD_SCRIPT = "read -r end; kill -s KILL -- \"-$1\" 2>/dev/null";
-
     /** The size at which the program's log is rotated. The current and the previous file are kept. */
     private static final long MAX_LOG_BYTES = 10 << 20;
 
@@ -44,8 +40,12 @@ final class ExternalProgramSupervisor {
     private final String node;
     private final ExternalProgramCommand command;
     private final ExternalProgramHost host;
+    private final ProgramProcessTree processTree;
     private final Process process;
-    private final Process guard;
+
+    /** Whether commands in other processes control the node. They record the requested state in its run file. */
+    private final boolean hasRunFile;
+
     private final InputStream logStream;
     private final Thread logThread = new Thread(this::copyOutputToLog);
 
@@ -55,31 +55,29 @@ final class ExternalProgramSupervisor {
 
     private volatile boolean hasLogged;
     private volatile boolean wasReady;
-    private volatile boolean wasKilled;
+    /** The state that was last requested through the methods of this class. */
+    private volatile NodeRun.State requestedState = NodeRun.State.RUNNING;
+
     private volatile boolean finished;
 
     private ExternalProgramSupervisor(
-            ClusterDir dir, String node, ExternalProgramCommand command, ExternalProgramHost host, boolean logsOutput)
+            ClusterDir dir,
+            Topology topology,
+            Topology.Node node,
+            Map<String, String> hostValues,
+            ExternalProgramHost host,
+            boolean hasRunFile)
             throws IOException {
         this.dir = dir;
-        this.node = node;
-        this.command = command;
+        this.node = node.name();
+        this.command = ExternalProgramCommand.forNode(dir, topology, node, hostValues);
         this.host = host;
-        String script = "cd -- \"$1\" && exec /bin/sh -c \"$2\"";
-        ProcessBuilder program = processBuilderInNewSession(script, command.workingDir(), command.line());
-        program.environment().put("KVCTL_NODE", node); // A program can use this to detect that it runs under kvctl.
-        this.process = program.redirectErrorStream(logsOutput).start();
+        this.hasRunFile = hasRunFile;
+        boolean logsOutput = topology.program().hasPort();
+        // A program can use KVCTL_NODE to detect that it runs under kvctl.
+        this.processTree = new ProgramProcessTree(command, Map.of("KVCTL_NODE", node.name()), logsOutput);
+        this.process = processTree.root();
         this.logStream = logsOutput ? process.getInputStream() : process.getErrorStream();
-        this.guard = processBuilderInNewSession(GUARD_SCRIPT, Long.toString(process.pid()))
-                .start();
-    }
-
-    private static ProcessBuilder processBuilderInNewSession(String script, String... arguments) {
-        ProcessBuilder builder =
-                new ProcessBuilder("/bin/sh", "-c", NodeLauncher.NEW_SESSION_SCRIPT, "sh", "/bin/sh", "-c", script);
-        builder.command().add("sh");
-        builder.command().addAll(List.of(arguments));
-        return builder;
     }
 
     /**
@@ -94,19 +92,31 @@ final class ExternalProgramSupervisor {
             Map<String, String> hostValues,
             ExternalProgramHost host)
             throws IOException {
-        ExternalProgramSupervisor run = new ExternalProgramSupervisor(
-                dir,
-                node.name(),
-                ExternalProgramCommand.forNode(dir, topology, node, hostValues),
-                host,
-                topology.program().hasPort());
+        ExternalProgramSupervisor run = new ExternalProgramSupervisor(dir, topology, node, hostValues, host, true);
         NodeLauncher.recordProcessStart(dir, node.name(), run.process);
-        run.logThread.setDaemon(true);
-        run.logThread.start();
-        Thread thread = new Thread(() -> run.supervise(topology.program().startMs()), node.name());
+        run.startThreads(topology.program().startMs());
+        return run;
+    }
+
+    /** Starts a node's program that only this JVM controls, and that therefore has no run file. */
+    static ExternalProgramSupervisor startEmbedded(
+            ClusterDir dir,
+            Topology topology,
+            Topology.Node node,
+            Map<String, String> hostValues,
+            ExternalProgramHost host)
+            throws IOException {
+        ExternalProgramSupervisor run = new ExternalProgramSupervisor(dir, topology, node, hostValues, host, false);
+        run.startThreads(topology.program().startMs());
+        return run;
+    }
+
+    private void startThreads(long startTimeoutMs) {
+        logThread.setDaemon(true);
+        logThread.start();
+        Thread thread = new Thread(() -> supervise(startTimeoutMs), node);
         thread.setDaemon(true);
         thread.start();
-        return run;
     }
 
     /**
@@ -124,13 +134,22 @@ final class ExternalProgramSupervisor {
 
     /** Kills the external program and its child processes with SIGKILL, without waiting for them. */
     void kill() {
-        wasKilled = true;
-        try {
-            guard.getOutputStream().close();
-        } catch (IOException e) {
-            // The guard shell has exited, so only the program itself can be killed.
+        if (requestedState != NodeRun.State.KILLED) {
+            requestedState = NodeRun.State.KILLED;
+            processTree.kill();
         }
-        process.toHandle().destroyForcibly();
+    }
+
+    /** Suspends the external program and its child processes with SIGSTOP. */
+    void pause() throws IOException {
+        requestedState = NodeRun.State.PAUSED;
+        processTree.pause();
+    }
+
+    /** Resumes the external program and its child processes with SIGCONT. */
+    void resume() throws IOException {
+        processTree.resume();
+        requestedState = NodeRun.State.RUNNING;
     }
 
     private void supervise(long startTimeoutMs) {
@@ -138,25 +157,31 @@ final class ExternalProgramSupervisor {
             ExternalProgramNode programNode = host.registerProcess(
                     node, new ExternalProgramNode.ProcessInfo(process, this::isPaused, this::dataDirSizeBytes));
             String problem = programNode.bindWhenReady(startTimeoutMs);
+            processTree.refresh();
             wasReady = problem == null && process.isAlive();
             while (problem == null && !process.waitFor(HEALTH_CHECK_INTERVAL_MS, TimeUnit.MILLISECONDS)) {
                 problem = programNode.findReasonToTerminate();
             }
             if (problem != null) {
-                guard.getOutputStream().close();
-                process.destroyForcibly();
+                processTree.kill();
             }
             int code = process.waitFor();
-            boolean wasRequested = wasKilled || !lastRequestedState().alive();
+            NodeRun.State state = lastRequestedState();
+            if (hasRunFile && state == NodeRun.State.KILLED) {
+                // The command has killed only the root's process group. The other processes get no time to clean up.
+                processTree.kill();
+            }
             programNode.unregister();
             logThread.join(CHILD_EXIT_GRACE_MS);
-            guard.getOutputStream().close();
-            guard.waitFor();
-            if (!wasRequested) {
+            processTree.close();
+            if (state.alive()) {
                 reportUnexpectedExit(
                         problem != null ? problem : command.describeExit(node, code, wasReady, readLastLogLines()));
             }
-            Files.writeString(ProgramHostDir.forCluster(dir).exitCodeFile(node), process.pid() + " " + code + "\n");
+            if (hasRunFile) {
+                Path exitCodeFile = ProgramHostDir.forCluster(dir).exitCodeFile(node);
+                Files.writeString(exitCodeFile, process.pid() + " " + code + "\n");
+            }
         } catch (IOException | UncheckedIOException | InterruptedException e) {
             System.err.println("The exit of " + node + " could not be recorded: " + e);
         } finally {
@@ -165,7 +190,7 @@ final class ExternalProgramSupervisor {
     }
 
     private NodeRun.State lastRequestedState() {
-        return dir.run(node).map(NodeRun::state).orElse(NodeRun.State.STOPPED);
+        return hasRunFile ? dir.run(node).map(NodeRun::state).orElse(NodeRun.State.STOPPED) : requestedState;
     }
 
     private boolean isPaused() {
@@ -197,7 +222,9 @@ final class ExternalProgramSupervisor {
 
     private void reportUnexpectedExit(String reason) throws IOException {
         host.reportUnexpectedExit(node, reason.replace(ExternalProgramCommand.HINT_SEPARATOR, " Try: "));
-        Files.writeString(NodeLauncher.jvmOutputFile(dir, node), reason + "\n", StandardOpenOption.APPEND);
+        if (hasRunFile) {
+            Files.writeString(NodeLauncher.jvmOutputFile(dir, node), reason + "\n", StandardOpenOption.APPEND);
+        }
     }
 
     /**

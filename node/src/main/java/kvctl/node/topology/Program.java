@@ -113,6 +113,14 @@ public record Program(String command, String folder, Protocol speaks, int startM
     }
 
     /**
+     * Returns true if the command has the {@code {snapshot_entries}} placeholder, the number of log entries after which
+     * the program should take a snapshot.
+     */
+    public boolean takesSnapshots() {
+        return hasPlaceholder("snapshot_entries");
+    }
+
+    /**
      * Returns a copy whose working directory is resolved against {@code baseDir}, so that it does not depend on the
      * current directory.
      */
