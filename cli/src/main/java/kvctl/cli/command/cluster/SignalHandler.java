@@ -6,16 +6,18 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import kvctl.cli.core.shell.DuplicateSignalFilter;
 import kvctl.text.ExitCode;
 import org.jline.utils.Signals;
 
 /**
  * Handles SIGINT (Ctrl-C), SIGHUP and SIGTERM while this process supervises nodes. The first signal requests a graceful
- * shutdown, and the second forces an immediate exit.
+ * shutdown, and the second forces an immediate exit unless it is a {@linkplain DuplicateSignalFilter duplicate}.
  */
 final class SignalHandler implements AutoCloseable {
     private final CountDownLatch firstSignal = new CountDownLatch(1);
     private final AtomicInteger signalExitCode = new AtomicInteger();
+    private final DuplicateSignalFilter duplicates = new DuplicateSignalFilter();
     private final Map<String, Object> previousHandlers = new LinkedHashMap<>();
     private final AtomicBoolean shuttingDown = new AtomicBoolean();
     private volatile Runnable onFirstSignal = () -> {};
@@ -34,6 +36,9 @@ final class SignalHandler implements AutoCloseable {
         Map.of("INT", ExitCode.INTERRUPTED.code(), "TERM", ExitCode.TERMINATED.code(), "HUP", 129)
                 .forEach((name, exitCode) -> {
                     Runnable handler = () -> {
+                        if (duplicates.isDuplicate(name, System.nanoTime())) {
+                            return;
+                        }
                         if (signalExitCode.compareAndSet(0, exitCode) && !shuttingDown.get()) {
                             firstSignal.countDown();
                             onFirstSignal.run();

@@ -11,7 +11,7 @@ import org.jline.utils.Signals;
 
 /**
  * Handles SIGINT (Ctrl-C), SIGTERM and SIGHUP while a workload runs. The first signal stops the workload, which then
- * reports its results, and the second terminates the process. In the REPL no handlers are installed, because the REPL
+ * reports its results, and the second terminates the process unless it is a {@linkplain DuplicateSignalFilter duplicate}. In the REPL no handlers are installed, because the REPL
  * handles signals by cancelling the running command.
  */
 public final class StopSignalHandler implements AutoCloseable {
@@ -20,6 +20,7 @@ public final class StopSignalHandler implements AutoCloseable {
 
     private final Shell shell;
     private final AtomicInteger signalExitCode = new AtomicInteger();
+    private final DuplicateSignalFilter duplicates = new DuplicateSignalFilter();
     private final Map<String, Object> previousHandlers = new TreeMap<>();
 
     public StopSignalHandler(Shell shell) {
@@ -37,7 +38,9 @@ public final class StopSignalHandler implements AutoCloseable {
      */
     private void installHandler(String signal, int exitCode) {
         previousHandlers.put(signal, Signals.register(signal, () -> {
-            if (!signalExitCode.compareAndSet(0, exitCode) && exitCode != SIGHUP_EXIT_CODE) {
+            if (!duplicates.isDuplicate(signal, System.nanoTime())
+                    && !signalExitCode.compareAndSet(0, exitCode)
+                    && exitCode != SIGHUP_EXIT_CODE) {
                 Runtime.getRuntime().halt(exitCode);
             }
         }));
