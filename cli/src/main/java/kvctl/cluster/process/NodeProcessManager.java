@@ -181,7 +181,7 @@ public final class NodeProcessManager {
     private void pauseOrResume(String node, State targetState, ProcessRef.Life life) throws IOException {
         for (NodeRun run : recordRequestedState(List.of(node), targetState).values()) {
             if (ProgramHostDir.existsIn(dir)) {
-                run.process().signalGroup(targetState == State.PAUSED ? "STOP" : "CONT");
+                signalProgramAndDescendants(run.process(), targetState == State.PAUSED ? "STOP" : "CONT");
             } else if (targetState == State.PAUSED) {
                 run.process().pause();
             } else {
@@ -190,6 +190,20 @@ public final class NodeProcessManager {
             // Signals take effect asynchronously, so poll for the new state.
             List<ProcessRef.Life> finalStates = List.of(life, ProcessRef.Life.GONE);
             Poll.until(SIGNAL_TIMEOUT_MS, POLL_INTERVAL_MS, run.process()::life, finalStates::contains);
+        }
+    }
+
+    /** Signals an external program, including descendants in other process groups, such as {@code timeout} creates. */
+    private static void signalProgramAndDescendants(ProcessRef program, String name) throws IOException {
+        program.signalGroup(name);
+        if (program.life() != ProcessRef.Life.GONE) {
+            List<ProcessRef> descendants = ProcessHandle.of(program.pid()).stream()
+                    .flatMap(ProcessHandle::descendants)
+                    .flatMap(descendant -> ProcessRef.of(descendant.pid()).stream())
+                    .toList();
+            for (ProcessRef descendant : descendants) {
+                descendant.signalGroup(name);
+            }
         }
     }
 
