@@ -1,7 +1,5 @@
 package kvctl.cli.ui.lesson;
 
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import kvctl.cli.core.output.JsonWriter;
 import kvctl.cli.ui.lesson.LessonCluster.CommandResult;
 import kvctl.cli.ui.lesson.LessonCluster.Responder;
@@ -12,6 +10,7 @@ import org.jspecify.annotations.Nullable;
  * A lesson's request for a key, as the web UI draws it.
  *
  * @param id the number of the request within its lesson
+ * @param isJson whether the command was run with JSON output
  * @param result the outcome, or null while the client is waiting
  * @param attempts how often the other client has sent the request, or 0 for the lesson's own client
  */
@@ -19,10 +18,9 @@ public record ClientRequest(
         int id,
         String command,
         boolean isOtherClient,
+        boolean isJson,
         @Nullable CommandResult result,
         int attempts) {
-    private static final Pattern JSON_FIELD = Pattern.compile("\"(value|version)\":\"?([^\",}]*)");
-
     void writeTo(JsonWriter json) {
         Responder responder = result == null ? null : result.responder();
         json.beginContainer('{').writeFieldName("id").writeNumber(id);
@@ -46,13 +44,11 @@ public record ClientRequest(
                                     ? "no reply"
                                     : code == ExitCode.NO_QUORUM.code() ? "timed out" : "failed";
         }
-        boolean isGet = command.startsWith("get ");
-        boolean isJson = outcome.output().startsWith("{");
-        for (Matcher field = JSON_FIELD.matcher(outcome.output()); isJson && field.find(); ) {
-            if (field.group(1).equals(isGet ? "value" : "version")) {
-                return (isGet ? "" : "version ") + field.group(2);
-            }
+        if (command.startsWith("get ")) {
+            String value = isJson ? outcome.findJsonField("value") : null;
+            return value == null ? outcome.output() : value;
         }
-        return isGet ? outcome.output() : "ok";
+        String version = isJson ? outcome.findJsonField("version") : null;
+        return version == null ? "ok" : "version " + version;
     }
 }

@@ -53,6 +53,31 @@ public interface LessonCluster extends AutoCloseable {
         String errorSummary() {
             return error == null ? null : error.getMessage().split("\n")[0];
         }
+
+        /**
+         * Returns the first field with the given name in the JSON output, or null if there is none. Only quotes and
+         * backslashes are unescaped, so that the text never contains a control character.
+         */
+        @Nullable
+        String findJsonField(String name) {
+            String label = "\"" + name + "\":";
+            int start = output.indexOf(label);
+            if (start < 0) {
+                return null;
+            }
+            String rest = output.substring(start + label.length());
+            if (!rest.startsWith("\"")) {
+                return rest.split("[\",}]", 2)[0];
+            }
+            StringBuilder text = new StringBuilder();
+            int i = 1;
+            while (i < rest.length() && rest.charAt(i) != '"') {
+                boolean isEscaped = rest.startsWith("\\\"", i) || rest.startsWith("\\\\", i);
+                text.append(rest.charAt(isEscaped ? i + 1 : i));
+                i += isEscaped ? 2 : 1;
+            }
+            return text.toString();
+        }
     }
 
     CommandResult runCommand(String command, CommandRunMode mode);

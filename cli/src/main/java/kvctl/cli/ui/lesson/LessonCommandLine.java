@@ -5,6 +5,7 @@ import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import kvctl.cli.core.syntax.Tokenizer;
+import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -47,6 +48,21 @@ record LessonCommandLine(
                 parts.group(3) == null ? 0 : Integer.parseInt(parts.group(3)),
                 parts.group(4),
                 parts.group(5));
+    }
+
+    /**
+     * Parses a line whose variables have been expanded. The check of the lesson file is not enough, because a variable
+     * can be empty or hold text from the cluster.
+     *
+     * @throws UserException if a lesson must not run the command
+     */
+    static LessonCommandLine parseAndValidate(String line) {
+        LessonCommandLine parsed = parse(line);
+        String problem = parsed.findProblem();
+        if (problem != null) {
+            throw UserException.usage(problem, null);
+        }
+        return parsed;
     }
 
     /** Returns whether the command sends one request for a key, which the web UI draws. */

@@ -92,7 +92,9 @@ final class LessonFile {
     }
 
     private @Nullable String findProblem(String line, int number) {
-        if (line.startsWith("=== ")) {
+        if (line.chars().anyMatch(Character::isISOControl)) {
+            return "The line contains a control character.";
+        } else if (line.startsWith("=== ")) {
             return null;
         } else if (line.startsWith("==")) {
             return beginLesson(line);

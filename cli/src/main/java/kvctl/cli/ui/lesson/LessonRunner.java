@@ -102,6 +102,7 @@ public final class LessonRunner {
             executor = new StepExecutor(lesson, cluster, fixture, variables, view, isStopped);
             undoCommands = Stream.concat(lesson.cleanupCommands().stream(), Stream.of("delete {key}"))
                     .map(variables::expandInCommand)
+                    .map(line -> LessonCommandLine.parseAndValidate(line).command())
                     .toList();
             cleanupCommands.addAll(0, undoCommands);
             fixture.setSlowMotionFactor(fixture.defaultSlowMotionFactor());

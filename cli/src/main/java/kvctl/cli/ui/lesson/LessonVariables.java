@@ -20,8 +20,8 @@ import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The variables of a lesson, such as the leader's name. Most are bound when the lesson starts. The manual
- * lists them; {@link ShardingVariables} adds those of the lecture on sharding.
+ * The variables of a lesson, such as the leader's name. Most are bound when the lesson starts. The manual lists them;
+ * {@link ShardingVariables} adds those of the lecture on sharding.
  */
 final class LessonVariables {
     /** The key that a lesson uses unless it exists, and the start of the keys that replace it in that case. */

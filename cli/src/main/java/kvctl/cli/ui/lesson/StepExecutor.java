@@ -5,8 +5,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.BooleanSupplier;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import kvctl.cli.core.output.JsonWriter;
 import kvctl.cli.ui.lesson.LessonCluster.CommandResult;
 import kvctl.cli.ui.lesson.LessonCluster.CommandRunMode;
@@ -135,30 +133,26 @@ final class StepExecutor {
     }
 
     private void runCommand(String text, boolean isShown) {
-        LessonCommandLine line = LessonCommandLine.parse(text);
-        String problem = line.findProblem(); // A variable may have brought in text from the cluster.
-        if (problem != null) {
-            throw UserException.usage(problem, null);
-        }
+        LessonCommandLine line = LessonCommandLine.parseAndValidate(text);
+        boolean isJson = line.savedFields() != null;
         String command = line.command();
         boolean isDrawn = isShown && line.isKeyRequest();
         if (isShown) {
             view.showCommand(command);
         }
         if (isDrawn) {
-            view.showRequest(new ClientRequest(++requestCount, command, line.isOtherClient(), null, 0));
+            view.showRequest(new ClientRequest(++requestCount, command, line.isOtherClient(), isJson, null, 0));
         }
         CommandRunMode mode = line.isOtherClient()
                 ? CommandRunMode.OTHER_CLIENT
                 : isShown ? CommandRunMode.VISIBLE : CommandRunMode.QUIET;
-        CommandResult result = cluster.runCommand(line.savedFields() == null ? command : command + " -o json", mode);
+        CommandResult result = cluster.runCommand(isJson ? command + " -o json" : command, mode);
         int attempts = line.isOtherClient() ? cluster.otherClientAttempts() : 0;
         if (isDrawn) {
-            view.showRequest(new ClientRequest(requestCount, command, line.isOtherClient(), result, attempts));
+            view.showRequest(new ClientRequest(requestCount, command, line.isOtherClient(), isJson, result, attempts));
         }
-        String fields = line.savedFields() == null || result.exitCode() != 0
-                ? null
-                : saveFields(line.savedFields(), result.output());
+        String fields =
+                line.savedFields() == null || result.exitCode() != 0 ? null : saveFields(line.savedFields(), result);
         if (isShown && fields == null) {
             view.showCommandResult(result.output(), result.errorSummary());
         } else if (isShown) {
@@ -187,21 +181,21 @@ final class StepExecutor {
      * @param fields space-separated pairs of the form {@code VARIABLE=FIELD}
      * @return a line that shows the fields and their values
      */
-    private String saveFields(String fields, String json) {
+    private String saveFields(String fields, CommandResult result) {
         List<String> shown = new ArrayList<>();
         for (String pair : fields.split(" ")) {
             String[] variableAndField = pair.split("=");
             String field = variableAndField[1];
-            Matcher value = Pattern.compile("\"" + field + "\":\"?([^\",}]*)").matcher(json);
-            if (!value.find()) {
+            String value = result.findJsonField(field);
+            if (value == null) {
                 throw unexpectedBehaviorError("the result has no field '" + field + "'.");
             }
-            variables.set(variableAndField[0], value.group(1));
+            variables.set(variableAndField[0], value);
             if (field.equals("version")) {
-                versionsByVariable.put(variableAndField[0], value.group(1));
+                versionsByVariable.put(variableAndField[0], value);
                 view.showTokens(List.copyOf(versionsByVariable.values()));
             }
-            shown.add(field + " " + value.group(1));
+            shown.add(field + " " + value);
         }
         return (fields.endsWith("=version") ? "ok  " : "") + String.join(", ", shown);
     }

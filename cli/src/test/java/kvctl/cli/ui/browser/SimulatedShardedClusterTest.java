@@ -2,6 +2,7 @@ package kvctl.cli.ui.browser;
 
 import static kvctl.Rounds.LONG;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.nio.file.Path;
 import java.util.List;
@@ -83,6 +84,33 @@ final class SimulatedShardedClusterTest {
     void lessonFinishesAlthoughUserInterferesAtEveryQuestion(String name, String interferingCommand) {
         start(1);
         runLesson(Lesson.findByName(Lesson.loadStandardLessons(), name), 1, interferingCommand);
+    }
+
+    @Test
+    void cleanupCommandRunsWithoutItsExpectation() {
+        start(1);
+        runLessonText("$ put city Delhi\n~ delete city => --prefix other");
+        assertThat(run("get city").exitCode()).isEqualTo(ExitCode.NOT_FOUND.code());
+    }
+
+    @Test
+    void cleanupCommandIsCheckedAfterItsVariablesAreExpanded() {
+        start(1);
+        assertThatThrownBy(() -> runLessonText("Text\n~ put city {faults}--file notes.txt"))
+                .hasMessage("A lesson can't use the option '--file'.");
+    }
+
+    @Test
+    void savedValueKeepsCommasBracesAndQuotes() {
+        start(1);
+        String value = "{\"city\": \"Delhi, India\"}";
+        runLessonText("$ put a '" + value + "'\n$ get a => save text=value\n$ put b '{text}'");
+        assertThat(run("get b").output()).isEqualTo(value);
+    }
+
+    private void runLessonText(String body) {
+        LessonView view = new SlowStudentLessonView(simulation, new Random(1), 1, null);
+        new LessonRunner(cluster, Lesson.parse("== mine: Mine\n" + body).get(0), view, () -> false).run();
     }
 
     @Test

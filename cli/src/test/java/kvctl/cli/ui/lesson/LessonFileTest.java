@@ -81,6 +81,12 @@ final class LessonFileTest {
     }
 
     @Test
+    void controlCharacterIsReportedInsteadOfPrinted() {
+        assertThatThrownBy(() -> LessonFile.parse("mine", "== a: A\nText in \u001b[31mred"))
+                .hasMessage("mine:2: The line contains a control character.");
+    }
+
+    @Test
     void commandCannotBePipedToAProgram() {
         assertThatThrownBy(() -> LessonFile.parse("mine", "== a: A\n$ get a \\| cat"))
                 .hasMessageStartingWith("mine:2: A lesson runs only commands that act on the cluster");
