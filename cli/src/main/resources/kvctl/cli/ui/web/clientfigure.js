@@ -27,7 +27,7 @@ export function drawArrow(layer, name, kind, from, to, bend = from) {
   layer.put(`${name}/head`, 'path', {class: `arrowhead ${kind}`, d: `M${to.x} ${to.y}L${behind(20, 0.42)}L${behind(20, -0.42)}Z`});
 }
 
-/** Draws the client beside the nodes of a Raft group, where the event log is outside a lesson. */
+/** Draws the client of a Raft group in place of the event log, which is hidden during a lesson. */
 export function drawClientOfGroup(layer, {requests, tokens}, scene) {
   const {eventLog: {x, y, count}, right} = scene.layout;
   const lines = requests.slice(-Math.min(3, count) || requests.length);

@@ -56,7 +56,7 @@ function drawPhases(layer, current, {x, width}) {
   PHASES.forEach((phase, i) => {
     const put = layer.childrenOf(layer.put(phase, 'g', {class: `phase ${i < current ? 'done' : i === current ? 'current' : ''}`}), phase);
     put('rect', {x: x + i * step + 3, y: 8, width: step - 6, height: 42, rx: 8});
-    put('text', {class: 'middle', x: x + (i + 0.5) * step, y: 37, style: `font-size:${step < 120 ? 20 : 24}px`}, phase.replace('-', ' '));
+    put('text', {class: 'middle', x: x + (i + 0.5) * step, y: 37, style: `font-size:${step < 120 ? 18 : 24}px`}, phase.replace('-', ' '));
   });
 }
 

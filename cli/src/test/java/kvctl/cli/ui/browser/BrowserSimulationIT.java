@@ -146,9 +146,7 @@ final class BrowserSimulationIT {
                 "import('server.js').then(it => it.post('run', '" + line + "')).then(it => it.out ?? it.err)");
     }
 
-    /**
-     * Chooses the first answer to every question of the running lesson, and requires that the lesson reaches its end.
-     */
+    /** Chooses the first answer to every question of the running lesson, and asserts that the lesson completes. */
     private static void finishLesson() {
         page.awaitExpressionValue("document.body.classList.contains('teaching')", "true");
         page.evaluate("document.getElementById('faster').click()");

@@ -165,7 +165,7 @@ export function assignLanes(slots, radius, spacing) {
 
 /**
  * Returns, for each of the ascending slots of the virtual nodes, the fraction of a turn at which the first of its shards ends, or
- * null if it has no shard. A shard belongs to the first virtual node at or after its end.
+ * null if it has no shard. A shard belongs to the first virtual node at or after the end of the shard.
  */
 export function findFirstShardEnds(slots, shardCount) {
   return slots.map((slot, i) => {
