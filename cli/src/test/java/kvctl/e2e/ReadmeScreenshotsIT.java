@@ -137,8 +137,10 @@ final class ReadmeScreenshotsIT {
         KvctlRunner.RunningCommand ui = kvctl.startCommand("ui");
         try (BrowserPage page = openBrowser(ui)) {
             page.awaitExpressionValue("document.querySelectorAll('.figure.leads').length", "1");
-            // Of any two nodes, at least one has voted for the leader.
-            kvctl.run("-e", "kill n1 n2", "-e", "start n1 n2").assertSuccess();
+            // The other nodes are paused, because a message with a newer term would reach n1 while it starts. Its first
+            // reported state would then no longer show that it has lost its vote.
+            kvctl.run("-e", "pause n2 n3", "-e", "kill n1", "-e", "start n1", "-e", "resume n2 n3")
+                    .assertSuccess();
             page.awaitExpressionValue("document.getElementById('remark')?.hidden", "false");
             page.click("document.getElementById('around')");
             page.awaitExpressionValue("document.getElementById('sequence').textContent.includes('voted for')", "true");
