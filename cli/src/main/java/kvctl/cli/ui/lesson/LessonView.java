@@ -100,7 +100,7 @@ public interface LessonView {
     /** Waits until the user has finished the current step, and returns what to do next. */
     NavigationChoice awaitNextStep();
 
-    /** Shows the main point of a lesson that has run to its end. */
+    /** Shows the main point of a lesson that has completed. */
     default void showTakeaway(String takeaway) {
         showText("Takeaway: " + takeaway);
     }
