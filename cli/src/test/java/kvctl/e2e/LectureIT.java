@@ -127,6 +127,9 @@ final class LectureIT {
         }
         assertThat(awaitPrompt("done")).isEqualTo("done");
         assertThat(page.evaluate(TEXT)).isEqualTo(lesson.takeaway()).isNotEmpty();
+        // The cleanup has deleted the lesson's keys by now, but must not be on the projector.
+        assertThat(page.evaluate("document.getElementById('drawing').textContent"))
+                .doesNotContain("delete lesson");
         inspectSlide(name + "-takeaway");
     }
 

@@ -70,9 +70,11 @@ function render() {
   if (slide?.view && (slide.view !== previous?.view || slide.step !== previous?.step)) {
     showTab(slide.view === 'shards' ? slide.view : Number(slide.view));
   }
-  showFigures(slide);
+  // The takeaway keeps the picture of the last step, because the lesson's cleanup is already changing the cluster.
+  const still = past ?? (slide?.takeaway && !hasExperiment ? history.lastStep() : undefined);
+  showFigures(still?.slide ?? slide);
   setLesson(slide && {faults: slide.faults, tokens: slide.tokens, firstIndex});
-  pinFrame(past?.frame ?? null);
+  pinFrame(still?.frame ?? null);
   if (slide) {
     showPanel(!!past);
   }
@@ -132,7 +134,9 @@ $('restore').onclick = () => controller.send(`${live.turn} restore`);
 // A command acts on the present, so the page returns to the current slide.
 addEventListener('commandstart', ({detail}) => {
   if (live) {
-    if (!HARMLESS_COMMAND.test(detail)) {
+    if (live.takeaway) {
+      hasExperiment = true;
+    } else if (!HARMLESS_COMMAND.test(detail)) {
       hasExperiment = true;
       controller.send('experiment');
     }

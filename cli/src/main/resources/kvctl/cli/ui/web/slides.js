@@ -33,6 +33,11 @@ export class SlideHistory {
     return this.#entries[this.#position];
   }
 
+  /** Returns the {slide, frame} of the last step that was recorded, or undefined. */
+  lastStep() {
+    return this.#entries.findLast(entry => entry.slide.step);
+  }
+
   canGoBack() {
     return (this.#position < 0 ? this.#pastCount() : this.#position) > 0;
   }
