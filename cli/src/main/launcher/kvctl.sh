@@ -115,10 +115,12 @@ fi
 
 # Most commands are short-lived, so optimize for startup time and a small heap. CPU-intensive commands get the full JIT
 # compiler and the default heap.
-plain=yes startup_opts="-XX:TieredStopAtLevel=1 -XX:CompileThresholdScaling=5" heap=-Xmx128m
+quick_jit="-XX:TieredStopAtLevel=1 -XX:CompileThresholdScaling=5"
+plain=yes startup_opts=$quick_jit heap=-Xmx128m
 for each in "$@"; do
   case $each in
     --prefix) plain="" heap="" ;; # May scan, so it needs the same heap as scan.
+    --program | --program=*) plain="" startup_opts=$quick_jit ;; # The grader leaves the CPUs to the program.
     -*) plain= ;;
     run | check | nemesis | simulate | verify | bench) startup_opts="" heap="" ;;
     import) startup_opts= ;;

@@ -1,11 +1,7 @@
 package kvctl.cluster.process;
 
-import java.io.File;
-import java.io.FileInputStream;
 import java.io.IOException;
-import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
-import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -15,7 +11,6 @@ import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.view.Poll;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The process tree of one run of an external program. The root process leads its own session and process group. The
@@ -31,8 +26,8 @@ final class ProgramProcessTree {
 
     /**
      * The guard's script, whose argument is the run's environment entry. The first input line is the pid of the root.
-     * Each further line has a signal name and its targets, and is acknowledged with an empty line. The search at the end
-     * of the input is repeated because a process may fork before it is killed.
+     * Each further line has a signal name and its targets, and is acknowledged with an empty line. The search at the
+     * end of the input is repeated because a process may fork before it is killed.
      */
     private static final String GUARD_SCRIPT = """
             trap '' PIPE
@@ -57,7 +52,7 @@ final class ProgramProcessTree {
             done
             """;
 
-    private static final boolean HAS_PROC_FILE_SYSTEM = new File("/proc/self/stat").exists();
+    private static final ProcessTable PROCESS_TABLE = new ProcessTable(RUN_ID_VARIABLE);
     private static final long EXIT_TIMEOUT_MS = 5_000;
     private static final long POLL_INTERVAL_MS = 1;
 
@@ -68,28 +63,11 @@ final class ProgramProcessTree {
     private final Process guard;
     private final Process root;
 
-    /** A lower bound for the start time of the tree's processes, in clock ticks since boot. */
-    private final long minStartTicks;
-
     /** The processes found so far. A handle includes the start time, so it never refers to a reused pid. */
     private final Set<ProcessHandle> members = new LinkedHashSet<>();
 
     private long nextRefreshNs = System.nanoTime();
     private boolean isClosed;
-
-    /** The fields of a process's {@code /proc/PID/stat} file that determine whether it belongs to the tree. */
-    private record ProcessStat(long pid, long parentPid, long sessionId, long startTicks) {
-        /** Returns null if the process does not exist. */
-        static @Nullable ProcessStat read(long pid) {
-            String line = readProcFile(pid, "stat");
-            // The fields are counted from the end of the command name, which may contain spaces.
-            String[] fields = line.substring(line.lastIndexOf(')') + 1).split(" ", 22);
-            return fields.length < 22
-                    ? null
-                    : new ProcessStat(
-                            pid, Long.parseLong(fields[2]), Long.parseLong(fields[4]), Long.parseLong(fields[20]));
-        }
-    }
 
     /**
      * Starts the guard and then the program.
@@ -112,8 +90,7 @@ final class ProgramProcessTree {
             guard.getOutputStream().close();
             throw e;
         }
-        ProcessStat guardStat = ProcessStat.read(guard.pid());
-        this.minStartTicks = guardStat == null ? 0 : guardStat.startTicks();
+
         members.add(root.toHandle());
     }
 
@@ -168,7 +145,7 @@ final class ProgramProcessTree {
         });
         isClosed = true;
         members.clear();
-        if (haveAllExited && HAS_PROC_FILE_SYSTEM) {
+        if (haveAllExited && ProcessTable.IS_AVAILABLE) {
             guard.toHandle().destroyForcibly(); // The guard's own search would find nothing.
         }
         guard.getOutputStream().close();
@@ -189,7 +166,7 @@ final class ProgramProcessTree {
             return;
         }
         members.removeIf(member -> !member.isAlive());
-        if (HAS_PROC_FILE_SYSTEM) {
+        if (ProcessTable.IS_AVAILABLE) {
             addMembersFromProcFileSystem();
         } else {
             members.addAll(members.stream().flatMap(ProcessHandle::descendants).toList());
@@ -200,46 +177,21 @@ final class ProgramProcessTree {
     private void addMembersFromProcFileSystem() {
         Set<Long> pids = new HashSet<>();
         members.forEach(member -> pids.add(member.pid()));
-        List<ProcessStat> candidates = listProcessesStartedAfterGuard();
+        List<ProcessTable.Entry> candidates = PROCESS_TABLE.list();
         // Once the root has been reaped, a process with its pid is unrelated, and so is that process's session.
         boolean isRootPidReused =
                 !pids.contains(root.pid()) && candidates.stream().anyMatch(each -> each.pid() == root.pid());
-        for (ProcessStat candidate : candidates) {
-            if (!pids.contains(candidate.pid())
-                    && (candidate.sessionId() == root.pid() && !isRootPidReused
-                            || readProcFile(candidate.pid(), "environ").contains(runIdEntry))) {
-                pids.add(candidate.pid());
-            }
-        }
-        for (int previousCount = 0; previousCount != pids.size(); ) {
+        for (int previousCount = -1; previousCount != pids.size(); ) {
             previousCount = pids.size();
-            for (ProcessStat candidate : candidates) {
-                if (pids.contains(candidate.parentPid())) {
+            for (ProcessTable.Entry candidate : candidates) {
+                boolean isMember = runIdEntry.equals(candidate.variable())
+                        || pids.contains(candidate.parentPid())
+                        || (candidate.sessionId() == root.pid() && !isRootPidReused);
+                if (isMember && !pids.contains(candidate.pid()) && PROCESS_TABLE.isCurrent(candidate)) {
                     pids.add(candidate.pid());
+                    ProcessHandle.of(candidate.pid()).ifPresent(members::add);
                 }
             }
-        }
-        pids.forEach(pid -> ProcessHandle.of(pid).ifPresent(members::add));
-    }
-
-    private List<ProcessStat> listProcessesStartedAfterGuard() {
-        List<ProcessStat> processes = new ArrayList<>();
-        String[] names = new File("/proc").list();
-        for (String name : names == null ? new String[0] : names) {
-            ProcessStat stat = Character.isDigit(name.charAt(0)) ? ProcessStat.read(Long.parseLong(name)) : null;
-            if (stat != null && stat.startTicks() >= minStartTicks) {
-                processes.add(stat);
-            }
-        }
-        return processes;
-    }
-
-    /** Returns the content of a process's file, or an empty string if the process is gone or is another user's. */
-    private static String readProcFile(long pid, String name) {
-        try (InputStream in = new FileInputStream("/proc/" + pid + "/" + name)) {
-            return new String(in.readNBytes(Integer.MAX_VALUE), StandardCharsets.ISO_8859_1);
-        } catch (IOException e) {
-            return "";
         }
     }
 
