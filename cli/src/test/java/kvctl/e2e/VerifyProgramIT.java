@@ -4,10 +4,14 @@ import static kvctl.cluster.process.ExternalProgramCommand.shellQuote;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.json.JsonMapper;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import kvctl.cluster.view.Poll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -42,22 +46,63 @@ final class VerifyProgramIT {
         kvctl.cleanUp();
     }
 
-    private static String programWith(String bug) {
-        return "python3 " + shellQuote(PLANTED_BUGS.toString()) + " " + bug + " {data}";
+    private static String programWith(String variants) {
+        return "python3 " + shellQuote(PLANTED_BUGS.toString()) + " " + variants + " {data}"
+                + (variants.contains("snapshot") ? " {snapshot_entries}" : "");
+    }
+
+    /** Grades a program with the given space-separated arguments, and returns the result in JSON. */
+    private KvctlRunner.CommandResult grade(String program, String arguments) throws Exception {
+        return startGrading(program, arguments).awaitExit();
+    }
+
+    private KvctlRunner.RunningCommand startGrading(String program, String arguments) throws Exception {
+        String[] args = ("verify -o json " + arguments + " --program PROGRAM").split(" ");
+        args[args.length - 1] = program;
+        return kvctl.startCommand(args);
+    }
+
+    private static JsonNode row(KvctlRunner.CommandResult result, String scenario) throws Exception {
+        return new JsonMapper()
+                .readTree(result.out()).findParents("verdict").stream()
+                        .filter(row -> row.path("name").asText().equals(scenario))
+                        .findFirst()
+                        .orElseThrow();
+    }
+
+    /** Writes a store in which n0 has all data. It prints {@code debugText} before each message. */
+    private String writeUnreplicatedStore(String debugText) throws Exception {
+        Files.writeString(temp.resolve("primary.py"), """
+                import json, sys
+                keys = {}
+                for line in sys.stdin:
+                    message = json.loads(line)
+                    body, reply = message["body"], {"type": message["body"]["type"] + "_ok"}
+                    if body["type"] == "init":
+                        name = body["node_id"]
+                    elif name != "n0":
+                        print(json.dumps({**message, "dest": "n0"}), flush=True)
+                        continue
+                    elif body["type"] == "write":
+                        keys[body["key"]] = body["value"]
+                    else:
+                        reply = {**reply, "value": keys[body["key"]]} if body["key"] in keys else {"type": "error", "code": 20}
+                    print("%s")
+                    print(json.dumps({"dest": message["src"], "body": {**reply, "in_reply_to": body["msg_id"]}}), flush=True)
+                """.formatted(debugText));
+        return "python3 primary.py";
     }
 
     @Tag("long")
     @ParameterizedTest
     @CsvSource({
-        "Operations Concurrent Restart Unreliable",
-        "IsolatedLeader PausedLeader EvenSplit DelayedAppend DelayedAck DeposedLeader DivergentLog",
-        "Figure8 LeaderCrash LostVoteRequests StaleCandidate TwoCandidates VoteAfterRestart DelayedVote"
+        "none, Operations Concurrent Restart Unreliable Snapshot",
+        "none, IsolatedLeader PausedLeader EvenSplit DelayedAppend DelayedAck DeposedLeader DivergentLog",
+        "none, Figure8 LeaderCrash LostVoteRequests StaleCandidate TwoCandidates VoteAfterRestart DelayedVote",
+        "envelope+forwards+pre-vote+snapshots, Figure8 TwoCandidates VoteAfterRestart DelayedVote Snapshot"
     })
-    void correctProgramPasses(String scenarios) throws Exception {
-        String[] args = ("verify -o json " + scenarios + " --program PROGRAM").split(" ");
-        args[args.length - 1] = programWith("none");
-
-        assertThat(kvctl.run(args).assertSuccess().out().replaceAll("\\s", ""))
+    void correctProgramPasses(String style, String scenarios) throws Exception {
+        assertThat(grade(programWith(style), scenarios).assertSuccess().out().replaceAll("\\s", ""))
                 .contains("\"failed\":0", "\"skipped\":0");
         assertThat(temp.resolve("verify-failures")).doesNotExist();
     }
@@ -73,13 +118,124 @@ final class VerifyProgramIT {
         "accepts-old-terms, DeposedLeader",
         "ignores-previous-term, DivergentLog",
         "always-truncates, DelayedAppend",
-        "follower-forgets-its-log, Restart"
+        "follower-forgets-its-log, Restart",
+        "votes-twice+pre-vote, TwoCandidates",
+        "forgets-its-vote+pre-vote, VoteAfterRestart",
+        "counts-old-votes+pre-vote, DelayedVote",
+        "ignores-snapshot-keys, Snapshot",
+        "snapshot-index-lags, Snapshot"
     })
     void scenarioFindsTheBugThatItTargets(String bug, String scenario) throws Exception {
         assertThat(kvctl.run("verify", "--program", programWith(bug), scenario)
                         .assertExitCode(11)
                         .out())
                 .contains("Startup\tprogram\tpass", scenario + "\tprogram\tfail");
+    }
+
+    @Tag("long")
+    @Tag("alone")
+    @Test
+    void searchPassesACorrectProgram() throws Exception {
+        KvctlRunner.CommandResult result =
+                grade(programWith("envelope+forwards+snapshots"), "Search").assertSuccess();
+
+        assertThat(row(result, "Search").path("figures").path("schedules").asInt())
+                .isPositive();
+    }
+
+    @Tag("long")
+    @Tag("alone")
+    @Test
+    void searchFindsABugThatNoScenarioTargetsAndShrinksItsSchedule() throws Exception {
+        JsonNode search = row(
+                grade(programWith("acknowledges-its-whole-log"), "Search --seed 1")
+                        .assertExitCode(11),
+                "Search");
+
+        Matcher lengths = Pattern.compile("a schedule of (\\d+) steps.*these (\\d+) steps")
+                .matcher(search.path("steps").toString());
+        assertThat(lengths.find()).isTrue();
+        assertThat(Integer.parseInt(lengths.group(2))).isLessThan(Integer.parseInt(lengths.group(1)));
+        assertThat(search.path("failure").asText()).isEqualTo("violation");
+        kvctl.run("check", search.path("evidence").asText() + "/history.json").assertExitCode(11);
+    }
+
+    @Tag("long")
+    @Test
+    void scenarioThatDoesNotReachItsSituationDoesNotPass() throws Exception {
+        KvctlRunner.CommandResult result = grade(
+                        programWith("hides-its-term") + " {snapshot_entries}", "TwoCandidates Snapshot --patience 0.3")
+                .assertExitCode(12);
+
+        assertThat(row(result, "TwoCandidates").path("reason").asText()).contains("did not find the term");
+        assertThat(row(result, "Snapshot").path("reason").asText()).contains("the leader sent no snapshot");
+    }
+
+    @Tag("long")
+    @Test
+    void hangIsReportedOnceWithTheException() throws Exception {
+        KvctlRunner.CommandResult result = grade(
+                        programWith("stops-after-its-first-term"), "Operations PausedLeader LeaderCrash --patience 0.3")
+                .assertExitCode(10);
+
+        assertThat(row(result, "Startup").path("verdict").asText()).isEqualTo("pass");
+        assertThat(row(result, "Operations").path("verdict").asText()).isEqualTo("pass");
+        assertThat(row(result, "PausedLeader").path("failure").asText()).isEqualTo("hang");
+        assertThat(row(result, "PausedLeader").path("seen").asText()).contains("hangs", "printed 'KeyError: 'votes''");
+        assertThat(row(result, "LeaderCrash").path("reason").asText()).contains("hangs, as in PausedLeader");
+    }
+
+    @Test
+    void storeWithoutRaftIsSparedItsRulesAndWarnedAboutDebugText() throws Exception {
+        KvctlRunner.CommandResult result = grade(writeUnreplicatedStore("sending a reply"), "Figure8 Search")
+                .assertSuccess();
+
+        assertThat(row(result, "Figure8").path("reason").asText()).contains("the rules of Raft do not apply");
+        assertThat(result.err()).containsOnlyOnce("warning: ").contains("Write logs to standard error");
+        assertThat(new JsonMapper()
+                        .readTree(result.out())
+                        .path("warnings")
+                        .path(0)
+                        .asText())
+                .contains("sending a reply");
+    }
+
+    @Tag("long")
+    @Test
+    void unreplicatedStoreFailsAndConcurrentRunsKeepTheirOwnEvidence() throws Exception {
+        String program = writeUnreplicatedStore("");
+        String arguments = "LeaderCrash --patience 0.3 --evidence class";
+        KvctlRunner.RunningCommand other = startGrading(program, arguments);
+
+        JsonNode first = row(grade(program, arguments).assertExitCode(10), "LeaderCrash");
+        JsonNode second = row(other.awaitExit().assertExitCode(10), "LeaderCrash");
+        JsonNode later = row(grade(program, arguments), "LeaderCrash");
+
+        assertThat(List.of(
+                        first.path("evidence").asText(), second.path("evidence").asText()))
+                .containsExactlyInAnyOrder("class/LeaderCrash", "class/LeaderCrash-2");
+        assertThat(later.path("evidence").asText()).isEqualTo("class/LeaderCrash");
+        assertThat(temp.resolve("class/LeaderCrash-2/rerun.sh")).content().contains("kill n0", "--evidence class");
+    }
+
+    @Test
+    void timeLimitSkipsTheRemainingScenarios() throws Exception {
+        KvctlRunner.CommandResult result =
+                grade(programWith("none"), "--time-limit 1s").assertExitCode(12);
+
+        assertThat(row(result, "Search").path("reason").asText()).isEqualTo("the time limit was reached");
+    }
+
+    @Tag("long")
+    @Test
+    void namedMessageTypesMustMatchTheProgram() throws Exception {
+        String arguments = "StaleCandidate --patience 0.3 --message-types vote=vote-reply,append=append,";
+
+        grade(programWith("envelope"), arguments + "request_vote=vote-request").assertSuccess();
+        KvctlRunner.CommandResult misnamed =
+                grade(programWith("envelope"), arguments + "ask=vote-request").assertExitCode(12);
+
+        assertThat(row(misnamed, "StaleCandidate").path("reason").asText()).contains("--message-types");
     }
 
     @Tag("long")
@@ -181,5 +337,15 @@ final class VerifyProgramIT {
                         .assertExitCode(2)
                         .err())
                 .contains("check run");
+        assertThat(kvctl.run("verify", "--program", "x", "--message-types", "a=append,b=ballot")
+                        .assertExitCode(2)
+                        .err())
+                .contains("no message role 'ballot'", "vote-request");
+        assertThat(kvctl.run("verify", "--program", "x", "--message-types", "a=append")
+                        .assertExitCode(2)
+                        .err())
+                .contains("names no type for 'vote-request'");
+        assertThat(kvctl.run("verify", "--time-limit", "1m").assertExitCode(2).err())
+                .contains("need --program");
     }
 }

@@ -1,6 +1,9 @@
-"""The example Raft store with one classic bug and without state messages: planted_bugs.py BUG DATA_DIRECTORY.
+"""The example Raft store with classic bugs and without state messages.
 
-The directory of raft.py must be in PYTHONPATH. The bug "none" leaves the store correct.
+    planted_bugs.py VARIANT[+VARIANT...] DATA_DIRECTORY [SNAPSHOT_ENTRIES]
+
+A variant is a bug or a correct style. The variant "none" leaves the store as it is. The directory of raft.py must be in
+PYTHONPATH.
 """
 
 from __future__ import annotations
@@ -12,6 +15,7 @@ from typing import Any
 sys.dont_write_bytecode = True
 from mistakes import CommitsEarlierTerms, ForgetsItsVote, ReadsWithoutQuorum  # noqa: E402
 from raft import Body, Raft  # noqa: E402
+from raft_styles import Envelope, Forwards, PreVote, Snapshots  # noqa: E402
 
 
 class VotesTwice(Raft):
@@ -62,8 +66,55 @@ class FollowerForgetsItsLog(Raft):
             self.log[index:] = entries
 
 
-BUGS = {
+class AcknowledgesItsWholeLog(Raft):
+    def send(self, dest: str, body: Body) -> None:
+        super().send(dest, {**body, "index": len(self.log) - 1} if body.get("ok") else body)
+
+    def on_appended(self, sender: str, body: Body) -> None:
+        super().on_appended(sender, {**body, "index": min(body["index"], len(self.log) - 1)})
+
+
+class IgnoresSnapshotKeys(Snapshots):
+    def install(self, keys: dict[str, Any]) -> None:
+        pass
+
+
+class SnapshotIndexLags(Snapshots):
+    def install(self, keys: dict[str, Any]) -> None:
+        self.keys = keys
+        self.applied -= 4
+
+
+class StopsAfterItsFirstTerm(Raft):
+    """Behaves like a program whose election thread is ended by an exception."""
+
+    def start_election(self) -> None:
+        if len(self.log) > 1:
+            print("Traceback (most recent call last):\n  raise KeyError(term)\nKeyError: 'votes'", file=sys.stderr)
+            self.reset_election_timer()
+        else:
+            super().start_election()
+
+
+class HidesItsTerm(Raft):
+    """Sends no number that kvctl could recognize as the term."""
+
+    def send(self, dest: str, body: Body) -> None:
+        super().send(dest, {**body, "term": f"t{body['term']}"} if dest in self.peers else body)
+
+    def receive(self, message: Body) -> None:
+        if message["src"] in self.peers:
+            message["body"]["term"] = int(message["body"]["term"][1:])
+        super().receive(message)
+
+
+VARIANTS = {
     "none": Raft,
+    "pre-vote": PreVote,
+    "forwards": Forwards,
+    "envelope": Envelope,
+    "snapshots": Snapshots,
+    "hides-its-term": HidesItsTerm,
     "commits-earlier-terms": CommitsEarlierTerms,
     "forgets-its-vote": ForgetsItsVote,
     "reads-without-quorum": ReadsWithoutQuorum,
@@ -74,8 +125,12 @@ BUGS = {
     "ignores-previous-term": IgnoresPreviousTerm,
     "always-truncates": AlwaysTruncates,
     "follower-forgets-its-log": FollowerForgetsItsLog,
+    "acknowledges-its-whole-log": AcknowledgesItsWholeLog,
+    "ignores-snapshot-keys": IgnoresSnapshotKeys,
+    "snapshot-index-lags": SnapshotIndexLags,
+    "stops-after-its-first-term": StopsAfterItsFirstTerm,
 }
 
 if __name__ == "__main__":
     os.environ.pop("KVCTL_NODE", None)
-    BUGS[sys.argv[1]](sys.argv[2]).run()
+    type("Program", tuple(VARIANTS[name] for name in sys.argv[1].split("+")), {})(sys.argv[2]).run()

@@ -1,5 +1,6 @@
 package kvctl.node.external;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -37,15 +38,12 @@ public final class InterceptedMessage {
         return message.dest();
     }
 
-    public String type() {
-        return message.type();
+    /** Parses the body. */
+    public JsonNode body() {
+        return message.bodyAsJson();
     }
 
-    /** Returns whether the body has a number in {@code in_reply_to}. Replies between nodes need not have one. */
-    public boolean hasReplyId() {
-        return message.bodyAsJson().path("in_reply_to").asLong() > 0;
-    }
-
+    /** Delivers the message. Another call delivers a duplicate. */
     public void deliver() {
         hostThread.execute(() -> outcomeLog.accept(delivery.get()));
     }

@@ -29,9 +29,7 @@ final class ConcurrentRequests {
     void runRound() {
         List<Attempt> attempts = rounds++ % ROUNDS_PER_KEY == 0 ? writeNewKey() : readAndSwap();
         context.sleep(MIN_ROUND_MS);
-        context.await(
-                () -> attempts.stream().allMatch(attempt -> attempt.reply().isDone()),
-                context.graceMs() / GRACE_DIVISOR);
+        context.await(() -> attempts.stream().allMatch(Attempt::isAnswered), context.graceMs() / GRACE_DIVISOR);
         for (Attempt attempt : attempts) {
             Operation operation = attempt.toOperation();
             String seen = operation.effective() ? operation.argument() : operation.value();

@@ -1,9 +1,11 @@
 package kvctl.cli.verify.program;
 
+import java.util.Comparator;
 import java.util.List;
+import java.util.function.IntSupplier;
 import kvctl.cli.verify.harness.CaseSkippedException;
-import kvctl.cli.verify.program.MessageClassifier.Kind;
 import kvctl.cli.verify.program.ScenarioNetwork.Action;
+import kvctl.cli.verify.program.ScenarioNetwork.Message;
 import kvctl.cli.verify.program.ScenarioNetwork.Rule;
 
 /** Finds the leader of a scenario's cluster, and decides which node can win the next election. */
@@ -24,9 +26,27 @@ final class Elections {
     static Roles startCluster(ScenarioContext context) {
         context.start(context.nodes());
         context.writeNewKey(context.nodes());
-        String leader = findLeader(context, context.nodes());
+        String leader = context.profile().classifier() == null
+                ? findBusiestNode(context)
+                : findLeader(context, context.nodes());
         List<String> followers = context.nodesExcept(leader);
         return new Roles(leader, followers.get(0), followers.get(1));
+    }
+
+    /**
+     * Returns the node that handles the most messages when every node gets a request. In a program whose elections
+     * were not recognized, it takes the place of the leader, because the others are most likely to depend on it.
+     */
+    private static String findBusiestNode(ScenarioContext context) {
+        context.awaitReplies(context.nodes().stream().map(context::startWrite).toList());
+        String busiest = context.nodes().stream()
+                .max(Comparator.comparingInt((String node) -> context.network()
+                                .countSent(message -> message.from().equals(node)
+                                        || message.to().equals(node)))
+                        .thenComparing(context.lastResponder()::equals))
+                .orElseThrow();
+        context.logStep("%s handles the most messages, so it is treated as the leader", busiest);
+        return busiest;
     }
 
     /**
@@ -48,18 +68,18 @@ final class Elections {
      * requests are delivered and only their replies are dropped. This keeps the two terms equal, so the candidate's
      * next election is always in a term in which the voter has not voted.
      *
-     * @param appends what to do with the candidate's appends
+     * @param appends what to do with the candidate's appends and snapshots
      */
     static Rule allowOnlyCandidate(String candidate, String voter, Action appends) {
         return message -> {
-            if (message.from().equals(candidate) && message.to().equals(voter)) {
-                return switch (message.kind()) {
-                    case VOTE_REQUEST -> Action.DELIVER;
-                    case APPEND -> appends;
-                    case VOTE_REPLY, OTHER -> Action.DROP;
+            if (message.isOnLink(candidate, voter)) {
+                return switch (message.role()) {
+                    case PRE_VOTE_REQUEST, VOTE_REQUEST -> Action.DELIVER;
+                    case APPEND, SNAPSHOT, OTHER -> appends;
+                    case PRE_VOTE_REPLY, VOTE_REPLY, APPEND_REPLY -> Action.DROP;
                 };
             }
-            return message.from().equals(voter) && message.to().equals(candidate) ? Action.DELIVER : Action.DROP;
+            return message.isOnLink(voter, candidate) ? Action.DELIVER : Action.DROP;
         };
     }
 
@@ -83,33 +103,29 @@ final class Elections {
             ScenarioContext context, String candidate, String voter, Action appends, int maxRequests) {
         ScenarioNetwork network = context.network();
         int winsBefore = network.countElectionsWon(candidate);
-        int requestsBefore = network.countSent(candidate, voter, Kind.VOTE_REQUEST);
+        MessageRole firstPhase =
+                context.profile().hasPreVote() ? MessageRole.PRE_VOTE_REQUEST : MessageRole.VOTE_REQUEST;
+        IntSupplier requests = network.countFromNow(new Message(candidate, voter, firstPhase)::equals);
         context.logStep(
                 "let only %s collect votes, from %s%s",
                 candidate, voter, appends == Action.DROP ? ", and drop its appends" : "");
         network.setRule(allowOnlyCandidate(candidate, voter, appends));
         context.await(
-                () -> network.countElectionsWon(candidate) > winsBefore
-                        || network.countSent(candidate, voter, Kind.VOTE_REQUEST) - requestsBefore > maxRequests,
+                () -> network.countElectionsWon(candidate) > winsBefore || requests.getAsInt() > maxRequests,
                 context.progressLimitMs());
         boolean hasWon = network.countElectionsWon(candidate) > winsBefore;
+        if (requests.getAsInt() == 0 && !hasWon) {
+            context.markInconclusive("the chosen node started no election");
+        }
         context.logStep(hasWon ? "%s is elected" : "%s is not elected", candidate);
         return hasWon;
     }
 
-    /** Returns how many vote requests a node has sent to each of its peers. */
-    static int countVoteRequests(ScenarioContext context, String node) {
-        return context.nodesExcept(node).stream()
-                .mapToInt(peer -> context.network().countSent(node, peer, Kind.VOTE_REQUEST))
-                .min()
-                .orElseThrow();
-    }
-
     /** Waits briefly until a leader has sent a follower {@code count} more appends, even if they are not delivered. */
     static void awaitAppends(ScenarioContext context, String leader, String follower, int count) {
-        int before = context.network().countSent(leader, follower, Kind.APPEND);
+        int before = context.network().countSent(leader, follower, MessageRole.APPEND);
         context.await(
-                () -> context.network().countSent(leader, follower, Kind.APPEND) >= before + count,
+                () -> context.network().countSent(leader, follower, MessageRole.APPEND) >= before + count,
                 count * context.graceMs());
     }
 

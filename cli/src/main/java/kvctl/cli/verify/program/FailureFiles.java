@@ -4,67 +4,54 @@ import static kvctl.cluster.process.ExternalProgramCommand.shellQuote;
 
 import java.io.IOException;
 import java.io.Writer;
+import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import kvctl.check.History;
 import kvctl.check.HistoryFormat;
 import kvctl.cli.core.monitor.MessageFormatter;
 import kvctl.cli.core.monitor.MessageLogReader;
+import kvctl.cli.verify.program.ScenarioExecution.Step;
 import kvctl.cluster.process.EmbeddedProgramCluster;
 import kvctl.node.external.ExternalProgramDiagnostic;
 
-/** Collects the steps of a scenario, and saves them with the other evidence if the scenario fails. */
+/** Saves the evidence of a failed scenario. */
 final class FailureFiles {
-    private static final Path ROOT = Path.of("verify-failures");
-
-    private final Path directory;
-    private final List<Step> steps = new ArrayList<>();
-
-    private record Step(long atMs, String text) {}
-
-    FailureFiles(String scenario) {
-        this.directory = ROOT.resolve(scenario);
-    }
-
-    Path directory() {
-        return directory;
-    }
-
-    void addStep(String text) {
-        steps.add(new Step(System.currentTimeMillis(), text));
-    }
+    private FailureFiles() {}
 
     /**
      * Writes the files, replacing those of an earlier failure.
      *
-     * @param cluster the scenario's cluster, which must have been stopped
      * @param rerunCommand the shell command that runs the scenario again
      */
-    void write(EmbeddedProgramCluster cluster, History history, String explanation, String rerunCommand)
-            throws IOException {
-        Files.createDirectories(directory);
-        List<String> script = new ArrayList<>(List.of("#!/bin/sh", "# " + explanation, "#"));
-        steps.forEach(step -> script.add("# " + formatStep(step)));
+    static void write(Path directory, ScenarioExecution execution, String rerunCommand) throws IOException {
+        List<String> script =
+                new ArrayList<>(List.of("#!/bin/sh", "# " + execution.failure().getMessage(), "#"));
+        execution.steps().forEach(step -> script.add("# " + formatStep(step)));
         script.add("cd " + shellQuote(Path.of("").toAbsolutePath().toString()) + " && exec " + rerunCommand);
         Files.write(directory.resolve("rerun.sh"), script).toFile().setExecutable(true);
         try (Writer out = Files.newBufferedWriter(directory.resolve("history.json"))) {
-            HistoryFormat.JSON.write(history, out);
+            HistoryFormat.JSON.write(execution.history(), out);
         }
-        writeMessages(cluster.messageLogDir());
+        EmbeddedProgramCluster cluster = execution.cluster();
+        writeMessages(directory, execution.steps(), cluster.messageLogDir());
+        // An earlier failure of the search may have had more nodes.
+        try (DirectoryStream<Path> oldLogs = Files.newDirectoryStream(directory, "n[0-9].log")) {
+            for (Path log : oldLogs) {
+                Files.delete(log);
+            }
+        }
         for (String node : cluster.nodes()) {
             if (Files.exists(cluster.logFile(node))) {
-                Files.copy(
-                        cluster.logFile(node), directory.resolve(node + ".log"), StandardCopyOption.REPLACE_EXISTING);
+                Files.copy(cluster.logFile(node), directory.resolve(node + ".log"));
             }
         }
     }
 
     /** Writes the messages and the steps in chronological order. */
-    private void writeMessages(Path messageLogDir) throws IOException {
+    private static void writeMessages(Path directory, List<Step> steps, Path messageLogDir) throws IOException {
         List<Map.Entry<Long, String>> lines = new ArrayList<>();
         steps.forEach(step -> lines.add(Map.entry(step.atMs(), "== " + formatStep(step))));
         new MessageLogReader(messageLogDir)

@@ -1,84 +1,73 @@
 package kvctl.cli.verify.program;
 
-import java.util.HashMap;
-import java.util.HashSet;
-import java.util.List;
+import com.fasterxml.jackson.core.JsonPointer;
+import com.fasterxml.jackson.databind.JsonNode;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Maps a program's message types to their roles in Raft. The names of the types and the fields of the bodies differ
- * between programs, so the roles are inferred from the traffic of a cluster without faults.
+ * Reads the role and the term of a program's messages. {@link MessageRoleInference} creates it.
+ *
+ * @param typeField the field that tells the message types apart, which need not be {@code type}
+ * @param roles the roles by message type
+ * @param termField the field of a vote request that holds the term, or null if it was not found
+ * @param hasPreVote whether an election begins with a pre-vote phase
+ * @param hasNoOp whether a new leader seems to append an empty entry
  */
-final class MessageClassifier {
+record MessageClassifier(
+        JsonPointer typeField,
+        Map<String, MessageRole> roles,
+        @Nullable JsonPointer termField,
+        boolean hasPreVote,
+        boolean hasNoOp) {
+    static final JsonPointer TYPE = JsonPointer.compile("/type");
+
     /** A classifier that recognizes no type. */
-    static final MessageClassifier EMPTY = new MessageClassifier(Map.of());
+    static final MessageClassifier EMPTY = new MessageClassifier(TYPE, Map.of(), null, false, false);
 
     /** The types of client requests and replies, which followers may forward to the leader. */
     private static final Set<String> CLIENT_TYPES =
             Set.of("read", "write", "cas", "read_ok", "write_ok", "cas_ok", "error");
 
-    private final Map<String, Kind> kinds;
+    /** Matches the name of a flag that marks a pre-vote in programs that use the same types for both phases. */
+    private static final Pattern PRE_VOTE_FLAG = Pattern.compile("(?i)(is.?)?pre(.?vote)?");
 
-    /** The role of a message. */
-    enum Kind {
-        /** A RequestVote, or its counterpart in a pre-vote phase. */
-        VOTE_REQUEST,
-        /** The reply to a vote request, whether or not it grants the vote. */
-        VOTE_REPLY,
-        /** An AppendEntries or a heartbeat, which only a leader sends. */
-        APPEND,
-        OTHER
-    }
-
-    /** A message between two nodes, as seen while the types are being learned. */
-    record Sample(String from, String to, String type, boolean hasReplyId) {}
-
-    private MessageClassifier(Map<String, Kind> kinds) {
-        this.kinds = kinds;
-    }
-
-    /**
-     * Infers the roles of the message types. A leader sends its types to all other nodes. The types that appear before
-     * them belong to the election, in which each type of request is followed by the type of its reply.
-     *
-     * @param samples all messages since the nodes started, in order
-     * @param steadyFrom the index in {@code samples} from which the cluster had a leader
-     * @return null if the traffic does not look like that of Raft
-     */
-    static @Nullable MessageClassifier learn(List<Sample> samples, int steadyFrom, int nodeCount) {
-        Map<String, Kind> kinds = new HashMap<>();
-        Map<List<String>, Set<String>> receivers = new HashMap<>();
-        for (Sample sample : samples.subList(steadyFrom, samples.size())) {
-            Set<String> seen = receivers.computeIfAbsent(List.of(sample.from(), sample.type()), key -> new HashSet<>());
-            seen.add(sample.to());
-            if (seen.size() == nodeCount - 1 && !sample.hasReplyId() && !CLIENT_TYPES.contains(sample.type())) {
-                kinds.put(sample.type(), Kind.APPEND);
-            }
+    /** Returns a message's type: the value of the field, or the name of its only member if it is an object. */
+    static String readType(JsonNode body, JsonPointer typeField) {
+        JsonNode value = body.at(typeField);
+        if (value.isObject() && value.size() == 1) {
+            return value.fieldNames().next();
         }
-        boolean isReplyNext = false;
-        for (Sample sample : samples) {
-            Kind known = kinds.get(sample.type());
-            if (known == Kind.APPEND) {
-                return kinds.containsValue(Kind.VOTE_REPLY) ? new MessageClassifier(kinds) : null;
-            } else if (known == null && !CLIENT_TYPES.contains(sample.type())) {
-                boolean isReply = isReplyNext || sample.hasReplyId();
-                kinds.put(sample.type(), isReply ? Kind.VOTE_REPLY : Kind.VOTE_REQUEST);
-                isReplyNext = !isReply;
-            }
+        return (value.isValueNode() ? value : body.at(TYPE)).asText();
+    }
+
+    static boolean isClientMessage(JsonNode body) {
+        return CLIENT_TYPES.contains(body.at(TYPE).asText());
+    }
+
+    MessageRole classify(JsonNode body) {
+        String type = readType(body, typeField);
+        // The scenario Startup sees no snapshots, so they are recognized by their name.
+        boolean isSnapshot = type.toLowerCase(Locale.ROOT).contains("snap");
+        MessageRole role = roles.getOrDefault(type, isSnapshot ? MessageRole.SNAPSHOT : MessageRole.OTHER);
+        if (role == MessageRole.VOTE_REQUEST && hasPreVoteFlag(body)) {
+            return MessageRole.PRE_VOTE_REQUEST;
         }
-        return null;
+        return role == MessageRole.VOTE_REPLY && hasPreVoteFlag(body) ? MessageRole.PRE_VOTE_REPLY : role;
     }
 
-    Kind classify(String type) {
-        return kinds.getOrDefault(type, Kind.OTHER);
+    private static boolean hasPreVoteFlag(JsonNode object) {
+        return object.properties().stream()
+                .anyMatch(field -> field.getValue().booleanValue()
+                        ? PRE_VOTE_FLAG.matcher(field.getKey()).matches()
+                        : hasPreVoteFlag(field.getValue()));
     }
 
-    List<String> typesOf(Kind kind) {
-        return kinds.keySet().stream()
-                .filter(type -> kinds.get(type) == kind)
-                .sorted()
-                .toList();
+    /** Returns the term of a vote request, or 0 if it is unknown. */
+    long readTerm(JsonNode voteRequest) {
+        return termField == null ? 0 : voteRequest.at(termField).asLong();
     }
 }

@@ -11,6 +11,14 @@ import kvctl.text.UserException;
 
 /** A named scenario of {@code kvctl verify --program}. */
 public final class ProgramScenario implements NamedCase {
+    /** The search has no body, because {@link ScheduleSearch} runs many clusters instead of one. */
+    private static final ProgramScenario SEARCH = new ProgramScenario(
+            ScheduleSearch.NAME,
+            5,
+            "Random schedules delay and duplicate messages and crash nodes around elections.",
+            context -> {},
+            Requirement.RAFT_MESSAGES);
+
     private final String name;
     private final int nodeCount;
     private final String description;
@@ -45,7 +53,12 @@ public final class ProgramScenario implements NamedCase {
      * @throws UserException with the usage exit code if a name is unknown
      */
     public static List<ProgramScenario> select(List<String> names) {
-        List<ProgramScenario> all = Stream.of(StoreScenarios.all(), ReplicationScenarios.all(), ElectionScenarios.all())
+        List<ProgramScenario> all = Stream.of(
+                        List.of(StartupScenario.create()),
+                        StoreScenarios.all(),
+                        ReplicationScenarios.all(),
+                        ElectionScenarios.all(),
+                        List.of(SnapshotScenario.create(), SEARCH))
                 .flatMap(List::stream)
                 .toList();
         for (String name : names) {
@@ -70,7 +83,11 @@ public final class ProgramScenario implements NamedCase {
     }
 
     boolean isStartup() {
-        return name.equals(StoreScenarios.STARTUP);
+        return name.equals(StartupScenario.NAME);
+    }
+
+    boolean isSearch() {
+        return name.equals(ScheduleSearch.NAME);
     }
 
     @Override

@@ -3,8 +3,8 @@ package kvctl.cli.verify.program;
 import static kvctl.cli.verify.program.ProgramScenario.Requirement.RAFT_MESSAGES;
 
 import java.util.List;
+import java.util.function.IntSupplier;
 import kvctl.cli.verify.program.Elections.Roles;
-import kvctl.cli.verify.program.MessageClassifier.Kind;
 import kvctl.cli.verify.program.ScenarioClient.Attempt;
 import kvctl.cli.verify.program.ScenarioNetwork.Action;
 
@@ -13,7 +13,9 @@ final class ReplicationScenarios {
     /** The number of uncommitted entries that makes a deposed leader's log longer than that of its successor. */
     private static final int UNCOMMITTED_WRITES = 8;
 
-    /** The number of appends that a leader gets to find a follower's last matching entry, send the next, and commit it. */
+    /**
+     * The number of appends that a leader gets to find a follower's last matching entry, send the next, and commit it.
+     */
     private static final int APPENDS_TO_REPLICATE = 5;
 
     private ReplicationScenarios() {}
@@ -24,14 +26,12 @@ final class ReplicationScenarios {
                         "IsolatedLeader",
                         3,
                         "A leader without a majority acknowledges no writes and serves no stale reads (§8).",
-                        ReplicationScenarios::isolatedLeader,
-                        RAFT_MESSAGES),
+                        ReplicationScenarios::isolatedLeader),
                 new ProgramScenario(
                         "PausedLeader",
                         3,
                         "A leader that was replaced during a pause serves no stale reads (§8).",
-                        ReplicationScenarios::pausedLeader,
-                        RAFT_MESSAGES),
+                        ReplicationScenarios::pausedLeader),
                 new ProgramScenario(
                         "EvenSplit",
                         4,
@@ -85,7 +85,9 @@ final class ReplicationScenarios {
         context.writeNewKey(roles.followers());
         context.readAllKeys(roles.followers());
         context.heal();
-        Elections.awaitAppends(context, Elections.findLeader(context, roles.followers()), roles.leader(), 2);
+        if (context.profile().classifier() != null) {
+            Elections.awaitAppends(context, Elections.findLeader(context, roles.followers()), roles.leader(), 2);
+        }
         context.writeNewKey(context.partition(List.of(roles.leader(), roles.firstFollower())));
         context.readAllKeys(context.heal());
     }
@@ -117,16 +119,17 @@ final class ReplicationScenarios {
 
     private static void delayedAppend(ScenarioContext context) {
         Roles roles = Elections.startCluster(context);
-        int voteRequestsBefore = Elections.countVoteRequests(context, roles.firstFollower());
+        IntSupplier voteRequests = context.network()
+                .countFromNow(message ->
+                        message.from().equals(roles.firstFollower()) && message.role() == MessageRole.VOTE_REQUEST);
         holdAppendsOfOneWrite(context, roles, List.of(roles.firstFollower()));
         List<String> majority = context.partition(List.of(roles.leader(), roles.firstFollower()));
         context.writeNewKey(majority);
         context.writeNewKey(majority);
         context.partition(roles.followers());
         deliverHeldMessages(context);
-        if (Elections.countVoteRequests(context, roles.firstFollower()) > voteRequestsBefore) {
-            context.markInconclusive(
-                    roles.firstFollower() + " started an election, so the appends are from an old term");
+        if (voteRequests.getAsInt() > 0) {
+            context.markInconclusive("the follower started an election before the late appends arrived");
         }
         context.readAllKeys(roles.followers());
         // The first follower may have applied the entries before it lost them.
@@ -139,7 +142,7 @@ final class ReplicationScenarios {
         context.logStep("hold the messages to %s", roles.leader());
         network.setRule(message -> message.to().equals(roles.leader()) ? Action.HOLD : Action.DELIVER);
         context.startWrite(roles.leader());
-        context.await(network::hasHeldMessages, context.graceMs());
+        context.await(network.store()::hasHeldMessages, context.graceMs());
         context.partition(roles.followers());
         Attempt unreplicated = context.startWrite(roles.leader());
         Elections.awaitAppends(context, roles.leader(), roles.firstFollower(), 1);
@@ -164,7 +167,7 @@ final class ReplicationScenarios {
     private static void holdAppendsOfOneWrite(ScenarioContext context, Roles roles, List<String> followers) {
         context.logStep("hold the appends from %s to %s", roles.leader(), String.join(",", followers));
         context.network()
-                .setRule(message -> message.kind() == Kind.APPEND
+                .setRule(message -> message.role() == MessageRole.APPEND
                                 && message.from().equals(roles.leader())
                                 && followers.contains(message.to())
                         ? Action.HOLD
@@ -176,7 +179,7 @@ final class ReplicationScenarios {
 
     private static void deliverHeldMessages(ScenarioContext context) {
         context.logStep("deliver the held messages, newest first");
-        context.network().deliverHeldInReverse();
+        context.network().store().deliverHeldInReverse();
     }
 
     private static void divergentLog(ScenarioContext context) {
@@ -194,8 +197,8 @@ final class ReplicationScenarios {
     }
 
     /**
-     * Reproduces Figure 8 with three nodes. No request is sent while the old entry is replicated, because an entry from the
-     * current term would commit it legitimately. The client of that entry may get no reply, so the wrong commit is
+     * Reproduces Figure 8 with three nodes. No request is sent while the old entry is replicated, because an entry from
+     * the current term would commit it legitimately. The client of that entry may get no reply, so the wrong commit is
      * detected in the state machine of the node that applied it.
      */
     private static void figure8(ScenarioContext context) {

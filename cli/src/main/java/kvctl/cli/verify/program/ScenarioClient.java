@@ -22,6 +22,7 @@ final class ScenarioClient {
     private static final Request.Tag UNUSED_REQUEST_ID = new Request.Tag(1, 0, 1, 1);
 
     private final BiFunction<String, Request, CompletableFuture<Response>> sender;
+    private final Runnable replyListener;
     private final List<Attempt> attempts = new ArrayList<>();
 
     /** The response to a request, and when it arrived. */
@@ -32,6 +33,10 @@ final class ScenarioClient {
         /** Returns whether the node has returned a result, as opposed to an error or nothing. */
         boolean succeeded() {
             return reply.isDone() && refusal() == null;
+        }
+
+        boolean isAnswered() {
+            return reply.isDone();
         }
 
         Response.@Nullable Refused refusal() {
@@ -57,8 +62,9 @@ final class ScenarioClient {
         }
     }
 
-    ScenarioClient(BiFunction<String, Request, CompletableFuture<Response>> sender) {
+    ScenarioClient(BiFunction<String, Request, CompletableFuture<Response>> sender, Runnable replyListener) {
         this.sender = sender;
+        this.replyListener = replyListener;
     }
 
     Attempt read(String node, String key) {
@@ -84,6 +90,7 @@ final class ScenarioClient {
     private Attempt send(String node, Call call, Request request) {
         Attempt attempt = new Attempt(
                 node, call, sender.apply(node, request).thenApply(response -> new Reply(response, System.nanoTime())));
+        attempt.reply().thenRun(replyListener);
         attempts.add(attempt);
         return attempt;
     }
@@ -96,14 +103,17 @@ final class ScenarioClient {
     /** Describes an operation of the history, such as {@code n2: read 7 returned 3}. */
     String describe(Operation operation) {
         Attempt attempt = attempts.get(operation.process());
-        Operation observed = attempt.toOperation();
-        String request = switch (observed.kind()) {
-            case GET -> "read " + observed.key();
+        return describeRequest(attempt) + " at " + attempt.node() + " " + describeResult(attempt.toOperation());
+    }
+
+    static String describeRequest(Attempt attempt) {
+        Operation operation = attempt.toOperation();
+        return switch (operation.kind()) {
+            case GET -> "read " + operation.key();
             case CAS ->
-                "cas " + observed.key() + " from " + observed.call().expectedValue() + " to " + observed.argument();
-            default -> "write " + observed.key() + "=" + observed.argument();
+                "cas " + operation.key() + " from " + attempt.call().expectedValue() + " to " + operation.argument();
+            default -> "write " + operation.key() + "=" + operation.argument();
         };
-        return request + " at " + attempt.node() + " " + describeResult(observed);
     }
 
     private static String describeResult(Operation operation) {

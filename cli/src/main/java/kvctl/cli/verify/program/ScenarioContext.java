@@ -3,54 +3,61 @@ package kvctl.cli.verify.program;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
+import java.util.Set;
 import java.util.SplittableRandom;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.Collectors;
-import kvctl.cli.verify.harness.CaseFailedException;
 import kvctl.cli.verify.harness.CaseSkippedException;
 import kvctl.cli.verify.program.ScenarioClient.Attempt;
+import kvctl.cli.verify.program.ScenarioFailure.Kind;
 import kvctl.cli.verify.program.ScenarioNetwork.Action;
 import kvctl.cluster.process.EmbeddedProgramCluster;
-import kvctl.cluster.view.Poll;
 import kvctl.cluster.view.Time;
 import kvctl.protocol.Response;
 import kvctl.text.Durations;
+import org.jspecify.annotations.Nullable;
 
 /**
- * The operations with which a scenario controls its cluster: processes, partitions and requests. This class is used by a
- * single thread. Every wait ends the scenario if a node has crashed or the user has asked to stop.
+ * The operations with which a scenario controls its cluster: processes, partitions and requests. This class is used by
+ * a single thread. Every wait ends the scenario if a node has crashed or the user has asked to stop.
  */
 final class ScenarioContext {
-    private static final long POLL_INTERVAL_MS = 2;
+    /** The longest time between two checks of a condition. Messages and replies cause a check at once. */
+    private static final long POLL_INTERVAL_MS = 25;
+
     private static final long RETRY_INTERVAL_MS = 25;
     private static final long MIN_GRACE_MS = 500;
     private static final long MAX_GRACE_MS = 2_000;
-    private static final long MIN_PROGRESS_LIMIT_MS = 20_000;
-    private static final int PROGRESS_LIMIT_ELECTIONS = 20;
+
+    /** Keys are multiples of this number plus a counter, and stay within 32 bits. */
+    private static final int KEYS_PER_RUN = 1_000;
+
+    private static final int MAX_KEY_RANGES = 2_000_000;
 
     private final EmbeddedProgramCluster cluster;
     private final ScenarioNetwork network;
     private final ScenarioClient client;
-    private final Settings settings;
+    private final GradingOptions options;
+    private final BooleanSupplier stopRequested;
     private final Consumer<String> stepLog;
     private final SplittableRandom random;
     private final List<String> keys = new ArrayList<>();
+    private final Set<String> pausedNodes = new HashSet<>();
+
+    /** The first key, which differs between runs because a program may keep its data outside of <code>{data}</code>. */
+    private final long firstKey =
+            (long) KEYS_PER_RUN * ThreadLocalRandom.current().nextInt(1, MAX_KEY_RANGES);
+
     private ProgramProfile profile;
     private String lastResponder = "";
-    private boolean isInconclusive;
-
-    /**
-     * The settings of one run of a scenario.
-     *
-     * @param firstKey the first key, which must differ between runs because a program may keep its data outside of
-     *     <code>{data}</code>
-     * @param patience the factor by which all time limits are multiplied
-     */
-    record Settings(long seed, long firstKey, double patience, BooleanSupplier stopRequested) {}
+    private @Nullable String inconclusiveReason;
 
     private interface NodeAction {
         void run(String node) throws IOException;
@@ -60,15 +67,19 @@ final class ScenarioContext {
             EmbeddedProgramCluster cluster,
             ScenarioNetwork network,
             ProgramProfile profile,
-            Settings settings,
+            GradingOptions options,
+            BooleanSupplier stopRequested,
             Consumer<String> stepLog) {
         this.cluster = cluster;
         this.network = network;
-        this.client = new ScenarioClient(cluster::send);
+        Thread owner = Thread.currentThread();
+        network.setActivityListener(() -> LockSupport.unpark(owner));
+        this.client = new ScenarioClient(cluster::send, () -> LockSupport.unpark(owner));
         this.profile = profile;
-        this.settings = settings;
+        this.options = options;
+        this.stopRequested = stopRequested;
         this.stepLog = stepLog;
-        this.random = new SplittableRandom(settings.seed());
+        this.random = new SplittableRandom(options.seed());
     }
 
     List<String> nodes() {
@@ -93,6 +104,10 @@ final class ScenarioContext {
         return random;
     }
 
+    GradingOptions options() {
+        return options;
+    }
+
     ProgramProfile profile() {
         return profile;
     }
@@ -105,40 +120,45 @@ final class ScenarioContext {
         stepLog.accept(String.format(Locale.ROOT, format, args));
     }
 
-    /** Records that the program's timers have prevented the intended situation, so a pass should be repeated. */
+    /** Records that the intended situation was not reached. Unless the scenario fails, it then has no verdict. */
     void markInconclusive(String reason) {
-        logStep("the intended situation was not reached: %s", reason);
-        isInconclusive = true;
+        inconclusiveReason = "the intended situation was not reached: " + reason;
     }
 
-    boolean isInconclusive() {
-        return isInconclusive;
+    @Nullable
+    String inconclusiveReason() {
+        return inconclusiveReason;
     }
 
     // --- time ---
 
     /** Returns how long to wait for a reply or message that a correct program need not send. */
     long graceMs() {
-        return Math.round(Math.max(MIN_GRACE_MS, Math.min(profile.electionMs(), MAX_GRACE_MS)) * settings.patience());
+        return Math.round(Math.max(MIN_GRACE_MS, Math.min(profile.electionMs(), MAX_GRACE_MS)) * options.patience());
     }
 
     /** Returns the time within which a connected majority must elect a leader and respond. */
     long progressLimitMs() {
-        long limitMs = Math.max(MIN_PROGRESS_LIMIT_MS, PROGRESS_LIMIT_ELECTIONS * profile.electionMs());
-        return Math.round(limitMs * settings.patience());
+        return profile.progressLimitMs(options.patience());
     }
 
     /** Waits until a condition holds. Returns false if it still does not hold after {@code ms} milliseconds. */
     boolean await(BooleanSupplier condition, long ms) {
-        return Poll.until(ms, POLL_INTERVAL_MS, () -> {
-            if (settings.stopRequested().getAsBoolean()
-                    || Thread.currentThread().isInterrupted()) {
+        long startNs = System.nanoTime();
+        while (true) {
+            if (stopRequested.getAsBoolean() || Thread.currentThread().isInterrupted()) {
                 throw new CaseSkippedException("interrupted");
             } else if (cluster.hasCrashedNode()) {
-                throw new CaseFailedException("all nodes to keep running", "a node exited", "", false);
+                throw new ScenarioFailure(Kind.CRASH, "all nodes to keep running", "A node exited.");
+            } else if (condition.getAsBoolean()) {
+                return true;
             }
-            return condition.getAsBoolean();
-        });
+            long remainingMs = ms - (System.nanoTime() - startNs) / 1_000_000;
+            if (remainingMs <= 0) {
+                return false;
+            }
+            LockSupport.parkNanos(Math.min(remainingMs, POLL_INTERVAL_MS) * 1_000_000);
+        }
     }
 
     void sleep(long ms) {
@@ -155,6 +175,7 @@ final class ScenarioContext {
 
     void kill(List<String> nodes) {
         forEachNode("kill", nodes, cluster::kill);
+        nodes.forEach(pausedNodes::remove);
     }
 
     void pause(String node) {
@@ -165,8 +186,22 @@ final class ScenarioContext {
         forEachNode("resume", List.of(node), cluster::resume);
     }
 
+    /** Pauses all nodes except the given ones, and resumes those. This is not logged as a step. */
+    void runOnly(List<String> running) {
+        forEachNode(
+                nodes().stream()
+                        .filter(node -> !running.contains(node) && pausedNodes.add(node))
+                        .toList(),
+                cluster::pause);
+        forEachNode(running.stream().filter(pausedNodes::remove).toList(), cluster::resume);
+    }
+
     private void forEachNode(String verb, List<String> nodes, NodeAction action) {
         logStep("%s %s", verb, String.join(",", nodes));
+        forEachNode(nodes, action);
+    }
+
+    private static void forEachNode(List<String> nodes, NodeAction action) {
         try {
             for (String node : nodes) {
                 action.run(node);
@@ -198,8 +233,23 @@ final class ScenarioContext {
 
     /** Returns a key that has never been written. {@link #readAllKeys} includes it. */
     String newKey() {
-        keys.add(Long.toString(settings.firstKey() + keys.size()));
+        keys.add(Long.toString(firstKey + keys.size()));
         return keys.get(keys.size() - 1);
+    }
+
+    /** Returns the keys that {@link #newKey} has created. */
+    List<String> keys() {
+        return List.copyOf(keys);
+    }
+
+    /** Returns a key that is never read, for writes that only lengthen the log. */
+    String scratchKey() {
+        return Long.toString(firstKey + KEYS_PER_RUN - 1);
+    }
+
+    /** Returns the node that answered the last request that had to succeed. */
+    String lastResponder() {
+        return lastResponder;
     }
 
     /** Writes a new key through one of the nodes, which must succeed, and returns the key. */
@@ -209,14 +259,19 @@ final class ScenarioContext {
         return key;
     }
 
-    void write(List<String> nodes, String key) {
-        logResult(retryUntilSuccess("write", nodes, node -> client.write(node, key, client.newValue())));
+    Attempt write(List<String> nodes, String key) {
+        Attempt write = retryUntilSuccess("write", nodes, node -> client.write(node, key, client.newValue()));
+        logResult(write);
+        return write;
     }
 
     /** Sends a write of a new key without waiting for the reply. */
     Attempt startWrite(String node) {
-        Attempt attempt = client.write(node, newKey(), client.newValue());
-        logStep("send write %s=%s to %s", attempt.call().key(), attempt.call().argument(), node);
+        return logRequest(client.write(node, newKey(), client.newValue()));
+    }
+
+    Attempt logRequest(Attempt attempt) {
+        logStep("send %s to %s", ScenarioClient.describeRequest(attempt), attempt.node());
         return attempt;
     }
 
@@ -228,8 +283,17 @@ final class ScenarioContext {
 
     /** Waits briefly for the reply to a request that a correct program may refuse or ignore. */
     void awaitOptionalReply(Attempt attempt) {
-        await(attempt.reply()::isDone, graceMs());
+        await(attempt::isAnswered, graceMs());
         logResult(attempt);
+    }
+
+    /** Waits for the replies to concurrent requests for as long as further replies keep arriving. */
+    void awaitReplies(List<Attempt> attempts) {
+        for (Attempt attempt : attempts) {
+            if (!await(attempt::isAnswered, 2 * graceMs())) {
+                return;
+            }
+        }
     }
 
     void logResult(Attempt attempt) {
@@ -240,7 +304,7 @@ final class ScenarioContext {
      * Sends a request to the nodes in turn until one of them returns a result.
      *
      * @param nodes running nodes that form a connected majority
-     * @throws CaseFailedException if the program rejects the request, or if no node returns a result in time
+     * @throws ScenarioFailure if the program rejects the request, or if no node returns a result in time
      */
     Attempt retryUntilSuccess(String operation, List<String> nodes, Function<String, Attempt> request) {
         long deadlineNs = System.nanoTime() + progressLimitMs() * 1_000_000;
@@ -248,19 +312,18 @@ final class ScenarioContext {
         BooleanSupplier hasSucceeded = () -> attempts.stream().anyMatch(Attempt::succeeded);
         for (int i = Math.max(0, nodes.indexOf(lastResponder)); !hasSucceeded.getAsBoolean(); i++) {
             if (System.nanoTime() > deadlineNs && attempts.size() >= nodes.size()) {
-                throw new CaseFailedException(
+                throw new ScenarioFailure(
+                        Kind.HANG,
                         "a successful %s at %s within %s"
                                 .formatted(operation, String.join(" or ", nodes), Durations.format(progressLimitMs())),
-                        describeLastReplies(attempts.subList(attempts.size() - nodes.size(), attempts.size())),
-                        "",
-                        false);
+                        describeLastReplies(attempts.subList(attempts.size() - nodes.size(), attempts.size())));
             }
             Attempt attempt = request.apply(nodes.get(i % nodes.size()));
             attempts.add(attempt);
-            await(() -> attempt.reply().isDone() || hasSucceeded.getAsBoolean(), graceMs());
+            await(() -> attempt.isAnswered() || hasSucceeded.getAsBoolean(), graceMs());
             Response.Refused refusal = attempt.refusal();
             if (refusal != null && refusal.code() == Response.Code.BAD_REQUEST) {
-                throw new CaseFailedException("a successful " + operation, refusal.message(), "", false);
+                throw new ScenarioFailure(Kind.REJECTION, "a successful " + operation, refusal.message());
             }
             await(hasSucceeded, RETRY_INTERVAL_MS);
         }
@@ -277,6 +340,6 @@ final class ScenarioContext {
                     return attempt.node() + ": " + (refusal == null ? "no reply" : refusal.message());
                 })
                 .sorted()
-                .collect(Collectors.joining("; "));
+                .collect(Collectors.joining("; ", "Last replies: ", ""));
     }
 }

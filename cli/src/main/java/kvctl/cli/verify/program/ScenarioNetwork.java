@@ -1,14 +1,14 @@
 package kvctl.cli.verify.program;
 
-import java.util.ArrayList;
-import java.util.Collections;
+import com.fasterxml.jackson.databind.JsonNode;
 import java.util.HashMap;
 import java.util.HashSet;
-import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
-import kvctl.cli.verify.program.MessageClassifier.Kind;
+import java.util.function.IntSupplier;
+import java.util.function.Predicate;
 import kvctl.node.external.InterceptedMessage;
 import org.jspecify.annotations.Nullable;
 
@@ -19,24 +19,26 @@ import org.jspecify.annotations.Nullable;
 final class ScenarioNetwork implements Consumer<InterceptedMessage> {
     static final Rule CONNECTED = message -> Action.DELIVER;
     static final Rule DISCONNECTED = message -> Action.DROP;
+    static final Rule HOLD_ALL = message -> Action.HOLD;
 
-    /** Limits the memory that a program can occupy by flooding the network. Further messages are dropped. */
-    private static final int MAX_HELD_MESSAGES = 10_000;
-
-    private static final int MAX_SAMPLES = 200_000;
-
-    private final List<InterceptedMessage> held = new ArrayList<>();
-    private final List<MessageClassifier.Sample> samples = new ArrayList<>();
+    private final MessageClassifier classifier;
+    private final MessageStore store = new MessageStore();
     private final Map<Message, Integer> sentCounts = new HashMap<>();
     private final Map<String, Integer> electionsWon = new HashMap<>();
+    private final Map<String, Long> requestedTerms = new HashMap<>();
+    private final Map<String, Long> wonTerms = new HashMap<>();
     private final Set<String> candidates = new HashSet<>();
     private @Nullable String lastElected;
-    private MessageClassifier classifier;
     private Rule rule = CONNECTED;
-    private boolean isSampling;
+    private BiConsumer<Message, JsonNode> observer = (message, body) -> {};
+    private Runnable activityListener = () -> {};
 
     /** The route and role of a message, on which rules base their decisions. */
-    record Message(String from, String to, Kind kind) {}
+    record Message(String from, String to, MessageRole role) {
+        boolean isOnLink(String sender, String receiver) {
+            return from.equals(sender) && to.equals(receiver);
+        }
+    }
 
     /** The ways in which the network can handle a message. */
     enum Action {
@@ -57,34 +59,25 @@ final class ScenarioNetwork implements Consumer<InterceptedMessage> {
 
     @Override
     public synchronized void accept(InterceptedMessage intercepted) {
-        if (isSampling && samples.size() < MAX_SAMPLES && !intercepted.from().equals(intercepted.to())) {
-            samples.add(new MessageClassifier.Sample(
-                    intercepted.from(), intercepted.to(), intercepted.type(), intercepted.hasReplyId()));
+        if (intercepted.from().equals(intercepted.to())) {
+            intercepted.deliver();
+            return;
         }
-        Message message = describe(intercepted);
+        JsonNode body = intercepted.body();
+        Message message = new Message(intercepted.from(), intercepted.to(), classifier.classify(body));
+        long term = message.role() == MessageRole.VOTE_REQUEST ? classifier.readTerm(body) : 0;
+        observer.accept(message, body);
         sentCounts.merge(message, 1, Integer::sum);
-        if (message.kind() == Kind.VOTE_REQUEST) {
+        if (message.role() == MessageRole.VOTE_REQUEST) {
             candidates.add(message.from());
-        } else if (message.kind() == Kind.APPEND && candidates.remove(message.from())) {
+            requestedTerms.put(message.from(), term);
+        } else if (message.role() == MessageRole.APPEND && candidates.remove(message.from())) {
             electionsWon.merge(message.from(), 1, Integer::sum);
+            wonTerms.put(message.from(), requestedTerms.get(message.from()));
             lastElected = message.from();
         }
-        route(intercepted, message.from().equals(message.to()) ? Action.DELIVER : rule.decide(message));
-    }
-
-    private Message describe(InterceptedMessage message) {
-        return new Message(message.from(), message.to(), classifier.classify(message.type()));
-    }
-
-    private void route(InterceptedMessage message, Action action) {
-        if (action == Action.DELIVER) {
-            message.deliver();
-        } else if (action == Action.HOLD && held.size() < MAX_HELD_MESSAGES) {
-            held.add(message);
-            message.hold();
-        } else {
-            message.drop();
-        }
+        store.add(intercepted, message, term, body.path("in_reply_to").asLong(), rule.decide(message));
+        activityListener.run();
     }
 
     /** Sets the rule for the messages that are sent from now on. Messages that are held remain so. */
@@ -92,33 +85,38 @@ final class ScenarioNetwork implements Consumer<InterceptedMessage> {
         rule = newRule;
     }
 
-    /** Applies a rule to the held messages, oldest first. */
-    synchronized void release(Rule releaseRule) {
-        List<InterceptedMessage> released = List.copyOf(held);
-        held.clear();
-        for (InterceptedMessage message : released) {
-            Action action = releaseRule.decide(describe(message));
-            if (action == Action.HOLD) {
-                held.add(message);
-            } else {
-                route(message, action);
-            }
+    /** Passes each message that is sent from now on to an observer, on the host's thread. */
+    synchronized void setObserver(BiConsumer<Message, JsonNode> newObserver) {
+        observer = newObserver;
+    }
+
+    /** Sets the action that runs after each message has been counted and routed. */
+    synchronized void setActivityListener(Runnable listener) {
+        activityListener = listener;
+    }
+
+    MessageStore store() {
+        return store;
+    }
+
+    /** Returns how many messages of a role one node has sent to another, whether or not they were delivered. */
+    synchronized int countSent(String from, String to, MessageRole role) {
+        return sentCounts.getOrDefault(new Message(from, to, role), 0);
+    }
+
+    /** Returns how many messages that match a filter have been sent, whether or not they were delivered. */
+    synchronized int countSent(Predicate<Message> filter) {
+        int count = 0;
+        for (Map.Entry<Message, Integer> entry : sentCounts.entrySet()) {
+            count += filter.test(entry.getKey()) ? entry.getValue() : 0;
         }
+        return count;
     }
 
-    /** Delivers all held messages, newest first. */
-    synchronized void deliverHeldInReverse() {
-        Collections.reverse(held);
-        release(CONNECTED);
-    }
-
-    synchronized boolean hasHeldMessages() {
-        return !held.isEmpty();
-    }
-
-    /** Returns how many messages of a kind one node has sent to another, whether or not they were delivered. */
-    synchronized int countSent(String from, String to, Kind kind) {
-        return sentCounts.getOrDefault(new Message(from, to, kind), 0);
+    /** Returns a counter of the matching messages that are sent from now on. */
+    IntSupplier countFromNow(Predicate<Message> filter) {
+        int before = countSent(filter);
+        return () -> countSent(filter) - before;
     }
 
     /** Returns how often a node has acted as a leader after it requested votes. */
@@ -126,20 +124,18 @@ final class ScenarioNetwork implements Consumer<InterceptedMessage> {
         return electionsWon.getOrDefault(node, 0);
     }
 
+    /** Returns the term of a node's last vote request, or 0 if it has sent none. Pre-votes do not count. */
+    synchronized long requestedTerm(String node) {
+        return requestedTerms.getOrDefault(node, 0L);
+    }
+
+    /** Returns the term of the last election that a node has won, or 0 if it has won none. */
+    synchronized long wonTerm(String node) {
+        return wonTerms.getOrDefault(node, 0L);
+    }
+
     /** Returns the winner of the most recent election, or null if no election was recognized. */
     synchronized @Nullable String lastElected() {
         return lastElected;
-    }
-
-    synchronized void setClassifier(MessageClassifier learned) {
-        classifier = learned;
-    }
-
-    synchronized void startSampling() {
-        isSampling = true;
-    }
-
-    synchronized List<MessageClassifier.Sample> samples() {
-        return List.copyOf(samples);
     }
 }

@@ -7,17 +7,10 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Random;
 import java.util.SplittableRandom;
-import kvctl.cli.verify.program.MessageClassifier.Kind;
 import kvctl.cli.verify.program.ScenarioNetwork.Action;
 
 /** The scenarios that apply to any fault-tolerant, linearizable store, whatever its algorithm is. */
 final class StoreScenarios {
-    static final String STARTUP = "Startup";
-
-    private static final int MAX_LEARNING_ATTEMPTS = 3;
-
-    /** The time for which an idle leader is observed. It exceeds the heartbeat interval of Maelstrom's tutorial. */
-    private static final long MIN_OBSERVATION_MS = 1_500;
 
     private static final int CONCURRENT_ROUNDS = 60;
     private static final int UNRELIABLE_PARTITIONS = 4;
@@ -28,7 +21,6 @@ final class StoreScenarios {
 
     static List<ProgramScenario> all() {
         return List.of(
-                new ProgramScenario(STARTUP, 3, "The nodes start and accept a write.", StoreScenarios::startup),
                 new ProgramScenario(
                         "Operations",
                         3,
@@ -47,51 +39,6 @@ final class StoreScenarios {
                         5,
                         "Messages are lost and reordered while the partitions change.",
                         StoreScenarios::unreliable));
-    }
-
-    /** Learns the message types from an election, a write and an idle period, and measures the election timeout. */
-    private static void startup(ScenarioContext context) {
-        ScenarioNetwork network = context.network();
-        network.startSampling();
-        context.start(context.nodes());
-        long startNs = System.nanoTime();
-        context.writeNewKey(context.nodes());
-        long firstWriteMs = (System.nanoTime() - startNs) / 1_000_000;
-        context.setProfile(new ProgramProfile(null, firstWriteMs));
-        MessageClassifier classifier = null;
-        // An election during the observation makes vote requests look like appends, so observe again in that case.
-        for (int i = 0; i < MAX_LEARNING_ATTEMPTS && classifier == null; i++) {
-            int steadyFrom = network.samples().size();
-            context.writeNewKey(context.nodes());
-            context.sleep(Math.max(context.graceMs(), MIN_OBSERVATION_MS));
-            classifier = MessageClassifier.learn(
-                    network.samples(), steadyFrom, context.nodes().size());
-        }
-        if (classifier != null) {
-            context.logStep(
-                    "vote requests: %s; votes: %s; appends: %s",
-                    String.join(", ", classifier.typesOf(Kind.VOTE_REQUEST)),
-                    String.join(", ", classifier.typesOf(Kind.VOTE_REPLY)),
-                    String.join(", ", classifier.typesOf(Kind.APPEND)));
-            network.setClassifier(classifier);
-            context.setProfile(
-                    new ProgramProfile(classifier, Math.max(firstWriteMs, measureElectionTimeoutMs(context))));
-        }
-        context.readAllKeys(context.heal());
-    }
-
-    /** Returns the time until a node misses its leader. Some programs start their first election without waiting. */
-    private static long measureElectionTimeoutMs(ScenarioContext context) {
-        context.network().setRule(ScenarioNetwork.DISCONNECTED);
-        long startNs = System.nanoTime();
-        boolean hasCandidate = context.await(
-                () -> context.nodes().stream().anyMatch(node -> Elections.countVoteRequests(context, node) > 0),
-                context.progressLimitMs());
-        long timeoutMs = hasCandidate ? (System.nanoTime() - startNs) / 1_000_000 : 0;
-        context.logStep(
-                "drop all messages: %s",
-                hasCandidate ? "an election starts after " + timeoutMs + " ms" : "no election starts");
-        return timeoutMs;
     }
 
     private static void operations(ScenarioContext context) {
@@ -158,11 +105,11 @@ final class StoreScenarios {
             long endNs = System.nanoTime() + 3 * context.graceMs() * 1_000_000;
             while (System.nanoTime() < endNs) {
                 requests.runRound();
-                context.network().deliverHeldInReverse();
+                context.network().store().deliverHeldInReverse();
             }
         }
         context.heal();
-        context.network().deliverHeldInReverse();
+        context.network().store().deliverHeldInReverse();
         context.writeNewKey(context.nodes());
         context.readAllKeys(context.nodes());
     }

@@ -2,18 +2,23 @@ package kvctl.cli.verify.suite;
 
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.List;
+import java.util.stream.Stream;
+import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.StopSignalHandler;
 import kvctl.cli.verify.harness.CaseLog;
 import kvctl.cli.verify.harness.CaseOutcome;
+import kvctl.cli.verify.program.GradingOptions;
 import kvctl.cli.verify.program.ProgramScenario;
 import kvctl.cli.verify.program.ScenarioRunner;
 import kvctl.node.NodeMain;
 import kvctl.node.topology.Program;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /** Implements {@code kvctl verify --program}, which grades an external program on temporary clusters. */
 final class ProgramVerification {
@@ -27,30 +32,36 @@ final class ProgramVerification {
         }
     }
 
-    /** Runs the scenarios, prints their results and returns the exit code. */
-    static int run(Shell shell, String command, List<ProgramScenario> scenarios, long seed, double patience)
+    /**
+     * Runs the scenarios, prints their results and returns the exit code.
+     *
+     * @param timeLimitMs the time after which the remaining scenarios are skipped
+     */
+    static int run(Shell shell, GradingOptions options, List<ProgramScenario> scenarios, long timeLimitMs)
             throws IOException {
-        Program program = toProgram(command, patience);
         NodeMain.initExternalProgramHost();
+        long startNs = System.nanoTime();
         try (StopSignalHandler stop = new StopSignalHandler(shell);
-                VerifyReport report = new VerifyReport(shell)) {
-            ScenarioRunner runner = new ScenarioRunner(
-                    program, seed, patience, new CaseLog(report::onStep, System::nanoTime), stop::isStopRequested);
+                VerifyReport report = new VerifyReport(shell, Column.ofText("failure"), Column.ofText("evidence"));
+                ScenarioRunner runner = new ScenarioRunner(
+                        options,
+                        new CaseLog(report::onStep, System::nanoTime),
+                        () -> findStopReason(stop, startNs, timeLimitMs))) {
             boolean isViolated = false;
             boolean isUndecided = false;
             for (ProgramScenario scenario : scenarios) {
-                String skipReason = stop.isStopRequested() ? "interrupted" : runner.findSkipReason(scenario);
-                if (skipReason == null) {
+                ScenarioRunner.Result result = runner.findSkip(scenario);
+                if (result == null) {
                     report.onCaseStarted(scenario);
+                    result = runner.run(scenario);
                 }
-                CaseOutcome outcome =
-                        skipReason == null ? runner.run(scenario) : CaseOutcome.skipped(scenario, skipReason);
-                report.onCaseFinished(outcome);
+                CaseOutcome outcome = result.outcome();
+                report.onCaseFinished(outcome, Arrays.asList(result.failureKind(), result.evidence()));
                 isViolated |= outcome.failure() != null && outcome.failure().isSafetyViolation();
-                isUndecided |=
-                        outcome.skipReason() != null && !outcome.skipReason().equals(ScenarioRunner.NO_DATA_DIRECTORY);
+                isUndecided |= result.isUndecided();
             }
-            report.printSummary(seed, runner::formatRerunCommand);
+            report.printSummary(options.seed(), runner::formatRerunCommand);
+            report.printWarnings(Stream.ofNullable(runner.outputWarning()).toList());
             if (report.countOutcomes(CaseOutcome.Verdict.FAIL) > 0) {
                 return (isViolated ? ExitCode.VIOLATED : ExitCode.EXPECTATION).code();
             }
@@ -58,7 +69,14 @@ final class ProgramVerification {
         }
     }
 
-    private static Program toProgram(String command, double patience) {
+    private static @Nullable String findStopReason(StopSignalHandler stop, long startNs, long timeLimitMs) {
+        if (stop.isStopRequested()) {
+            return "interrupted";
+        }
+        return (System.nanoTime() - startNs) / 1_000_000 >= timeLimitMs ? "the time limit was reached" : null;
+    }
+
+    static Program toProgram(String command, double patience) {
         int startMs = (int) Math.min(Program.START_MAX_MS, Program.START_MS * Math.max(1, patience));
         Program program =
                 new Program(command, Path.of("").toAbsolutePath().toString(), Program.Protocol.MAELSTROM, startMs);

@@ -1,12 +1,17 @@
 package kvctl.cli.verify.suite;
 
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.EnumSet;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Supplier;
+import kvctl.cli.core.options.DurationConverter;
 import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.StopSignalHandler;
@@ -16,6 +21,8 @@ import kvctl.cli.verify.harness.CaseLog;
 import kvctl.cli.verify.harness.ClusterRequirements;
 import kvctl.cli.verify.harness.TestCaseDefinition;
 import kvctl.cli.verify.harness.TestContext;
+import kvctl.cli.verify.program.GradingOptions;
+import kvctl.cli.verify.program.MessageRole;
 import kvctl.cli.verify.program.ProgramScenario;
 import kvctl.cli.verify.workload.SystemUnderTest;
 import kvctl.cluster.FaultSpec;
@@ -42,8 +49,8 @@ import picocli.CommandLine.Parameters;
                 + " this cluster run. Exit codes: 0 no case failed, 10 a case failed, 11 data was lost,"
                 + " duplicated or stale, 12 no case could run.%n%nWith --program, no cluster is needed: kvctl"
                 + " starts your program, forces the situations in which Raft implementations tend to fail, and"
-                + " saves the evidence of a failure in verify-failures/. Exit code 12 then means that a scenario"
-                + " could not be set up.%n%nTo test linearizability, use 'check run'."
+                + " searches random schedules for further bugs. Exit code 12 then means that a scenario"
+                + " has no verdict.%n%nTo test linearizability, use 'check run'."
                 + " To compare the data of the replicas, use 'cluster verify'.",
         footer = {
             "  List all cases:",
@@ -88,7 +95,10 @@ public final class VerifyCommand implements Callable<Integer> {
     @Option(names = "--list", description = "List all cases, or only those named.")
     private boolean list;
 
-    @Option(names = "--full", description = "Run as long as the original suites, with more rounds.")
+    @Option(
+            names = "--full",
+            description =
+                    "Run as long as the original suites, with more rounds. With --program, search ten times as many schedules.")
     private boolean full;
 
     @Option(names = "--seed", paramLabel = "N", description = "Seed for all random choices (default: a random one).")
@@ -100,6 +110,29 @@ public final class VerifyCommand implements Callable<Integer> {
             defaultValue = "1",
             description = "Multiply all time limits, for example by 3 on a slow machine (default: 1).")
     private double patience;
+
+    @Option(
+            names = "--time-limit",
+            paramLabel = "TIME",
+            converter = DurationConverter.class,
+            description = "With --program: skip the scenarios that remain after this time (default: no limit).")
+    private @Nullable Long timeLimitMs;
+
+    @Option(
+            names = "--evidence",
+            paramLabel = "DIR",
+            description = "With --program: save the evidence of failures under this directory (default: "
+                    + GradingOptions.DEFAULT_EVIDENCE_ROOT + ").")
+    private @Nullable Path evidenceRoot;
+
+    @Option(
+            names = "--message-types",
+            paramLabel = "TYPE=ROLE",
+            split = ",",
+            description =
+                    "With --program: name the roles of the program's message types instead of inferring them."
+                            + " The roles are vote-request, vote-reply and append, and optionally pre-vote-request and pre-vote-reply.")
+    private Map<String, String> messageTypes = new HashMap<>();
 
     /**
      * Creates the {@code verify} command.
@@ -118,6 +151,10 @@ public final class VerifyCommand implements Callable<Integer> {
         }
         if (program != null) {
             return verifyProgram(program);
+        } else if (timeLimitMs != null || evidenceRoot != null || !messageTypes.isEmpty()) {
+            throw UserException.usage(
+                    "--time-limit, --evidence and --message-types need --program.",
+                    "kvctl verify --program './my-raft {data}'");
         } else if (shell.targetsExternalProgram()) {
             throw UserException.usage(
                     "'verify' needs kvctl's own nodes, but this cluster runs an external program.",
@@ -140,15 +177,23 @@ public final class VerifyCommand implements Callable<Integer> {
     }
 
     private int verifyProgram(String command) throws IOException {
-        if (full) {
-            throw UserException.usage("--full can't be combined with --program.", null);
-        }
+
         List<ProgramScenario> scenarios = ProgramScenario.select(selectors);
         if (list) {
             ProgramVerification.printScenarios(shell, scenarios);
             return 0;
         }
-        return ProgramVerification.run(shell, command, scenarios, chooseSeed(), patience);
+        if (evidenceRoot != null && Files.exists(evidenceRoot) && !Files.isDirectory(evidenceRoot)) {
+            throw UserException.usage("--evidence needs a directory, but " + evidenceRoot + " is a file.", null);
+        }
+        GradingOptions options = new GradingOptions(
+                ProgramVerification.toProgram(command, patience),
+                chooseSeed(),
+                patience,
+                full,
+                MessageRole.parseAll(messageTypes),
+                evidenceRoot == null ? Path.of(GradingOptions.DEFAULT_EVIDENCE_ROOT) : evidenceRoot);
+        return ProgramVerification.run(shell, options, scenarios, timeLimitMs == null ? Long.MAX_VALUE : timeLimitMs);
     }
 
     private long chooseSeed() {

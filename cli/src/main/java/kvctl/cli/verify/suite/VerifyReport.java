@@ -39,7 +39,13 @@ public final class VerifyReport implements CaseRunListener, AutoCloseable {
     private final List<CaseOutcome> outcomes = new ArrayList<>();
     private final long startNs = System.nanoTime();
 
-    VerifyReport(Shell shell) {
+    /**
+     * Creates a report.
+     *
+     * @param jsonColumns further columns for the JSON formats, whose cells {@link #onCaseFinished(CaseOutcome, List)}
+     *     takes
+     */
+    VerifyReport(Shell shell, Column... jsonColumns) {
         this.shell = shell;
         this.console = shell.console();
         OutputFormat format = shell.settings().outputFormat();
@@ -56,6 +62,7 @@ public final class VerifyReport implements CaseRunListener, AutoCloseable {
                 Column.ofText("reason")));
         if (includeSteps) {
             columns.add(Column.ofText("steps"));
+            columns.addAll(List.of(jsonColumns));
         }
         boolean asText = format == OutputFormat.AUTO && console.isStdoutTty();
         this.rows = asText ? null : shell.openRowWriter("verify", columns.toArray(Column[]::new));
@@ -82,6 +89,10 @@ public final class VerifyReport implements CaseRunListener, AutoCloseable {
 
     @Override
     public void onCaseFinished(CaseOutcome outcome) {
+        onCaseFinished(outcome, List.of());
+    }
+
+    void onCaseFinished(CaseOutcome outcome, List<?> jsonCells) {
         outcomes.add(outcome);
         if (rows == null) {
             printOutcome(outcome);
@@ -100,6 +111,7 @@ public final class VerifyReport implements CaseRunListener, AutoCloseable {
         cells.add(outcome.skipReason());
         if (includeSteps) {
             cells.add(outcome.steps());
+            cells.addAll(jsonCells);
         }
         rows.writeRow(cells.toArray());
         console.flush();
@@ -180,6 +192,14 @@ public final class VerifyReport implements CaseRunListener, AutoCloseable {
             rows.writeTrailingField("skipped", countOutcomes(CaseOutcome.Verdict.SKIP));
             rows.writeTrailingField("seed", seed);
             rows.writeTrailingField("total_ms", ms);
+        }
+    }
+
+    /** Prints warnings about the run as a whole. The JSON output has them after the totals. */
+    void printWarnings(List<String> warnings) {
+        warnings.forEach(warning -> printMessage("warning: " + warning));
+        if (rows != null) {
+            rows.writeTrailingField("warnings", warnings);
         }
     }
 

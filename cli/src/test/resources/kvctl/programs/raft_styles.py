@@ -1,0 +1,96 @@
+"""Correct variants of the example Raft store, which planted_bugs.py combines with each other and with bugs."""
+
+from __future__ import annotations
+
+import sys
+from typing import Any
+
+from raft import Body, Raft
+
+
+class PreVote(Raft):
+    """Starts an election only after a majority has said that it would grant its vote."""
+
+    pre_votes: frozenset[str] = frozenset()
+
+    def start_election(self) -> None:
+        self.role = "follower"
+        self.pre_votes = frozenset([self.name])
+        self.reset_election_timer()
+        for peer in self.peers:
+            self.send(peer, {"type": "poll", "term": self.term, "last": [self.log[-1][0], len(self.log) - 1]})
+
+    def on_poll(self, sender: str, body: Body) -> None:
+        granted = body["term"] == self.term and body["last"] >= [self.log[-1][0], len(self.log) - 1]
+        self.send(sender, {"type": "polled", "term": self.term, "granted": granted})
+
+    def on_polled(self, sender: str, body: Body) -> None:
+        if self.pre_votes and body["term"] == self.term and body["granted"]:
+            self.pre_votes |= {sender}
+            if self.is_majority(len(self.pre_votes)):
+                self.pre_votes = frozenset()
+                super().start_election()
+
+    def become_follower(self) -> None:
+        self.pre_votes = frozenset()
+        super().become_follower()
+
+
+class Forwards(Raft):
+    """Greets its peers, and passes each request to the last known leader. A duplicate would be applied twice."""
+
+    leader = "n0"
+
+    def receive(self, message: Body) -> None:
+        super().receive(message)
+        if message["body"]["type"] == "init":
+            for peer in self.peers:
+                self.send(peer, {"type": "greeting", "term": 0})
+
+    def on_greeting(self, sender: str, body: Body) -> None:
+        pass
+
+    def on_append(self, sender: str, body: Body) -> None:
+        self.leader = sender
+        super().on_append(sender, body)
+
+    def on_request(self, request: Body) -> None:
+        if self.role == "leader" or self.leader == self.name:
+            super().on_request(request)
+        else:
+            self.send(self.leader, {"type": "relay", "term": 0, "request": request})
+
+    def on_relay(self, sender: str, body: Body) -> None:
+        super().on_request(body["request"])
+
+
+class Envelope(Raft):
+    """Wraps all messages between nodes in one type."""
+
+    def send(self, dest: str, body: Body) -> None:
+        super().send(dest, {"type": "raft", "message": body} if dest in self.peers else body)
+
+    def receive(self, message: Body) -> None:
+        super().receive({**message, "body": message["body"].get("message", message["body"])})
+
+
+class Snapshots(Raft):
+    """Sends its keys to a follower that is too far behind. The log is not compacted, so it is sent along with them."""
+
+    def replicate(self, is_heartbeat: bool) -> None:
+        for peer, index in self.next_index.items():
+            if index + int(sys.argv[3]) <= self.applied:
+                log = self.log[: self.applied + 1]
+                self.send(peer, {"type": "snapshot", "term": self.term, "log": log, "keys": dict(self.keys)})
+                self.next_index[peer] = len(log)
+        super().replicate(is_heartbeat)
+
+    def on_snapshot(self, sender: str, body: Body) -> None:
+        last = len(body["log"]) - 1
+        self.on_append(sender, {**body, "before": [0, 0], "commit": last, "entries": body["log"][1:]})
+        if body["term"] == self.term and last > self.applied:
+            self.applied = last
+            self.install(body["keys"])
+
+    def install(self, keys: dict[str, Any]) -> None:
+        self.keys = keys
