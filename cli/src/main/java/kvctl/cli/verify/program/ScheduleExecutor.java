@@ -4,7 +4,6 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.Semaphore;
 import java.util.function.IntSupplier;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
@@ -12,7 +11,6 @@ import kvctl.cli.verify.program.ScenarioClient.Attempt;
 import kvctl.cli.verify.program.ScenarioNetwork.Action;
 import kvctl.cli.verify.program.Schedule.Candidacy;
 import kvctl.cli.verify.program.Schedule.Step;
-import kvctl.cluster.view.Time;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,7 +29,7 @@ final class ScheduleExecutor {
 
     private final ScenarioContext context;
     private final ScenarioNetwork network;
-    private final Semaphore startPermits;
+
     private final List<Attempt> writes = new ArrayList<>();
 
     /** The requests since each node's last {@link Schedule.Replicate} step. */
@@ -45,21 +43,19 @@ final class ScheduleExecutor {
 
     private int lastRecoveryKey;
 
-    /**
-     * Creates an executor for one schedule.
-     *
-     * @param startPermits limits how many of the concurrent clusters start processes at once
-     */
-    ScheduleExecutor(ScenarioContext context, Semaphore startPermits) {
+    ScheduleExecutor(ScenarioContext context) {
         this.context = context;
         this.network = context.network();
-        this.startPermits = startPermits;
+    }
+
+    /** Starts the nodes with all messages held. */
+    void start() {
+        network.store().enableDuplication();
+        network.setRule(ScenarioNetwork.HOLD_ALL);
+        context.start(context.nodes());
     }
 
     void run(Schedule schedule) {
-        network.store().enableDuplication();
-        network.setRule(ScenarioNetwork.HOLD_ALL);
-        start(context.nodes());
         boolean isRoundLost = false;
         for (Step step : schedule.steps()) {
             if (step instanceof Schedule.Elect elect) {
@@ -90,7 +86,7 @@ final class ScheduleExecutor {
             isolate(List.of());
             context.kill(List.of(restart.node()));
             network.store().discardRpcRepliesTo(restart.node());
-            start(List.of(restart.node()));
+            context.start(List.of(restart.node()));
         } else if (step instanceof Schedule.Inspect inspect) {
             inspect(inspect.node());
         } else {
@@ -99,15 +95,6 @@ final class ScheduleExecutor {
             lastRecoveryKey = context.keys().size();
             context.writeNewKey(context.nodes());
             readRecentKeys(context.lastResponder());
-        }
-    }
-
-    private void start(List<String> nodes) {
-        context.await(startPermits::tryAcquire, Time.FOREVER_MS);
-        try {
-            context.start(nodes);
-        } finally {
-            startPermits.release();
         }
     }
 

@@ -11,7 +11,6 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
-import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
@@ -52,8 +51,7 @@ final class ScheduleSearch implements AutoCloseable {
     private final ProgramProfile profile;
     private final CaseLog caseLog;
     private final BooleanSupplier stopRequested;
-    private final Semaphore startPermits =
-            new Semaphore(Math.max(1, Runtime.getRuntime().availableProcessors() / 2));
+    private final StartThrottle startThrottle = new StartThrottle();
     private final AtomicInteger completedSchedules = new AtomicInteger();
     private final Queue<Schedule> hungSchedules = new ConcurrentLinkedQueue<>();
     private boolean isSequential;
@@ -93,7 +91,8 @@ final class ScheduleSearch implements AutoCloseable {
                 caseLog.logStep(
                         "a schedule of " + bestFailure.schedule().steps().size() + " steps fails; shrink it");
                 BooleanSupplier isTimeUp = stopAfter(SHRINK_PROGRESS_LIMITS);
-                new BatchShrinker(batch -> findFailing(pool, batch.stream().map(schedule -> () -> schedule), isTimeUp))
+                new BatchShrinker(batch -> findFailing(
+                                pool, batch.stream().map(schedule -> () -> schedule), () -> false, isTimeUp))
                         .shrink(bestFailure.schedule());
             }
         } finally {
@@ -101,7 +100,9 @@ final class ScheduleSearch implements AutoCloseable {
         }
         for (int i = 0; i < MAX_REPEATED_HANGS && bestFailure == null && !hungSchedules.isEmpty(); i++) {
             caseLog.logStep("the program hung after a schedule; run that schedule alone");
-            fails(hungSchedules.remove(), stopRequested, /* isAlone= */ true);
+            if (startThrottle.awaitTurn(stopRequested)) {
+                fails(hungSchedules.remove(), stopRequested, /* isAlone= */ true);
+            }
         }
         isCutShort = stopRequested.getAsBoolean();
         if (bestFailure == null) {
@@ -122,19 +123,25 @@ final class ScheduleSearch implements AutoCloseable {
                         random,
                         options.program().keepsData(),
                         profile.classifier().hasNoOp()));
+        // After the time limit, the running schedules may finish, and more are started only to reach the minimum.
         BooleanSupplier isTimeUp = stopAfter(factor * SEARCH_PROGRESS_LIMITS);
-        findFailing(pool, schedules, () -> bestFailure != null || isTimeUp.getAsBoolean());
+        BooleanSupplier isOvertimeUp = stopAfter(2 * factor * SEARCH_PROGRESS_LIMITS);
+        findFailing(
+                pool,
+                schedules,
+                () -> isTimeUp.getAsBoolean() && hasEnoughSchedules(),
+                () -> bestFailure != null || isOvertimeUp.getAsBoolean());
         caseLog.metrics().recordMax("schedules", completedSchedules.get());
     }
 
     /** Returns why a search without a failure has no verdict, or null if it passed. */
     @Nullable
     String findSkipReason() {
-        return isCutShort
-                        || completedSchedules.get()
-                                < (isSequential ? MIN_SEQUENTIAL_SCHEDULES : MIN_CONCURRENT_SCHEDULES)
-                ? "only " + completedSchedules.get() + " schedules finished"
-                : null;
+        return isCutShort || !hasEnoughSchedules() ? "only " + completedSchedules.get() + " schedules finished" : null;
+    }
+
+    private boolean hasEnoughSchedules() {
+        return completedSchedules.get() >= (isSequential ? MIN_SEQUENTIAL_SCHEDULES : MIN_CONCURRENT_SCHEDULES);
     }
 
     /**
@@ -160,15 +167,26 @@ final class ScheduleSearch implements AutoCloseable {
         return () -> stopRequested.getAsBoolean() || (System.nanoTime() - startNs) / 1_000_000 > limitMs;
     }
 
-    /** Executes schedules concurrently until all have ended or been cancelled, and returns those that failed. */
+    /**
+     * Executes schedules concurrently, and returns those that failed.
+     *
+     * @param isClosed whether the schedules that have not started yet are left out
+     * @param isCancelled whether the running schedules are abandoned too
+     */
     private Set<Schedule> findFailing(
-            ExecutorService pool, Stream<Supplier<Schedule>> schedules, BooleanSupplier isCancelled) {
+            ExecutorService pool,
+            Stream<Supplier<Schedule>> schedules,
+            BooleanSupplier isClosed,
+            BooleanSupplier isCancelled) {
         Set<Schedule> failing = ConcurrentHashMap.newKeySet();
+        BooleanSupplier isLeftOut = () -> isClosed.getAsBoolean() || isCancelled.getAsBoolean();
         CompletableFuture<?>[] executions = schedules
                 .map(supplier -> CompletableFuture.runAsync(
                         () -> {
-                            Schedule schedule = isCancelled.getAsBoolean() ? null : supplier.get();
-                            if (schedule != null && fails(schedule, isCancelled, /* isAlone= */ false)) {
+                            Schedule schedule = isLeftOut.getAsBoolean() ? null : supplier.get();
+                            if (schedule != null
+                                    && startThrottle.awaitTurn(isLeftOut)
+                                    && fails(schedule, isCancelled, /* isAlone= */ false)) {
                                 failing.add(schedule);
                             }
                         },
@@ -182,15 +200,19 @@ final class ScheduleSearch implements AutoCloseable {
         return failing;
     }
 
+    /** Executes a schedule whose turn to start has come. */
     private boolean fails(Schedule schedule, BooleanSupplier isCancelled, boolean isAlone) {
+        AtomicBoolean hasStarted = new AtomicBoolean();
+        Consumer<ScenarioContext> body = context -> {
+            ScheduleExecutor executor = new ScheduleExecutor(context);
+            executor.start();
+            hasStarted.set(true);
+            startThrottle.finishStart();
+            executor.run(schedule);
+        };
         try {
-            ScenarioExecution execution = ScenarioExecution.run(
-                    options,
-                    profile,
-                    schedule.nodeCount(),
-                    context -> new ScheduleExecutor(context, startPermits).run(schedule),
-                    isCancelled,
-                    step -> {});
+            ScenarioExecution execution =
+                    ScenarioExecution.run(options, profile, schedule.nodeCount(), body, isCancelled, step -> {});
             ScenarioFailure failure = execution.failure();
             if (failure != null && failure.kind() == Kind.HANG && !isAlone) {
                 hungSchedules.add(schedule);
@@ -203,6 +225,10 @@ final class ScheduleSearch implements AutoCloseable {
             return false;
         } catch (IOException e) {
             throw new UncheckedIOException(e);
+        } finally {
+            if (!hasStarted.get()) {
+                startThrottle.finishStart();
+            }
         }
     }
 
