@@ -85,10 +85,13 @@ final class VerifyProgramIT {
                         continue
                     elif body["type"] == "write":
                         keys[body["key"]] = body["value"]
+                    elif body["key"] in keys:
+                        reply["value"] = keys[body["key"]]
                     else:
-                        reply = {**reply, "value": keys[body["key"]]} if body["key"] in keys else {"type": "error", "code": 20}
+                        reply = {"type": "error", "code": 20}
+                    reply["in_reply_to"] = body["msg_id"]
                     print("%s")
-                    print(json.dumps({"dest": message["src"], "body": {**reply, "in_reply_to": body["msg_id"]}}), flush=True)
+                    print(json.dumps({"dest": message["src"], "body": reply}), flush=True)
                 """.formatted(debugText));
         return "python3 primary.py";
     }

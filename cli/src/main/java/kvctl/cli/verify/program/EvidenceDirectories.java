@@ -29,7 +29,8 @@ final class EvidenceDirectories implements AutoCloseable {
      */
     Path claim(String name) throws IOException {
         for (int number = 1; ; number++) {
-            Path directory = Files.createDirectories(root.resolve(number == 1 ? name : name + "-" + number));
+            Path directory = root.resolve(number == 1 ? name : name + "-" + number);
+            Files.createDirectories(directory);
             Path lockFile = directory.resolve(LOCK_FILE);
             boolean isNew = !Files.exists(lockFile);
             FileChannel channel = FileChannel.open(lockFile, StandardOpenOption.CREATE, StandardOpenOption.WRITE);

@@ -199,7 +199,7 @@ public final class VerifyReport implements CaseRunListener, AutoCloseable {
     void printWarnings(List<String> warnings) {
         warnings.forEach(warning -> printMessage("warning: " + warning));
         if (rows != null) {
-            rows.writeTrailingField("warnings", warnings);
+            rows.writeTrailingArray("warnings", warnings, (json, warning) -> json.writeString(warning));
         }
     }
 
