@@ -4,7 +4,10 @@ import static kvctl.cluster.process.ExternalProgramCommand.shellQuote;
 
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.List;
+import java.util.Objects;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import kvctl.cli.verify.harness.CaseFailedException;
 import kvctl.cli.verify.harness.CaseLog;
 import kvctl.cli.verify.harness.CaseOutcome;
@@ -30,6 +33,7 @@ public final class ScenarioRunner implements AutoCloseable {
     private @Nullable String firstHang;
     private @Nullable String firstViolation;
     private @Nullable String outputWarning;
+    private @Nullable String searchWarning;
 
     /**
      * The result of a scenario.
@@ -90,6 +94,7 @@ public final class ScenarioRunner implements AutoCloseable {
         if (scenario.isSearch()) {
             try (ScheduleSearch search = new ScheduleSearch(options, profile, caseLog, this::isStopRequested)) {
                 ScenarioExecution failed = search.run();
+                searchWarning = search.findWarning();
                 return failed == null ? toResult(scenario, search.findSkipReason()) : reportFailure(scenario, failed);
             }
         }
@@ -122,9 +127,11 @@ public final class ScenarioRunner implements AutoCloseable {
         return stopReason.get() != null;
     }
 
-    /** Returns the first complaint about a line of standard output that was not a message, or null if there is none. */
-    public @Nullable String outputWarning() {
-        return outputWarning;
+    /**
+     * Returns the warnings about the first line of standard output that was not a message, and about a short search.
+     */
+    public List<String> warnings() {
+        return Stream.of(outputWarning, searchWarning).filter(Objects::nonNull).toList();
     }
 
     /** Returns the shell command that runs the given scenarios again. */

@@ -140,6 +140,16 @@ final class ScheduleSearch implements AutoCloseable {
         return isCutShort || !hasEnoughSchedules() ? "only " + completedSchedules.get() + " schedules finished" : null;
     }
 
+    /** Returns a warning if the search passed with far fewer schedules than planned, or null. */
+    @Nullable
+    String findWarning() {
+        int planned = (options.isFull() ? FULL_FACTOR : 1) * SCHEDULES;
+        return bestFailure == null && findSkipReason() == null && 3 * completedSchedules.get() < 2 * planned
+                ? "Search finished only " + completedSchedules.get() + " of " + planned
+                        + " schedules in time, so it may have missed a bug. Use a less busy machine or --full."
+                : null;
+    }
+
     private boolean hasEnoughSchedules() {
         return completedSchedules.get() >= (isSequential ? MIN_SEQUENTIAL_SCHEDULES : MIN_CONCURRENT_SCHEDULES);
     }

@@ -4,7 +4,6 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
-import java.util.stream.Stream;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
@@ -61,7 +60,7 @@ final class ProgramVerification {
                 isUndecided |= result.isUndecided();
             }
             report.printSummary(options.seed(), runner::formatRerunCommand);
-            report.printWarnings(Stream.ofNullable(runner.outputWarning()).toList());
+            report.printWarnings(runner.warnings());
             if (report.countOutcomes(CaseOutcome.Verdict.FAIL) > 0) {
                 return (isViolated ? ExitCode.VIOLATED : ExitCode.EXPECTATION).code();
             }
