@@ -134,10 +134,11 @@ final class LayeringTest {
             XODUS,
             "Xodus is being discontinued, so it must be replaceable without affecting other packages");
 
+    /** The grader inspects messages of any shape. It runs the program host, which has loaded databind already. */
     @ArchTest
-    static final ArchRule onlyNodeUsesJacksonDatabindAndYaml = noClasses()
+    static final ArchRule onlyNodeAndGraderUseJacksonDatabindAndYaml = noClasses()
             .that()
-            .resideOutsideOfPackage("kvctl.node..")
+            .resideOutsideOfPackages("kvctl.node..", "kvctl.cli.verify.program")
             .should()
             .dependOnClassesThat(resideInAPackage(JACKSON).and(not(resideInAPackage("com.fasterxml.jackson.core.."))))
             .because("the topology is the only YAML file, and databind would slow the startup of every"
