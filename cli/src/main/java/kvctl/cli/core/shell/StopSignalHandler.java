@@ -11,8 +11,9 @@ import org.jline.utils.Signals;
 
 /**
  * Handles SIGINT (Ctrl-C), SIGTERM and SIGHUP while a workload runs. The first signal stops the workload, which then
- * reports its results, and the second terminates the process unless it is a {@linkplain DuplicateSignalFilter duplicate}. In the REPL no handlers are installed, because the REPL
- * handles signals by cancelling the running command.
+ * reports its results, and the second terminates the process unless it is a {@linkplain DuplicateSignalFilter
+ * duplicate}. In the REPL no handlers are installed, because the REPL handles signals by cancelling the running
+ * command.
  */
 public final class StopSignalHandler implements AutoCloseable {
     private static final int SIGHUP_EXIT_CODE = 129;
