@@ -59,7 +59,10 @@ public final class EmbeddedProgramCluster implements AutoCloseable {
         ClusterDir.createDirectories(dir.dataDir(node));
         ClusterDir.createDirectories(dir.logDir(node));
         Map<String, String> values = Map.of("snapshot_entries", Integer.toString(SNAPSHOT_ENTRIES));
-        running.put(node, ExternalProgramSupervisor.startEmbedded(dir, topology, topology.node(node), values, host));
+        running.put(
+                node,
+                ExternalProgramSupervisor.start(
+                        dir, topology, topology.node(node), values, host, /* hasRunFile= */ false));
     }
 
     /** Returns whether a started node has answered {@code init}. */

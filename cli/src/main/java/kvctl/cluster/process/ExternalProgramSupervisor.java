@@ -81,32 +81,24 @@ final class ExternalProgramSupervisor {
     }
 
     /**
-     * Starts a node's program and records its process in the node's run file.
+     * Starts a node's program.
      *
      * @param hostValues the program host's values for placeholders in the command
+     * @param hasRunFile whether the process is recorded in the node's run file, so that other commands can control it
      */
     static ExternalProgramSupervisor start(
             ClusterDir dir,
             Topology topology,
             Topology.Node node,
             Map<String, String> hostValues,
-            ExternalProgramHost host)
+            ExternalProgramHost host,
+            boolean hasRunFile)
             throws IOException {
-        ExternalProgramSupervisor run = new ExternalProgramSupervisor(dir, topology, node, hostValues, host, true);
-        NodeLauncher.recordProcessStart(dir, node.name(), run.process);
-        run.startThreads(topology.program().startMs());
-        return run;
-    }
-
-    /** Starts a node's program that only this JVM controls, and that therefore has no run file. */
-    static ExternalProgramSupervisor startEmbedded(
-            ClusterDir dir,
-            Topology topology,
-            Topology.Node node,
-            Map<String, String> hostValues,
-            ExternalProgramHost host)
-            throws IOException {
-        ExternalProgramSupervisor run = new ExternalProgramSupervisor(dir, topology, node, hostValues, host, false);
+        ExternalProgramSupervisor run =
+                new ExternalProgramSupervisor(dir, topology, node, hostValues, host, hasRunFile);
+        if (hasRunFile) {
+            NodeLauncher.recordProcessStart(dir, node.name(), run.process);
+        }
         run.startThreads(topology.program().startMs());
         return run;
     }

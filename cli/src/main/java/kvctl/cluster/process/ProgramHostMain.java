@@ -80,7 +80,9 @@ public final class ProgramHostMain {
             ExternalProgramSupervisor previous = runs.get(node.name());
             if (startRequest.toFile().exists() && (previous == null || previous.isFinished())) {
                 Map<String, String> hostValues = ports == null ? Map.of() : ports.portPlaceholderValues(node.name());
-                runs.put(node.name(), ExternalProgramSupervisor.start(dir, topology, node, hostValues, host));
+                runs.put(
+                        node.name(),
+                        ExternalProgramSupervisor.start(dir, topology, node, hostValues, host, /* hasRunFile= */ true));
                 Files.deleteIfExists(startRequest);
             }
         }

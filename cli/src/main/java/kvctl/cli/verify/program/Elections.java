@@ -123,10 +123,8 @@ final class Elections {
 
     /** Waits briefly until a leader has sent a follower {@code count} more appends, even if they are not delivered. */
     static void awaitAppends(ScenarioContext context, String leader, String follower, int count) {
-        int before = context.network().countSent(leader, follower, MessageRole.APPEND);
-        context.await(
-                () -> context.network().countSent(leader, follower, MessageRole.APPEND) >= before + count,
-                count * context.graceMs());
+        IntSupplier appends = context.network().countFromNow(new Message(leader, follower, MessageRole.APPEND)::equals);
+        context.await(() -> appends.getAsInt() >= count, count * context.graceMs());
     }
 
     /**

@@ -10,6 +10,7 @@ import java.util.function.ToIntFunction;
 import java.util.stream.IntStream;
 import kvctl.cli.verify.program.Schedule.Candidacy;
 import kvctl.cli.verify.program.Schedule.Step;
+import kvctl.cluster.process.EmbeddedProgramCluster;
 
 /**
  * A random episode of a schedule: a few changes of leadership with all faults placed around them, followed by a
@@ -25,7 +26,7 @@ final class EpisodeDraft {
     private static final int APPENDS_TO_COMMIT = 10;
 
     /** The number of committed entries that a follower must miss to need a snapshot at the grader's threshold. */
-    private static final int SNAPSHOT_LAG = 6;
+    private static final int SNAPSHOT_LAG = EmbeddedProgramCluster.SNAPSHOT_ENTRIES + 1;
 
     private static final int MAX_INSPECTED_NODES = 2;
 

@@ -99,11 +99,6 @@ final class ScenarioNetwork implements Consumer<InterceptedMessage> {
         return store;
     }
 
-    /** Returns how many messages of a role one node has sent to another, whether or not they were delivered. */
-    synchronized int countSent(String from, String to, MessageRole role) {
-        return sentCounts.getOrDefault(new Message(from, to, role), 0);
-    }
-
     /** Returns how many messages that match a filter have been sent, whether or not they were delivered. */
     synchronized int countSent(Predicate<Message> filter) {
         int count = 0;

@@ -97,8 +97,8 @@ public final class VerifyCommand implements Callable<Integer> {
 
     @Option(
             names = "--full",
-            description =
-                    "Run as long as the original suites, with more rounds. With --program, search ten times as many schedules.")
+            description = "Run as long as the original suites, with more rounds."
+                    + " With --program, search ten times as many schedules.")
     private boolean full;
 
     @Option(names = "--seed", paramLabel = "N", description = "Seed for all random choices (default: a random one).")
@@ -129,9 +129,9 @@ public final class VerifyCommand implements Callable<Integer> {
             names = "--message-types",
             paramLabel = "TYPE=ROLE",
             split = ",",
-            description =
-                    "With --program: name the roles of the program's message types instead of inferring them."
-                            + " The roles are vote-request, vote-reply and append, and optionally pre-vote-request and pre-vote-reply.")
+            description = "With --program: name the roles of the program's message types instead of inferring them."
+                    + " The roles are vote-request, vote-reply and append,"
+                    + " and optionally pre-vote-request and pre-vote-reply.")
     private Map<String, String> messageTypes = new HashMap<>();
 
     /**
