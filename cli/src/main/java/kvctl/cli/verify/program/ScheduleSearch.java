@@ -34,16 +34,11 @@ final class ScheduleSearch implements AutoCloseable {
     /** The factor by which {@code --full} multiplies the number of schedules and the time limit. */
     private static final int FULL_FACTOR = 10;
 
-    /** The number of schedules that must finish for the search to count as passed. */
-    private static final int MIN_CONCURRENT_SCHEDULES = 15;
-
-    private static final int MIN_SEQUENTIAL_SCHEDULES = 5;
-
     private static final int CONCURRENT_CLUSTERS = 20;
     private static final int MAX_REPEATED_HANGS = 2;
 
     /** The time limits for searching and for shrinking, as multiples of the limit for making progress. */
-    private static final int SEARCH_PROGRESS_LIMITS = 9;
+    private static final int SEARCH_PROGRESS_LIMITS = 18;
 
     private static final int SHRINK_PROGRESS_LIMITS = 3;
 
@@ -91,8 +86,7 @@ final class ScheduleSearch implements AutoCloseable {
                 caseLog.logStep(
                         "a schedule of " + bestFailure.schedule().steps().size() + " steps fails; shrink it");
                 BooleanSupplier isTimeUp = stopAfter(SHRINK_PROGRESS_LIMITS);
-                new BatchShrinker(batch -> findFailing(
-                                pool, batch.stream().map(schedule -> () -> schedule), () -> false, isTimeUp))
+                new BatchShrinker(batch -> findFailing(pool, batch.stream().map(schedule -> () -> schedule), isTimeUp))
                         .shrink(bestFailure.schedule());
             }
         } finally {
@@ -100,9 +94,7 @@ final class ScheduleSearch implements AutoCloseable {
         }
         for (int i = 0; i < MAX_REPEATED_HANGS && bestFailure == null && !hungSchedules.isEmpty(); i++) {
             caseLog.logStep("the program hung after a schedule; run that schedule alone");
-            if (startThrottle.awaitTurn(stopRequested)) {
-                fails(hungSchedules.remove(), stopRequested, /* isAlone= */ true);
-            }
+            fails(hungSchedules.remove(), stopRequested, /* isAlone= */ true);
         }
         isCutShort = stopRequested.getAsBoolean();
         if (bestFailure == null) {
@@ -115,43 +107,38 @@ final class ScheduleSearch implements AutoCloseable {
     }
 
     private void search(ExecutorService pool, int clusters) {
-        int factor = options.isFull() ? FULL_FACTOR : 1;
-        caseLog.logStep("try " + factor * SCHEDULES + " random schedules, " + clusters + " at a time");
+        caseLog.logStep("try " + scale(SCHEDULES) + " random schedules, " + clusters + " at a time");
         Stream<Supplier<Schedule>> schedules = Stream.generate(new SplittableRandom(options.seed())::split)
-                .limit((long) factor * SCHEDULES)
+                .limit(scale(SCHEDULES))
                 .map(random -> () -> ScheduleGenerator.generate(
                         random,
                         options.program().keepsData(),
                         profile.classifier().hasNoOp()));
-        // After the time limit, the running schedules may finish, and more are started only to reach the minimum.
-        BooleanSupplier isTimeUp = stopAfter(factor * SEARCH_PROGRESS_LIMITS);
-        BooleanSupplier isOvertimeUp = stopAfter(2 * factor * SEARCH_PROGRESS_LIMITS);
-        findFailing(
-                pool,
-                schedules,
-                () -> isTimeUp.getAsBoolean() && hasEnoughSchedules(),
-                () -> bestFailure != null || isOvertimeUp.getAsBoolean());
+        BooleanSupplier isTimeUp = stopAfter(scale(SEARCH_PROGRESS_LIMITS));
+        findFailing(pool, schedules, () -> bestFailure != null || isTimeUp.getAsBoolean());
         caseLog.metrics().recordMax("schedules", completedSchedules.get());
     }
 
     /** Returns why a search without a failure has no verdict, or null if it passed. */
     @Nullable
     String findSkipReason() {
-        return isCutShort || !hasEnoughSchedules() ? "only " + completedSchedules.get() + " schedules finished" : null;
+        return isCutShort || !coverage().allowsVerdict()
+                ? "only " + completedSchedules.get() + " schedules finished"
+                : null;
     }
 
     /** Returns a warning if the search passed with far fewer schedules than planned, or null. */
     @Nullable
     String findWarning() {
-        int planned = (options.isFull() ? FULL_FACTOR : 1) * SCHEDULES;
-        return bestFailure == null && findSkipReason() == null && 3 * completedSchedules.get() < 2 * planned
-                ? "Search finished only " + completedSchedules.get() + " of " + planned
-                        + " schedules in time, so it may have missed a bug. Use a less busy machine or --full."
-                : null;
+        return bestFailure == null && !isCutShort ? coverage().findWarning() : null;
     }
 
-    private boolean hasEnoughSchedules() {
-        return completedSchedules.get() >= (isSequential ? MIN_SEQUENTIAL_SCHEDULES : MIN_CONCURRENT_SCHEDULES);
+    private SearchCoverage coverage() {
+        return new SearchCoverage(scale(SCHEDULES), completedSchedules.get(), isSequential);
+    }
+
+    private int scale(int quantity) {
+        return options.isFull() ? FULL_FACTOR * quantity : quantity;
     }
 
     /**
@@ -177,26 +164,15 @@ final class ScheduleSearch implements AutoCloseable {
         return () -> stopRequested.getAsBoolean() || (System.nanoTime() - startNs) / 1_000_000 > limitMs;
     }
 
-    /**
-     * Executes schedules concurrently, and returns those that failed.
-     *
-     * @param isClosed whether the schedules that have not started yet are left out
-     * @param isCancelled whether the running schedules are abandoned too
-     */
+    /** Executes schedules concurrently, and returns those that failed. */
     private Set<Schedule> findFailing(
-            ExecutorService pool,
-            Stream<Supplier<Schedule>> schedules,
-            BooleanSupplier isClosed,
-            BooleanSupplier isCancelled) {
+            ExecutorService pool, Stream<Supplier<Schedule>> schedules, BooleanSupplier isCancelled) {
         Set<Schedule> failing = ConcurrentHashMap.newKeySet();
-        BooleanSupplier isLeftOut = () -> isClosed.getAsBoolean() || isCancelled.getAsBoolean();
         CompletableFuture<?>[] executions = schedules
                 .map(supplier -> CompletableFuture.runAsync(
                         () -> {
-                            Schedule schedule = isLeftOut.getAsBoolean() ? null : supplier.get();
-                            if (schedule != null
-                                    && startThrottle.awaitTurn(isLeftOut)
-                                    && fails(schedule, isCancelled, /* isAlone= */ false)) {
+                            Schedule schedule = isCancelled.getAsBoolean() ? null : supplier.get();
+                            if (schedule != null && fails(schedule, isCancelled, /* isAlone= */ false)) {
                                 failing.add(schedule);
                             }
                         },
@@ -210,17 +186,18 @@ final class ScheduleSearch implements AutoCloseable {
         return failing;
     }
 
-    /** Executes a schedule whose turn to start has come. */
+    /** Executes a schedule as soon as the throttle allows another cluster to start. */
     private boolean fails(Schedule schedule, BooleanSupplier isCancelled, boolean isAlone) {
-        AtomicBoolean hasStarted = new AtomicBoolean();
-        Consumer<ScenarioContext> body = context -> {
-            ScheduleExecutor executor = new ScheduleExecutor(context);
-            executor.start();
-            hasStarted.set(true);
-            startThrottle.finishStart();
-            executor.run(schedule);
-        };
-        try {
+        try (StartThrottle.Permit permit = startThrottle.acquire(isCancelled)) {
+            if (permit == null) {
+                return false;
+            }
+            Consumer<ScenarioContext> body = context -> {
+                ScheduleExecutor executor = new ScheduleExecutor(context);
+                executor.start();
+                permit.release();
+                executor.run(schedule);
+            };
             ScenarioExecution execution =
                     ScenarioExecution.run(options, profile, schedule.nodeCount(), body, isCancelled, step -> {});
             ScenarioFailure failure = execution.failure();
@@ -235,10 +212,6 @@ final class ScheduleSearch implements AutoCloseable {
             return false;
         } catch (IOException e) {
             throw new UncheckedIOException(e);
-        } finally {
-            if (!hasStarted.get()) {
-                startThrottle.finishStart();
-            }
         }
     }
 

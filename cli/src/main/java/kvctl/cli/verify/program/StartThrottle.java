@@ -2,6 +2,7 @@ package kvctl.cli.verify.program;
 
 import java.util.function.BooleanSupplier;
 import kvctl.cluster.view.Poll;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Limits how often the search starts a cluster. Clusters start one at a time, and each start is followed by a gap in
@@ -18,18 +19,35 @@ final class StartThrottle {
     private long startNs;
     private long nextStartNs = System.nanoTime();
 
-    /**
-     * Waits until the caller may start a cluster, after which it must call {@link #finishStart}.
-     *
-     * @return false if the wait was cancelled
-     */
-    boolean awaitTurn(BooleanSupplier isCancelled) {
-        while (!isCancelled.getAsBoolean() && !Thread.currentThread().isInterrupted()) {
-            if (Poll.until(POLL_INTERVAL_MS, POLL_INTERVAL_MS, this::tryBeginStart)) {
-                return true;
+    /** The right to start one cluster. Only the thread that acquired it may use it. */
+    final class Permit implements AutoCloseable {
+        private boolean isReleased;
+
+        private Permit() {}
+
+        /** Reports that the start has ended. Further calls have no effect. */
+        void release() {
+            if (!isReleased) {
+                isReleased = true;
+                finishStart();
             }
         }
-        return false;
+
+        @Override
+        public void close() {
+            release();
+        }
+    }
+
+    /** Waits until the caller may start a cluster, or returns null if the wait is cancelled. */
+    @Nullable
+    Permit acquire(BooleanSupplier isCancelled) {
+        while (!isCancelled.getAsBoolean() && !Thread.currentThread().isInterrupted()) {
+            if (Poll.until(POLL_INTERVAL_MS, POLL_INTERVAL_MS, this::tryBeginStart)) {
+                return new Permit();
+            }
+        }
+        return null;
     }
 
     private synchronized boolean tryBeginStart() {
@@ -41,7 +59,7 @@ final class StartThrottle {
         return true;
     }
 
-    synchronized void finishStart() {
+    private synchronized void finishStart() {
         isStarting = false;
         nextStartNs = System.nanoTime() + GAP_FACTOR * (System.nanoTime() - startNs);
     }
