@@ -123,6 +123,28 @@ final class OldReleaseDataIT {
         assertKeysMatchListing(listing, "version");
     }
 
+    @Test
+    void tablesOfOwnTreeWriterAndCleanerKeepTheirKeysThroughRewriteRestartAndRestore() throws Exception {
+        Path home = unzipHome("/release-6df877c9/home.zip");
+        Path listing = home.resolve("keys.ndjson");
+        startCluster();
+        assertKeysMatchListing(listing);
+
+        // The restart flushes these changes, which rewrites the tree nodes above them.
+        for (String key : List.of("{cleaned}:document:new", "{flushed}:byte:new")) {
+            kvctl.run("put", key, "x").assertSuccess();
+        }
+        kvctl.run("restart", "n1", "--wait", "120s").assertSuccess();
+        kvctl.run("delete", "{cleaned}:document:new", "{flushed}:byte:new").assertSuccess();
+        assertKeysMatchListing(listing);
+
+        for (String prefix : List.of("cleaned", "flushed", "logged", "{")) {
+            kvctl.run("delete", "--prefix", prefix, "--yes").assertSuccess();
+        }
+        kvctl.run("restore", home.resolve("keys.backup").toString()).assertSuccess();
+        assertKeysMatchListing(listing, "version");
+    }
+
     /** Unzips a home directory, creates the runner for it and returns its path. */
     private Path unzipHome(String resource) throws IOException {
         Path home = temp.resolve("home");
@@ -188,7 +210,7 @@ final class OldReleaseDataIT {
         for (String line : rows) {
             ObjectNode row = (ObjectNode) JSON.readTree(line);
             long ttlHours = Math.round(row.path("ttl_ms").asDouble() / 3_600_000);
-            row.retain("key", "value", "value_base64", "version").remove(List.of(ignoredFields));
+            row.retain("key", "key_base64", "value", "value_base64", "version").remove(List.of(ignoredFields));
             normalized.add(row.put("ttl_hours", ttlHours));
         }
         return normalized;
