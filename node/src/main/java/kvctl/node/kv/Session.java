@@ -16,6 +16,18 @@ import org.jspecify.annotations.Nullable;
 final class Session {
     private static final int INITIAL_CAPACITY = 4;
 
+    /** The memory of a session without its slots: this object, its id, its cache entry and the array headers. */
+    private static final int FIXED_BYTES = 300;
+
+    /** The memory of one slot in all arrays together. */
+    private static final int SLOT_BYTES = 4 * Long.BYTES + Integer.BYTES + 1;
+
+    /** The estimated memory of a new session. */
+    static final int INITIAL_BYTES = FIXED_BYTES + INITIAL_CAPACITY * SLOT_BYTES;
+
+    /** The arrays shrink once they have this many times as many slots as results. */
+    private static final int SHRINK_RATIO = 8;
+
     /**
      * The bit in a stored result's kind byte that indicates that the result is followed by the write's fingerprint, a
      * hash that detects a reused request id.
@@ -41,9 +53,9 @@ final class Session {
         this.id = id;
     }
 
-    /** Returns the number of cached results. */
-    int size() {
-        return to - from;
+    /** Returns the estimated memory of the session, which includes its free slots. */
+    int memoryBytes() {
+        return FIXED_BYTES + seqs.length * SLOT_BYTES;
     }
 
     /**
@@ -72,7 +84,10 @@ final class Session {
         while (from < to && seqs[from] < ackedBelow) {
             from++;
         }
-        ensureCapacity();
+        int size = to - from;
+        if (to == seqs.length || seqs.length >= SHRINK_RATIO * (size + 1)) {
+            resize(Math.max(INITIAL_CAPACITY, 2 * size));
+        }
         int slot = -1 - Arrays.binarySearch(seqs, from, to, seq);
         System.arraycopy(seqs, slot, seqs, slot + 1, to - slot);
         System.arraycopy(numbers, slot, numbers, slot + 1, to - slot);
@@ -93,33 +108,16 @@ final class Session {
         kinds[slot] = (byte) result.kind();
     }
 
-    /**
-     * Ensures that the arrays have a free slot at the end. If at least half of the slots are free at the front, the
-     * entries are moved there; otherwise the arrays are doubled.
-     */
-    private void ensureCapacity() {
-        if (to < seqs.length) {
-            return;
-        }
-        int capacity = from >= seqs.length / 2 ? seqs.length : 2 * seqs.length;
-        seqs = copyOccupiedSlots(seqs, capacity);
-        numbers = copyOccupiedSlots(numbers, capacity);
-        indexes = copyOccupiedSlots(indexes, capacity);
-        long[] newDetails = new long[capacity];
-        System.arraycopy(details, from, newDetails, 0, to - from);
-        details = newDetails;
+    /** Moves the results to the front of new arrays with the given number of slots. */
+    private void resize(int capacity) {
+        seqs = Arrays.copyOfRange(seqs, from, from + capacity);
+        numbers = Arrays.copyOfRange(numbers, from, from + capacity);
+        indexes = Arrays.copyOfRange(indexes, from, from + capacity);
+        details = Arrays.copyOfRange(details, from, from + capacity);
         fingerprints = Arrays.copyOfRange(fingerprints, from, from + capacity);
-        byte[] newKinds = new byte[capacity];
-        System.arraycopy(kinds, from, newKinds, 0, to - from);
-        kinds = newKinds;
+        kinds = Arrays.copyOfRange(kinds, from, from + capacity);
         to -= from;
         from = 0;
-    }
-
-    private long[] copyOccupiedSlots(long[] source, int capacity) {
-        long[] target = new long[capacity];
-        System.arraycopy(source, from, target, 0, to - from);
-        return target;
     }
 
     /**
@@ -146,13 +144,9 @@ final class Session {
         Session session = new Session(id);
         session.ackedBelow = in.varint();
         int size = in.count(5);
-        int capacity = Math.max(INITIAL_CAPACITY, size);
-        session.seqs = new long[capacity];
-        session.numbers = new long[capacity];
-        session.indexes = new long[capacity];
-        session.details = new long[capacity];
-        session.fingerprints = new int[capacity];
-        session.kinds = new byte[capacity];
+        if (size > INITIAL_CAPACITY) {
+            session.resize(size);
+        }
         for (int i = 0; i < size; i++) {
             long seq = session.ackedBelow + in.varint();
             int kind = in.u8();

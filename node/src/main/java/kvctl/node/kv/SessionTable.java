@@ -26,13 +26,8 @@ import org.jspecify.annotations.Nullable;
  * the session.
  */
 final class SessionTable {
-    /** The estimated memory of a cached session without its results. */
-    private static final int SESSION_BYTES = 384;
-
-    private static final int RESULT_BYTES = 64;
-
     /** The size of the cache until {@link #limitCache} is called. */
-    private static final int INITIAL_MAX_CACHED_BYTES = 4096 * (SESSION_BYTES + RESULT_BYTES);
+    private static final int INITIAL_MAX_CACHED_BYTES = 4096 * Session.INITIAL_BYTES;
 
     private static final long SECOND_MS = 1000;
     private static final long DAY_MS = 24 * 3600 * SECOND_MS;
@@ -42,7 +37,7 @@ final class SessionTable {
     private final int maxPerShard;
     private final Map<SessionId, Session> cache = new LinkedHashMap<>(64, 0.75f, true);
     private final List<Session> dirty = new ArrayList<>();
-    private int cachedResultCount;
+    private long cachedBytes;
     private long maxCachedBytes = INITIAL_MAX_CACHED_BYTES;
 
     SessionTable(GroupTables.Table table, KvRowCodec rows, int maxPerShard) {
@@ -151,7 +146,7 @@ final class SessionTable {
         boolean hadIdempotencyKey = table.delete(id.idempotencyKeyRowId().rowKey());
         Session evicted = cache.remove(id);
         if (evicted != null) {
-            cachedResultCount -= evicted.size();
+            cachedBytes -= evicted.memoryBytes();
             dirty.remove(evicted);
         }
         shard.sessionCount--;
@@ -164,9 +159,9 @@ final class SessionTable {
 
     /** Caches the result of a write that was just executed, and marks its session as modified. */
     void cacheResult(Session session, Request.Tag tag, CachedWriteResult result) {
-        cachedResultCount -= session.size();
+        cachedBytes -= session.memoryBytes();
         session.cacheResult(tag.seq(), tag.answeredBelow(), result);
-        cachedResultCount += session.size();
+        cachedBytes += session.memoryBytes();
         if (!session.dirty) {
             session.dirty = true;
             dirty.add(session);
@@ -184,8 +179,8 @@ final class SessionTable {
         }
         dirty.clear();
         Iterator<Session> eldest = cache.values().iterator();
-        while (cachedBytes() > maxCachedBytes) {
-            cachedResultCount -= eldest.next().size();
+        while (cachedBytes > maxCachedBytes) {
+            cachedBytes -= eldest.next().memoryBytes();
             eldest.remove();
         }
     }
@@ -194,7 +189,7 @@ final class SessionTable {
     void clearCache() {
         cache.clear();
         dirty.clear();
-        cachedResultCount = 0;
+        cachedBytes = 0;
     }
 
     /**
@@ -205,7 +200,7 @@ final class SessionTable {
         dirty.removeIf(session -> session.id.shardId() == shard.id);
         cache.values().removeIf(session -> {
             boolean inShard = session.id.shardId() == shard.id;
-            cachedResultCount -= inShard ? session.size() : 0;
+            cachedBytes -= inShard ? session.memoryBytes() : 0;
             return inShard;
         });
     }
@@ -215,7 +210,7 @@ final class SessionTable {
     }
 
     long cachedBytes() {
-        return (long) cache.size() * SESSION_BYTES + (long) cachedResultCount * RESULT_BYTES;
+        return cachedBytes;
     }
 
     int cacheSize() {
@@ -224,7 +219,7 @@ final class SessionTable {
 
     private Session addToCache(Session session) {
         cache.put(session.id, session);
-        cachedResultCount += session.size();
+        cachedBytes += session.memoryBytes();
         return session;
     }
 
