@@ -3,9 +3,6 @@ package kvctl.storage;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.io.UncheckedIOException;
-import java.nio.ByteBuffer;
-import java.nio.channels.ClosedChannelException;
-import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -58,7 +55,7 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
     private static final long FREE_SPACE_CACHE_NS = 100_000_000;
 
     private final Path dir;
-    private final Map<Long, FileChannel> openForRead = new ConcurrentHashMap<>();
+    private final ReadChannelCache readers = new ReadChannelCache(this::logFilePath);
     private final Map<Long, ChecksumTrailer> trailers = new ConcurrentHashMap<>();
     private final CachePageChecksums cachePages = new CachePageChecksums();
     private volatile long freeSpaceCheckedNs = System.nanoTime() - FREE_SPACE_CACHE_NS - 1;
@@ -321,52 +318,15 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
         });
     }
 
-    /**
-     * Reads until {@code count} bytes or the end of the file. An interrupt closes a channel for all threads, so the
-     * read is then repeated on a new one, and the interrupt status is restored afterwards (HAZARDS D3).
-     */
+    /** Reads until {@code count} bytes or the end of the file. */
     private int readFully(long address, byte[] output, long position, int offset, int count) {
-        boolean wasInterrupted = false;
         try {
-            while (true) {
-                wasInterrupted |= Thread.interrupted();
-                FileChannel channel = openForRead.get(address);
-                channel = channel != null ? channel : openForRead.computeIfAbsent(address, this::openChannel);
-                try {
-                    return readFully(channel, position, ByteBuffer.wrap(output, offset, count));
-                } catch (ClosedChannelException e) {
-                    openForRead.remove(address, channel);
-                }
-            }
-        } catch (IOException e) {
-            throw new UncheckedIOException("read in " + dir + ": " + e.getMessage(), e);
-        } finally {
-            if (wasInterrupted) {
-                Thread.currentThread().interrupt();
-            }
-        }
-    }
-
-    private static int readFully(FileChannel channel, long position, ByteBuffer target) throws IOException {
-        int bytesRead = 0;
-        while (target.hasRemaining()) {
-            int n = channel.read(target, position + bytesRead);
-            if (n < 0) {
-                break;
-            }
-            bytesRead += n;
-        }
-        return bytesRead;
-    }
-
-    private FileChannel openChannel(long address) {
-        try {
-            return new RandomAccessFile(logFilePath(address).toFile(), "r").getChannel();
+            return readers.read(address, position, output, offset, count);
         } catch (IOException e) {
             if (Files.notExists(logFilePath(address))) {
                 throw failOnCorruption(logFilePath(address) + " is missing");
             }
-            throw new UncheckedIOException(e.getMessage(), e);
+            throw new UncheckedIOException("read in " + dir + ": " + e.getMessage(), e);
         }
     }
 
@@ -547,7 +507,7 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
 
     @Override
     public void removeBlock(long blockAddress, RemoveBlockType type) {
-        closeQuietly(openForRead.remove(blockAddress));
+        readers.close(blockAddress);
         runIoRecordingFailure("remove", () -> {
             removedBytes.addAndGet(logFilePath(blockAddress).toFile().length());
             Files.deleteIfExists(logFilePath(blockAddress));
@@ -558,7 +518,7 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
 
     @Override
     public void truncateBlock(long blockAddress, long length) {
-        closeQuietly(openForRead.remove(blockAddress));
+        readers.close(blockAddress);
         syncDirectory(); // Sync the directory, so that deleted later log files do not reappear after a crash.
         runIoRecordingFailure("truncate", () -> {
             try (RandomAccessFile logFile =
@@ -594,11 +554,10 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
      * declare and which closes only the writer.
      */
     void closeReaders() {
-        openForRead.values().forEach(XodusLogFiles::closeQuietly);
-        openForRead.clear();
+        readers.closeAll();
     }
 
-    private static void closeQuietly(@Nullable AutoCloseable closeable) {
+    static void closeQuietly(@Nullable AutoCloseable closeable) {
         if (closeable != null) {
             try {
                 closeable.close();
