@@ -156,7 +156,7 @@ final class RootCommand implements Callable<Integer> {
 
     /**
      * Returns the settings for the command that was just parsed: {@code base}, overridden by the global options on the
-     * command line.
+     * command line. A shell that is confined to its cluster keeps the cluster and the credentials of {@code base}.
      */
     GlobalSettings overrideWithGlobalOptions(GlobalSettings base) {
         GlobalSettings.AuthOptions access = new GlobalSettings.AuthOptions(
@@ -171,9 +171,10 @@ final class RootCommand implements Callable<Integer> {
                 base.output().pager() && !noPager,
                 quiet || base.isQuiet(),
                 debug || base.isDebug());
+        boolean isConfined = shell.isConfinedToCluster();
         return new GlobalSettings(
-                cluster != null ? cluster : base.cluster(),
-                access,
+                cluster == null || isConfined ? base.cluster() : cluster,
+                isConfined ? base.auth() : access,
                 output,
                 timeoutMs != null ? timeoutMs : base.timeoutMs(),
                 base.reads(),

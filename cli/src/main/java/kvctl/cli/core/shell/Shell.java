@@ -40,6 +40,7 @@ public final class Shell implements AutoCloseable {
     private @Nullable ClusterConnection colocatedConnection;
     private boolean isStdinReserved;
     private boolean isRepl;
+    private boolean isConfinedToCluster;
     private boolean outputClosed;
     private @Nullable ResultWithLatency lastResult;
     private @Nullable ReplListener replListener;
@@ -129,6 +130,18 @@ public final class Shell implements AutoCloseable {
 
     public void reserveStdinForCommands() {
         isStdinReserved = true;
+    }
+
+    /**
+     * Returns whether the running command comes from an untrusted source, such as a lesson file. It then uses the
+     * cluster and the credentials of the base settings whatever its options say, and must not leave files behind.
+     */
+    public boolean isConfinedToCluster() {
+        return isConfinedToCluster;
+    }
+
+    public void setConfinedToCluster(boolean confined) {
+        isConfinedToCluster = confined;
     }
 
     /** Returns whether the commands come from the REPL, so that the process keeps running after each one. */

@@ -45,9 +45,17 @@ final class CommandArguments {
         return args.remove(name);
     }
 
-    /** Removes an option with its value, and returns the value, or null if the option is absent. */
+    /**
+     * Removes an option with its value, which is the next argument or follows {@code =}. Returns the value, or null if
+     * the option is absent.
+     */
     @Nullable
     String takeOption(String name) {
+        for (int i = 0; i < args.size(); i++) {
+            if (args.get(i).startsWith(name + "=")) {
+                return args.remove(i).substring(name.length() + 1);
+            }
+        }
         int at = args.indexOf(name);
         if (at < 0) {
             return null;

@@ -166,13 +166,11 @@ final class ShardedCommandRunner extends SimulatedCommandRunner {
 
     private CompletableFuture<CommandResult> delete(
             KvClient client, CommandArguments args, CommandOutput output, ResponseFormatter formatter) {
-        String prefix = args.takeOption("--prefix");
-        if (prefix == null) {
+        if (!args.takeFlag("--prefix")) {
             return write(client, Op.DELETE, List.of(args.operand("a key")), formatter);
         }
         args.takeFlag("--yes");
-        args.requireNoOperands();
-        return workloads.deletePrefix(prefix, output).thenApply(ShardedCommandRunner::succeedWith);
+        return workloads.deletePrefix(args.operand("a prefix"), output).thenApply(ShardedCommandRunner::succeedWith);
     }
 
     private CompletableFuture<CommandResult> get(KvClient client, CommandArguments args, ResponseFormatter formatter) {

@@ -3,6 +3,7 @@ package kvctl.cli.ui.browser;
 import java.util.List;
 import java.util.function.BooleanSupplier;
 import kvctl.cli.core.monitor.ClusterSnapshot;
+import kvctl.cli.ui.lesson.ClusterCommand;
 import kvctl.cli.ui.lesson.Lesson;
 import kvctl.cli.ui.lesson.LessonCluster;
 import kvctl.cli.ui.lesson.ShardAssertion;
@@ -51,7 +52,12 @@ final class SimulatedLessonCluster implements LessonCluster {
     }
 
     @Override
-    public CommandResult runCommand(String command, CommandRunMode mode) {
+    public CommandResult runCommand(ClusterCommand command, CommandRunMode mode) {
+        return runCommand(command.toCommandLine(), mode);
+    }
+
+    /** Runs a command line, which is the form in which the simulation records its commands for replay. */
+    CommandResult runCommand(String command, CommandRunMode mode) {
         CommandResult[] completed = new CommandResult[1];
         String line =
                 mode == CommandRunMode.OTHER_CLIENT ? SimulatedCommandRunner.OTHER_CLIENT_PREFIX + command : command;

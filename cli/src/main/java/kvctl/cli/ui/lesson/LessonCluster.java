@@ -80,7 +80,7 @@ public interface LessonCluster extends AutoCloseable {
         }
     }
 
-    CommandResult runCommand(String command, CommandRunMode mode);
+    CommandResult runCommand(ClusterCommand command, CommandRunMode mode);
 
     /** Returns the latest shard map, or null if no node provides one. */
     @Nullable

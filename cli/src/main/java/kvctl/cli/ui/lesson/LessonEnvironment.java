@@ -98,7 +98,7 @@ final class LessonEnvironment {
     /** Removes all faults and brings all nodes back, but preserves the user's slow-motion factor. */
     void repairCluster() {
         refreshSlowMotionFactor();
-        runCommandOrThrow("mend");
+        runCommandOrThrow(ClusterCommand.of("mend"));
         currentSlowFactor = 1;
         setSlowMotionFactor(userSlowFactor);
     }
@@ -115,7 +115,7 @@ final class LessonEnvironment {
     void setSlowMotionFactor(int factor) {
         refreshSlowMotionFactor();
         if (factor != currentSlowFactor) {
-            runCommandOrThrow("slow " + factor);
+            runCommandOrThrow(ClusterCommand.of("slow", Integer.toString(factor)));
             currentSlowFactor = factor;
         }
     }
@@ -127,8 +127,8 @@ final class LessonEnvironment {
     }
 
     boolean keyExists(String key) {
-        LessonCluster.CommandResult result =
-                cluster.runCommand("get " + key + " --read linearizable", CommandRunMode.QUIET);
+        ClusterCommand get = ClusterCommand.of("get", key).withOption("--read", "linearizable");
+        LessonCluster.CommandResult result = cluster.runCommand(get, CommandRunMode.QUIET);
         boolean isMissing = result.exitCode() == ExitCode.NOT_FOUND.code();
         if (!isMissing && result.error() != null) {
             throw result.error();
@@ -141,13 +141,16 @@ final class LessonEnvironment {
     }
 
     List<String> listKeys(String prefix, int limit) {
-        String keys = runCommandOrThrow(
-                "scan " + prefix + " --limit " + limit + " --keys-only --read linearizable -o tsv --no-header");
+        String keys = runCommandOrThrow(ClusterCommand.of("scan", prefix)
+                .withOption("--limit", Integer.toString(limit))
+                .withFlag("--keys-only")
+                .withOption("--read", "linearizable")
+                .withTsvOutput());
         return keys.isEmpty() ? List.of() : List.of(keys.split("\n"));
     }
 
     /** Runs a command without showing it to the students. Returns its output, or throws its error if it fails. */
-    String runCommandOrThrow(String command) {
+    String runCommandOrThrow(ClusterCommand command) {
         LessonCluster.CommandResult result = cluster.runCommand(command, CommandRunMode.QUIET);
         if (result.error() != null) {
             throw result.error();
@@ -159,12 +162,12 @@ final class LessonEnvironment {
      * Repairs the cluster, runs the lesson's cleanup commands and restores the user's slow-motion factor, on a
      * best-effort basis.
      */
-    void cleanUp(List<String> cleanupCommands) {
+    void cleanUp(List<ClusterCommand> cleanupCommands) {
         cluster.runCleanup(() -> {
             refreshSlowMotionFactor();
-            cluster.runCommand("mend", CommandRunMode.QUIET);
+            cluster.runCommand(ClusterCommand.of("mend"), CommandRunMode.QUIET);
             currentSlowFactor = 1;
-            for (String command : cleanupCommands) {
+            for (ClusterCommand command : cleanupCommands) {
                 cluster.runCommand(command, CommandRunMode.QUIET);
             }
             setSlowMotionFactor(userSlowFactor);

@@ -150,11 +150,7 @@ final class LessonFile {
         String sample = LessonVariables.PATTERN.matcher(text).replaceAll("1");
         switch (prefix) {
             case '$', '%', '~' -> {
-                LessonCommandLine command = LessonCommandLine.parse(sample);
-                if (command.savedFields() != null) {
-                    Stream.of(command.savedFields().split(" ")).forEach(pair -> savedInStep.add(pair.split("=")[0]));
-                }
-                return command.findProblem();
+                return findCommandProblem(text);
             }
             case '!' -> {
                 boolean isKnown = LessonAssertion.isKnown(sample) || ShardAssertion.isKnown(sample);
@@ -169,6 +165,18 @@ final class LessonFile {
             default -> {
                 return null;
             }
+        }
+    }
+
+    private @Nullable String findCommandProblem(String text) {
+        try {
+            String savedFields = LessonCommandLine.parse(text).savedFields();
+            if (savedFields != null) {
+                Stream.of(savedFields.split(" ")).forEach(pair -> savedInStep.add(pair.split("=")[0]));
+            }
+            return null;
+        } catch (UserException e) {
+            return e.getMessage();
         }
     }
 

@@ -3,7 +3,6 @@ package kvctl.cli.ui.lesson;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.BooleanSupplier;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import kvctl.cli.ui.lesson.LessonCluster.CommandRunMode;
 import kvctl.cli.ui.lesson.LessonView.NavigationChoice;
@@ -28,7 +27,7 @@ public final class LessonRunner {
     private StepExecutor executor;
 
     /** The commands that undo the steps, but keep a group that has joined for the whole lesson. */
-    private List<String> undoCommands = List.of();
+    private List<ClusterCommand> undoCommands = List.of();
 
     private int guessCount;
     private int correctCount;
@@ -95,14 +94,13 @@ public final class LessonRunner {
     }
 
     private NavigationChoice runLessonOnce() {
-        List<String> cleanupCommands = new ArrayList<>();
+        List<ClusterCommand> cleanupCommands = new ArrayList<>();
         try {
             addTemporaryGroupIfNeeded(cleanupCommands);
             variables = new LessonVariables(lesson, cluster, fixture);
             executor = new StepExecutor(lesson, cluster, fixture, variables, view, isStopped);
             undoCommands = Stream.concat(lesson.cleanupCommands().stream(), Stream.of("delete {key}"))
-                    .map(variables::expandInCommand)
-                    .map(line -> LessonCommandLine.parseAndValidate(line).command())
+                    .map(line -> bindCommand(line).command())
                     .toList();
             cleanupCommands.addAll(0, undoCommands);
             fixture.setSlowMotionFactor(fixture.defaultSlowMotionFactor());
@@ -123,17 +121,23 @@ public final class LessonRunner {
         }
     }
 
-    private void addTemporaryGroupIfNeeded(List<String> cleanupCommands) {
+    private CommandTemplate.BoundCommand bindCommand(String line) {
+        return variables.bind(LessonCommandLine.parse(line).command());
+    }
+
+    private void addTemporaryGroupIfNeeded(List<ClusterCommand> cleanupCommands) {
         ShardMap map = cluster.shardMap();
         if (lesson.usesVariable("other") && map.dataGroups().size() == 1) {
-            String nodes = map.dataGroups().get(0).nodeIds().stream()
+            List<String> nodes = map.dataGroups().get(0).nodeIds().stream()
                     .map(map::nodeName)
-                    .collect(Collectors.joining(" "));
+                    .toList();
             view.showText("This lesson needs two groups. A second one joins, and leaves again at the end.\n");
             String second = map.group("g2") == null ? "g2" : "g3";
-            cleanupCommands.addAll(List.of("wait migrated", "leave " + second + " --wait"));
+            cleanupCommands.add(ClusterCommand.of("wait", "migrated"));
+            cleanupCommands.add(ClusterCommand.of("leave", second).withFlag("--wait"));
             fixture.setSlowMotionFactor(1);
-            fixture.runCommandOrThrow("join " + second + " " + nodes + " --wait");
+            fixture.runCommandOrThrow(
+                    ClusterCommand.of("join", second).withOperands(nodes).withFlag("--wait"));
         }
     }
 
@@ -145,7 +149,7 @@ public final class LessonRunner {
         LessonView.QuestionReply reply = new LessonView.QuestionReply(NavigationChoice.CONTINUE, null);
         if (!step.question().isEmpty()) {
             view.previewFaults(step.faultCommands().stream()
-                    .map(variables::expandInCommand)
+                    .map(line -> bindCommand(line).displayText())
                     .toList());
             do {
                 reply = view.askQuestion(variables.expandInText(step.question()), choices);
@@ -206,7 +210,7 @@ public final class LessonRunner {
         view.takeUserExperiment();
         fixture.cleanUp(undoCommands);
         // This fails for an external program, whose leader cannot be chosen.
-        cluster.runCommand(variables.expandInCommand("transfer {group} {leader}"), CommandRunMode.QUIET);
+        cluster.runCommand(variables.createLeaderTransfer(), CommandRunMode.QUIET);
         cluster.shardMap(); // Some assertions compare with the first shard map that is fetched after a cleanup.
         variables.renewRequestId();
         fixture.setSlowMotionFactor(fixture.defaultSlowMotionFactor());

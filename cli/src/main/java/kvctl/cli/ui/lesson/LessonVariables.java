@@ -166,10 +166,31 @@ final class LessonVariables {
                                 + values.get(values.size() - 1));
     }
 
-    /** Expands the variables in a command or assertion, joining lists with spaces or commas. */
-    String expandInCommand(String text) {
-        return expand(
-                text, (name, values) -> String.join(COMMA_SEPARATED_VARIABLES.contains(name) ? "," : " ", values));
+    /**
+     * Expands the variables in an assertion, a directive or an expected result, joining lists with spaces or commas.
+     * Commands use {@link #bind} instead.
+     */
+    String expandForComparison(String text) {
+        return expand(text, (name, values) -> String.join(" ", toArguments(name, values)));
+    }
+
+    /** Fills in the variables of a command. */
+    CommandTemplate.BoundCommand bind(CommandTemplate template) {
+        return template.bind(name -> toArguments(name, resolve(name)));
+    }
+
+    /** Returns the value of a variable that is not a list. */
+    String get(String name) {
+        return resolve(name).get(0);
+    }
+
+    /** Returns the command that makes {@code {leader}} the leader of {@code {group}}. */
+    ClusterCommand createLeaderTransfer() {
+        return ClusterCommand.of("transfer", get("group"), get("leader"));
+    }
+
+    private static List<String> toArguments(String name, List<String> values) {
+        return COMMA_SEPARATED_VARIABLES.contains(name) ? List.of(String.join(",", values)) : values;
     }
 
     private String expand(String text, BiFunction<String, List<String>, String> formatter) {

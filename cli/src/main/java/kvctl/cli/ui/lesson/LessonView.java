@@ -75,6 +75,13 @@ public interface LessonView {
     /** Announces the versions that the lesson has saved in variables, oldest first, which serve as fencing tokens. */
     default void showTokens(List<String> versions) {}
 
+    /**
+     * Announces whether the next command that is shown prints a plan. The web UI runs such a command again to draw it.
+     *
+     * @param commandLine the command with {@code --plan}, or empty for any other command
+     */
+    default void previewPlan(String commandLine) {}
+
     /** Shows a command that is about to run. */
     void showCommand(String command);
 

@@ -171,7 +171,7 @@ public final class ShardAssertion {
     }
 
     private List<Shard> shards() {
-        return cluster.runCommand("shards -o tsv --no-header", CommandRunMode.QUIET)
+        return cluster.runCommand(ClusterCommand.of("shards").withTsvOutput(), CommandRunMode.QUIET)
                 .output()
                 .lines()
                 .map(row -> Shard.parse(row + "\t".repeat(7))) // Empty cells at the end of the output were stripped.

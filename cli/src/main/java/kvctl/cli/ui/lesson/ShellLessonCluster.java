@@ -16,9 +16,10 @@ import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.CommandRunner;
+import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.ScriptPosition;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.syntax.Tokenizer;
+import kvctl.cli.core.shell.Target;
 import kvctl.client.KvException;
 import kvctl.client.Result;
 import kvctl.cluster.view.ClusterView;
@@ -29,7 +30,10 @@ import kvctl.text.UserException;
 import org.jline.utils.Signals;
 import org.jspecify.annotations.Nullable;
 
-/** A {@link LessonCluster} of real nodes, which it controls by running CLI commands in a shell. */
+/**
+ * A {@link LessonCluster} of real nodes, which it controls by running CLI commands in a shell. All commands are
+ * confined to the cluster that the shell has selected when this object is created.
+ */
 public final class ShellLessonCluster implements LessonCluster {
     private static final long POLL_INTERVAL_MS = 100;
 
@@ -50,12 +54,17 @@ public final class ShellLessonCluster implements LessonCluster {
     public ShellLessonCluster(Shell shell, CommandRunner commands) {
         this.shell = shell;
         this.commands = commands;
-        shell.applySettings(shell.settings()
-                .withTimeout(Math.max(TIMEOUT_MS, shell.settings().requestTimeoutMs())));
+        GlobalSettings settings = shell.settings();
+        if (settings.cluster() == null) {
+            // Name the default cluster, because 'cluster use' in another terminal could change it during the lesson.
+            settings = settings.withCluster(
+                    Target.resolve(shell.console().env(), settings).name());
+        }
+        shell.applySettings(settings.withTimeout(Math.max(TIMEOUT_MS, settings.requestTimeoutMs())));
     }
 
     @Override
-    public CommandResult runCommand(String command, CommandRunMode mode) {
+    public CommandResult runCommand(ClusterCommand command, CommandRunMode mode) {
         if (mode == CommandRunMode.QUIET) {
             shell.errorReporter().setMuted(true);
             try {
@@ -82,7 +91,7 @@ public final class ShellLessonCluster implements LessonCluster {
         }
     }
 
-    private CommandResult runAsOtherClient(String command) {
+    private CommandResult runAsOtherClient(ClusterCommand command) {
         if (otherClient == null) {
             otherClient = new Shell(shell.console(), shell.settings());
         }
@@ -99,7 +108,7 @@ public final class ShellLessonCluster implements LessonCluster {
         return new ShardAssertion(this, shell.connection(), initialMap).findCheck(sentence);
     }
 
-    private CommandResult runCapturingOutput(Shell shell, CommandRunner runner, String command) {
+    private CommandResult runCapturingOutput(Shell shell, CommandRunner runner, ClusterCommand command) {
         Console console = shell.console();
         ByteArrayOutputStream output = new ByteArrayOutputStream();
         Console.OutputDestination previousTarget =
@@ -107,9 +116,10 @@ public final class ShellLessonCluster implements LessonCluster {
         ScriptPosition line = shell.scriptPosition();
         shell.setScriptPosition(
                 null); // Do not attribute the errors of a lesson's commands to a line of the calling script.
+        shell.setConfinedToCluster(true);
         try {
             List<String> args = new ArrayList<>(List.of("-q"));
-            args.addAll(List.of(Tokenizer.tokenize(command).args()));
+            args.addAll(command.toArguments());
             shell.errorReporter().takeLastError();
             shell.takeLastResult();
             int code = runner.runNested(args.toArray(String[]::new));
@@ -125,6 +135,7 @@ public final class ShellLessonCluster implements LessonCluster {
                     shell.errorReporter().takeLastError(),
                     result == null ? null : new Responder(result.nodeId(), result.groupId()));
         } finally {
+            shell.setConfinedToCluster(false);
             shell.setScriptPosition(line);
             console.restoreOutput(previousTarget);
         }

@@ -5,6 +5,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.BooleanSupplier;
+import java.util.stream.Stream;
 import kvctl.cli.core.output.JsonWriter;
 import kvctl.cli.ui.lesson.LessonCluster.CommandResult;
 import kvctl.cli.ui.lesson.LessonCluster.CommandRunMode;
@@ -56,9 +57,11 @@ final class StepExecutor {
             if (prefix == '!') {
                 awaitAssertion(line, isShown);
             } else if (prefix != '*') {
-                runCommand(variables.expandInCommand(line).strip(), isShown && prefix == '$');
+                runCommand(LessonCommandLine.parse(line), isShown && prefix == '$');
             } else if (!applyClusterDirective(line) && isShown) {
-                applyViewDirective(List.of(variables.expandInCommand(line).split(" ")));
+                applyViewDirective(Stream.of(line.split(" "))
+                        .map(variables::expandForComparison)
+                        .toList());
             }
         }
     }
@@ -67,9 +70,11 @@ final class StepExecutor {
         if (isShown) {
             view.showWaitingFor(variables.expandInText(line));
         }
-        String assertion = variables.expandInCommand(line);
+        String assertion = variables.expandForComparison(line);
         BooleanSupplier shardAssertion = cluster.findShardAssertion(assertion);
-        if (shardAssertion == null && !LessonAssertion.isKnown(assertion)) {
+        // A value with spaces could turn the sentence into a different assertion.
+        boolean hasSameWordCount = assertion.split(" ", -1).length == line.split(" ", -1).length;
+        if (!hasSameWordCount || shardAssertion == null && !LessonAssertion.isKnown(assertion)) {
             throw unexpectedBehaviorError("'" + assertion + "' is not an assertion.");
         }
         BooleanSupplier holds = shardAssertion != null
@@ -89,7 +94,7 @@ final class StepExecutor {
                     // A node that was just restarted or resumed may not be following the leader yet.
                     fixture.repairCluster();
                 }
-                fixture.runCommandOrThrow(variables.expandInCommand("transfer {group} {leader}"));
+                fixture.runCommandOrThrow(variables.createLeaderTransfer());
             }
             case "quick" -> fixture.setSlowMotionFactor(1);
             case "watch" ->
@@ -114,8 +119,8 @@ final class StepExecutor {
             case "groups", "load" -> view.showShards(describeGroupsFigure(words));
             case "ring" -> {
                 if (ring == null) {
-                    List<String> keys = fixture.listKeys(variables.expandInCommand("{prefix}"), RingFigure.MAX_KEYS);
-                    ring = new RingFigure(keys, cluster.shardMap(), variables.expandInCommand("{new}"));
+                    List<String> keys = fixture.listKeys(variables.get("prefix"), RingFigure.MAX_KEYS);
+                    ring = new RingFigure(keys, cluster.shardMap(), variables.get("new"));
                 }
                 view.showShards(ring.describe(words.get(1), words.size() > 2, cluster.shardMap(), variables));
             }
@@ -126,30 +131,43 @@ final class StepExecutor {
     private String describeGroupsFigure(List<String> words) {
         JsonWriter json = new JsonWriter().beginContainer('{');
         json.writeFieldName("kind").writeString(words.get(0));
-        json.writeFieldName("shard").writeNumber(Integer.parseInt(variables.expandInCommand("{shard}")));
+        json.writeFieldName("shard").writeNumber(parseNumber(variables.get("shard"), "a shard"));
         json.writeFieldName("groups").beginContainer('[');
         words.subList(1, words.size()).forEach(json::writeString);
         return json.endContainer(']').endContainer('}').toString();
     }
 
-    private void runCommand(String text, boolean isShown) {
-        LessonCommandLine line = LessonCommandLine.parseAndValidate(text);
+    private int parseNumber(String value, String description) {
+        if (!value.matches("\\d{1,9}")) {
+            throw unexpectedBehaviorError("'" + value + "' is not " + description + ".");
+        }
+        return Integer.parseInt(value);
+    }
+
+    private void runCommand(LessonCommandLine line, boolean isShown) {
+        CommandTemplate.BoundCommand bound = variables.bind(line.command());
+        ClusterCommand command = bound.command();
+        String text = bound.displayText();
+        int expectedExitCode = parseNumber(variables.expandForComparison(line.expectedExitCode()), "an exit code");
+        String expectedOutput = line.expectedOutput() == null
+                ? null
+                : variables.expandForComparison(line.expectedOutput()).stripTrailing();
         boolean isJson = line.savedFields() != null;
-        String command = line.command();
-        boolean isDrawn = isShown && line.isKeyRequest();
+        boolean isDrawn = isShown && command.isKeyRequest();
         if (isShown) {
-            view.showCommand(command);
+            view.previewPlan(command.isPlan() ? command.toCommandLine() : "");
+            view.showCommand(text);
         }
         if (isDrawn) {
-            view.showRequest(new ClientRequest(++requestCount, command, line.isOtherClient(), isJson, null, 0));
+            view.showRequest(new ClientRequest(++requestCount, text, line.isOtherClient(), isJson, null, 0));
         }
         CommandRunMode mode = line.isOtherClient()
                 ? CommandRunMode.OTHER_CLIENT
                 : isShown ? CommandRunMode.VISIBLE : CommandRunMode.QUIET;
-        CommandResult result = cluster.runCommand(isJson ? command + " -o json" : command, mode);
+        CommandResult result = cluster.runCommand(isJson ? command.withJsonOutput() : command, mode);
         int attempts = line.isOtherClient() ? cluster.otherClientAttempts() : 0;
         if (isDrawn) {
-            view.showRequest(new ClientRequest(requestCount, command, line.isOtherClient(), isJson, result, attempts));
+            view.showRequest(new ClientRequest(requestCount, text, line.isOtherClient(), isJson, result, attempts));
         }
         String fields =
                 line.savedFields() == null || result.exitCode() != 0 ? null : saveFields(line.savedFields(), result);
@@ -159,19 +177,20 @@ final class StepExecutor {
             view.showResultFields(fields + (line.isOtherClient() ? ", attempts " + attempts : ""));
         }
         if (!isStopped.getAsBoolean()) {
-            checkResult(line, result);
+            checkResult(text, result, expectedExitCode, expectedOutput);
         }
     }
 
-    private void checkResult(LessonCommandLine line, CommandResult result) {
-        if (result.exitCode() != line.expectedExitCode()) {
+    private void checkResult(
+            String command, CommandResult result, int expectedExitCode, @Nullable String expectedOutput) {
+        if (result.exitCode() != expectedExitCode) {
             String outcome = result.exitCode() == 0
                     ? "succeeded."
                     : result.error() == null ? "failed." : "failed: " + result.errorSummary();
-            throw unexpectedBehaviorError("'" + line.command() + "' " + outcome);
-        } else if (line.expectedOutput() != null && !line.expectedOutput().equals(result.output())) {
+            throw unexpectedBehaviorError("'" + command + "' " + outcome);
+        } else if (expectedOutput != null && !expectedOutput.equals(result.output())) {
             throw unexpectedBehaviorError(
-                    "'" + line.command() + "' printed '" + result.output() + "', not '" + line.expectedOutput() + "'.");
+                    "'" + command + "' printed '" + result.output() + "', not '" + expectedOutput + "'.");
         }
     }
 

@@ -32,6 +32,7 @@ final class WebLessonView implements LessonView {
     private int answer;
     private String verdict = "";
     private String command = "";
+    private String plan = "";
     private String result = "";
     private @Nullable String awaitedCondition;
     private boolean isFrozen;
@@ -137,6 +138,7 @@ final class WebLessonView implements LessonView {
         onStepStarted(0, 0);
         text = sentence;
         command = "";
+        plan = "";
         result = "";
         awaitedCondition = null;
         isFrozen = false;
@@ -216,6 +218,11 @@ final class WebLessonView implements LessonView {
         isFrozen = false;
         publishSlide();
         return new QuestionReply(toNavigation(input), guess == 0 ? null : guess);
+    }
+
+    @Override
+    public void previewPlan(String commandLine) {
+        plan = commandLine;
     }
 
     @Override
@@ -316,6 +323,7 @@ final class WebLessonView implements LessonView {
                 .writeBoolean(isFrozen);
         json.writeFieldName("question").writeString(question);
         json.writeFieldName("takeaway").writeString(takeaway);
+        json.writeFieldName("plan").writeString(plan);
         json.writeFieldName("restoring").writeBoolean(isRestoring);
         json.writeFieldName("figure").writeString(figure);
         json.writeFieldName("cachedGroup").writeNumber(cachedGroupId);

@@ -288,7 +288,7 @@ public final class CheckCommand implements Callable<Integer> {
                 recording.history(),
                 recording.timeline(),
                 "check, seed " + settings.seed());
-        if (verdict.kind() == Verdict.Kind.VIOLATED && settings.findings() == null) {
+        if (verdict.kind() == Verdict.Kind.VIOLATED && settings.findings() == null && !shell.isConfinedToCluster()) {
             // External programs get no reproduction script, because it could not replay their leader elections.
             writeReproScript(
                     txnFinding == null

@@ -65,7 +65,7 @@ function render() {
     showCommand();
   }
   if (slide?.command !== previous?.command) {
-    illustrate(slide?.command ?? '');
+    illustrate(slide?.command ?? '', slide?.plan ?? '');
   }
   if (slide?.view && (slide.view !== previous?.view || slide.step !== previous?.step)) {
     showTab(slide.view === 'shards' ? slide.view : Number(slide.view));
@@ -97,9 +97,10 @@ function showCommand() {
 }
 
 /** Shows the result of a `locate` or `--plan` command in the shards view, until the lesson's next command. */
-function illustrate(command) {
+function illustrate(command, plan) {
   showKey(command.match(/^locate (\S+)$/)?.[1] ?? '');
-  showPlan(command.includes(' --plan') ? command : '');
+  // This runs a command, so it must not be derived from the displayed text, which contains values from the cluster.
+  showPlan(plan);
 }
 
 /** Returns the contents of the heading. It keeps an answered question on screen while the explanation is shown. */

@@ -56,7 +56,7 @@ final class ReplayableSimulationTest {
     void lessonRunsAsScriptedAndLeavesClusterHealthy(String name) {
         for (int seed = 1; seed <= SEEDS; seed++) {
             ReplayableSimulation simulation = ReplayableSimulation.ofRaftGroup(seed, List.of());
-            LessonCluster cluster = new SimulatedLessonCluster(simulation, simulation::tick);
+            SimulatedLessonCluster cluster = new SimulatedLessonCluster(simulation, simulation::tick);
             List<String> leftoverFaults = List.of("slow", "pause n2", "cut n1-n3", "kill n4");
             cluster.runCommand(leftoverFaults.get(seed % leftoverFaults.size()), LessonCluster.CommandRunMode.VISIBLE);
             LessonView view = new SlowStudentLessonView(simulation, new Random(seed), 300, null);
@@ -74,7 +74,7 @@ final class ReplayableSimulationTest {
     @MethodSource("lessons")
     void lessonLeavesExistingKeysUnchanged(String name) {
         ReplayableSimulation simulation = ReplayableSimulation.ofRaftGroup(1, List.of());
-        LessonCluster cluster = new SimulatedLessonCluster(simulation, simulation::tick);
+        SimulatedLessonCluster cluster = new SimulatedLessonCluster(simulation, simulation::tick);
         LessonCluster.CommandRunMode mode = LessonCluster.CommandRunMode.QUIET;
         List<String> keys = List.of("lesson", "lesson.tmp1");
         keys.forEach(key -> cluster.runCommand("put " + key + " mine", mode));

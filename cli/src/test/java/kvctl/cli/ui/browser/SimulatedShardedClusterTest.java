@@ -26,7 +26,7 @@ final class SimulatedShardedClusterTest {
     private static final int MAX_THINKING_TICKS = 30;
 
     private ReplayableSimulation simulation;
-    private LessonCluster cluster;
+    private SimulatedLessonCluster cluster;
 
     private void start(int seed) {
         simulation = ReplayableSimulation.ofShardedCluster(seed);

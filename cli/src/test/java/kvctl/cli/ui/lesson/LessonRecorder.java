@@ -159,7 +159,8 @@ final class LessonRecorder {
                 return ExitCode.NOT_FOUND.code();
             }
             shell.console().println(command.options().containsKey("--output") ? toJson(value) : value);
-        } else if (command.name().equals("scan") && "1000".equals(command.options().get("--limit"))) {
+        } else if (command.name().equals("scan")
+                && "1000".equals(command.options().get("--limit"))) {
             // These are the keys that the directive 'ring' draws.
             IntStream.range(0, 20).forEach(i -> shell.console().println("lesson:" + i));
         }
