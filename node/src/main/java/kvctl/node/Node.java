@@ -166,7 +166,7 @@ public final class Node {
         Server server = new Server(self, inbox, core::shardMap, memory, stallTimeoutMs, onFatalError)
                 .withFaultRegistry(faults)
                 .withHostMonitor(new HostMonitor(dataDirectory, tls, backgroundExecutor, peers::linkStates))
-                .withPeers(networkThreads.peers(), peers::connectNow, peers::recordPeerActivity);
+                .withPeers(networkThreads.peers(), peers::connectNow, peers::recordReply);
         Gateway gateway =
                 Gateway.create(self, server, core, peers::isConnected, networkThreads.clients(), backgroundExecutor);
         server.setGateway(

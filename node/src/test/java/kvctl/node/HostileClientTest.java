@@ -228,10 +228,10 @@ class HostileClientTest {
 
     @Test
     void A6_unsupportedProtocolVersionIsRejected() throws Exception {
-        Hello newer = new Hello(Hello.Role.CLIENT, "test", 0, "c", 0, 9, 10, 0, "");
+        Hello newer = new Hello(Hello.Role.CLIENT, "test", 0, "c", 0, 10, 11, 0, "");
         assertThat(sendRejectedHello(newer))
                 .isEqualTo(new HelloReply.Refused(
-                        HelloReply.Code.WRONG_VERSION, "n1 speaks protocol versions 1 to 8, not 9 to 10"));
+                        HelloReply.Code.WRONG_VERSION, "n1 speaks protocol versions 1 to 9, not 10 to 11"));
     }
 
     @Test

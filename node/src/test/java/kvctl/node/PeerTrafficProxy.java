@@ -14,6 +14,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Predicate;
 import kvctl.node.topology.Topology;
 
 /**
@@ -33,6 +34,15 @@ final class PeerTrafficProxy implements AutoCloseable {
     private final Map<Link, Set<Socket>> openConnections = new ConcurrentHashMap<>();
     private final Map<Link, AtomicLong> connectCounts = new ConcurrentHashMap<>();
     private final Set<Link> pendingBitFlips = ConcurrentHashMap.newKeySet();
+
+    /** The sockets whose input is discarded, including its end. */
+    private final Set<Socket> silenced = ConcurrentHashMap.newKeySet();
+
+    private final Set<Link> silencedLinks = ConcurrentHashMap.newKeySet();
+    private final Set<Connection> connections = ConcurrentHashMap.newKeySet();
+    private final Map<Socket, Long> bytesRead = new ConcurrentHashMap<>();
+
+    private record Connection(Link link, boolean isPeer, Socket inbound, Socket outbound) {}
 
     /** Binds the proxy's ports. Create the proxy before the cluster, so that the nodes cannot choose the same ports. */
     PeerTrafficProxy(int nodes) throws IOException {
@@ -126,6 +136,40 @@ final class PeerTrafficProxy implements AutoCloseable {
         openConnections.get(new Link(from, to)).forEach(PeerTrafficProxy::closeQuietly);
     }
 
+    /**
+     * Silently drops all further traffic of the open peer connections from one node to another, like a firewall that
+     * has lost its state. New connections work.
+     */
+    void silencePeerConnections(int from, int to) {
+        silence(from, to, Connection::isPeer);
+    }
+
+    /** Does the same for the client connections on which {@code from} has sent at least {@code minBytes}. */
+    void silenceClientConnections(int from, int to, long minBytes) {
+        silence(from, to, each -> !each.isPeer && bytesRead.getOrDefault(each.inbound, 0L) >= minBytes);
+    }
+
+    /** Sets whether new connections from one node to another are silent from their start. */
+    void setNewConnectionsSilent(int from, int to, boolean isSilent) {
+        if (isSilent) {
+            silencedLinks.add(new Link(from, to));
+        } else {
+            silencedLinks.remove(new Link(from, to));
+        }
+    }
+
+    /** Returns the number of silenced connections' ends that their nodes have not closed yet. */
+    int openSilencedSocketCount() {
+        return silenced.size();
+    }
+
+    private void silence(int from, int to, Predicate<Connection> filter) {
+        List<Connection> matching = connections.stream()
+                .filter(each -> each.link.equals(new Link(from, to)) && filter.test(each))
+                .toList();
+        matching.forEach(each -> silenced.addAll(List.of(each.inbound, each.outbound)));
+    }
+
     private void acceptConnections(ServerSocket serverSocket, Link link, int realPort) {
         while (!serverSocket.isClosed()) {
             try {
@@ -152,10 +196,19 @@ final class PeerTrafficProxy implements AutoCloseable {
                 connectCounts.get(link).incrementAndGet();
                 bytesSent.get(link).addAndGet(first.length);
             }
+            if (silencedLinks.contains(link)) {
+                inbound.getInputStream().transferTo(OutputStream.nullOutputStream());
+                return;
+            }
+            Connection connection = new Connection(link, isPeer, inbound, outbound);
+            connections.add(connection);
             outbound.getOutputStream().write(first);
-            startDaemonThread(() -> forwardBytes(outbound, inbound, isPeer ? new Link(link.to, link.from) : null));
+            Thread reverse = startDaemonThread(
+                    () -> forwardBytes(outbound, inbound, isPeer ? new Link(link.to, link.from) : null));
             forwardBytes(inbound, outbound, isPeer ? link : null);
-        } catch (IOException e) {
+            connections.remove(connection);
+            reverse.join();
+        } catch (IOException | InterruptedException e) {
             // One end of the proxied connection is unavailable. The other end sees its connection close.
         } finally {
             openConnections.get(link).remove(inbound);
@@ -163,7 +216,8 @@ final class PeerTrafficProxy implements AutoCloseable {
     }
 
     /**
-     * Copies bytes from one socket to the other until either is closed, and then closes both.
+     * Copies bytes from one socket to the other until either is closed, and then closes both unless they have
+     * been silenced.
      *
      * @param link the link to count the bytes for, or null for client traffic
      */
@@ -173,6 +227,10 @@ final class PeerTrafficProxy implements AutoCloseable {
             InputStream in = from.getInputStream();
             OutputStream out = to.getOutputStream();
             for (int n = in.read(buffer); n >= 0; n = in.read(buffer)) {
+                if (silenced.contains(from)) {
+                    continue;
+                }
+                bytesRead.merge(from, (long) n, Long::sum);
                 if (link != null) {
                     bytesSent.get(link).addAndGet(n);
                     buffer[n - 1] ^= (byte) (pendingBitFlips.remove(link) ? 4 : 0);
@@ -183,7 +241,10 @@ final class PeerTrafficProxy implements AutoCloseable {
             // A connection reset is treated like a normal close.
         } finally {
             closeQuietly(from);
-            closeQuietly(to);
+            bytesRead.remove(from);
+            if (!silenced.remove(from)) {
+                closeQuietly(to);
+            }
         }
     }
 
@@ -195,10 +256,11 @@ final class PeerTrafficProxy implements AutoCloseable {
         }
     }
 
-    private static void startDaemonThread(Runnable body) {
+    private static Thread startDaemonThread(Runnable body) {
         Thread thread = new Thread(body, "wire");
         thread.setDaemon(true);
         thread.start();
+        return thread;
     }
 
     @Override

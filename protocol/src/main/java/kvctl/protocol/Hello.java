@@ -32,7 +32,7 @@ public record Hello(
         String token)
         implements Frame {
     /** The newest protocol version that this build supports. */
-    public static final int VERSION = 8;
+    public static final int VERSION = 9;
 
     /** The first protocol version that supports group membership changes and the log entries that record them. */
     public static final int CHANGES_MEMBERS = 2;

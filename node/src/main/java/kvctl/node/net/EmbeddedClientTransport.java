@@ -11,6 +11,7 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import kvctl.client.Transport;
+import kvctl.node.auth.NodeIdentity;
 import kvctl.node.loop.MonotonicClock;
 import kvctl.protocol.Hello;
 import kvctl.protocol.Tls;
@@ -32,6 +33,7 @@ final class EmbeddedClientTransport implements Transport {
     private final @Nullable Tls tls;
     private final String localAddress;
     private final long maxLocalResponseBytes;
+    private final long requestTimeoutMs;
     private final RandomGenerator random = new SplittableRandom(new SecureRandom().nextLong());
     private Runnable wakeUpTask;
     private Consumer<Throwable> failureHandler;
@@ -44,23 +46,24 @@ final class EmbeddedClientTransport implements Transport {
      * Creates a transport that runs on the given event loop.
      *
      * @param blockingExecutor resolves host names, which may block
-     * @param tls the TLS configuration for connections to other nodes, or null if they are not encrypted
-     * @param localAddress the {@code host:port} of this node in the shard map
+     * @param self the local node, with its address and its TLS configuration
      * @param maxLocalResponseBytes the limit on responses from the local node that are waiting for the event loop;
      *     beyond it, reads are rejected with BUSY
+     * @param requestTimeoutMs the client's request timeout
      */
     EmbeddedClientTransport(
             EventLoop eventLoop,
             Executor blockingExecutor,
             Server server,
-            @Nullable Tls tls,
-            String localAddress,
-            long maxLocalResponseBytes) {
+            NodeIdentity self,
+            long maxLocalResponseBytes,
+            long requestTimeoutMs) {
         this.eventLoop = eventLoop;
         this.blockingExecutor = blockingExecutor;
         this.server = server;
-        this.tls = tls;
-        this.localAddress = localAddress;
+        this.tls = self.tls();
+        this.localAddress = self.node().host() + ":" + self.node().port();
+        this.requestTimeoutMs = requestTimeoutMs;
         this.maxLocalResponseBytes = maxLocalResponseBytes;
     }
 
@@ -117,6 +120,14 @@ final class EmbeddedClientTransport implements Transport {
     /** Returns whether the node has memory for a response of this size from another node. */
     boolean canBufferResponse(int bytes) {
         return server.canBufferResponse(bytes);
+    }
+
+    String localAddress() {
+        return localAddress;
+    }
+
+    long requestTimeoutMs() {
+        return requestTimeoutMs;
     }
 
     /** Returns whether the embedded client has been closed or has failed. */

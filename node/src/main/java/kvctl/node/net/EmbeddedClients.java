@@ -64,18 +64,18 @@ public final class EmbeddedClients {
         if (embedded != null && !embedded.transport().isStopped()) {
             return embedded;
         }
-        String address = self.node().host() + ":" + self.node().port();
+        long requestTimeoutMs = Math.max(REQUEST_TIMEOUT_MS, responseTimeoutMs());
         EmbeddedClientTransport transport = new EmbeddedClientTransport(
-                eventLoop, blockingExecutor, server, self.tls(), address, maxLocalResponseBytes);
+                eventLoop, blockingExecutor, server, self, maxLocalResponseBytes, requestTimeoutMs);
         return new EmbeddedClient(
                 transport,
                 KvClient.builder()
-                        .endpoints(List.of(address))
+                        .endpoints(List.of(transport.localAddress()))
                         .clusterId(self.clusterId())
                         .name(self.node().name())
                         .credentials(credentials())
                         .at(self.node().id())
-                        .requestTimeout(Duration.ofMillis(Math.max(REQUEST_TIMEOUT_MS, responseTimeoutMs())))
+                        .requestTimeout(Duration.ofMillis(requestTimeoutMs))
                         // The client must not copy values, because the memory budget counts each value only once.
                         .zeroCopy(true)
                         .build(transport));

@@ -54,6 +54,9 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
     private FrameDecoder decoder;
     private boolean ignored;
 
+    /** Null for a client, and for a peer of a release without heartbeats. */
+    private @Nullable HeartbeatResponder heartbeats;
+
     /**
      * The filter that applies injected network faults to a client that is treated as co-located with another node, or
      * null for any other client. It is set before the client's first request is processed.
@@ -89,15 +92,25 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
             }
         } else if (frame instanceof Frame.Ask requestFrame && hello.role() == Hello.Role.CLIENT) {
             handleRequest(requestFrame);
+        } else if (heartbeats != null && PeerHeartbeats.isHeartbeat(frame)) {
+            heartbeats.sendHeartbeat();
         } else if (frame instanceof Frame.Peer peer && hello.role() == Hello.Role.PEER) {
-            server.notifyPeerActivity(hello.nodeId());
-            List<InboundMessage> messages = PeerCodec.readAll(peer.body(), hello.nodeId());
-            int reservedBytes = decoder.takeReservation();
-            server.inbox().offer(messages, () -> server.peerPools().release(reservedBytes));
+            handlePeerMessages(PeerCodec.readAll(peer.body(), hello.nodeId()));
         } else {
             FrameDecoder.sendFailureAndClose(
                     channel, "this frame type is not allowed on a connection with role " + hello.role());
         }
+    }
+
+    private void handlePeerMessages(List<InboundMessage> messages) {
+        for (InboundMessage message : messages) {
+            if (message.isReply()) {
+                server.notifyPeerReplied(hello.nodeId());
+                break;
+            }
+        }
+        int reservedBytes = decoder.takeReservation();
+        server.inbox().offer(messages, () -> server.peerPools().release(reservedBytes));
     }
 
     private void handleHello(ChannelHandlerContext ctx, Hello remoteHello) {
@@ -137,6 +150,11 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
             ctx.writeAndFlush(server.createHelloReply(remoteHello));
         }
         if (remoteHello.role() == Hello.Role.PEER) {
+            if (remoteHello.maxVersion() >= PeerHeartbeats.MIN_PROTOCOL_VERSION) {
+                heartbeats =
+                        new HeartbeatResponder(channel, () -> server.faults().isLinkCutTo(remoteHello.nodeId()));
+                heartbeats.start();
+            }
             server.onPeerConnected(remoteHello.nodeId(), this);
         }
     }
@@ -348,6 +366,9 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
     @Override
     public void channelReadComplete(ChannelHandlerContext ctx) {
         lastReadMs = MonotonicClock.nowMs();
+        if (heartbeats != null) {
+            heartbeats.onBytesReceived();
+        }
     }
 
     /**

@@ -51,7 +51,8 @@ import org.slf4j.LoggerFactory;
 /**
  * Manages the outbound connections to all other nodes. This node opens one connection to each peer and uses it only for
  * sending. {@link #send} and {@link #flush} must be called by the main loop; they never block, and drop messages that
- * do not fit in the send queue (HAZARDS A1, A2). Leaders avoid that by checking {@link #capacityBytes} first.
+ * do not fit in the send queue (HAZARDS A1, A2). Leaders avoid that by checking {@link #capacityBytes} first. A
+ * connection is replaced when its {@link PeerLinkMonitor} finds that it has failed.
  */
 public final class PeerConnections implements NodeCore.PeerTransport {
     private static final Logger LOG = LoggerFactory.getLogger(PeerConnections.class);
@@ -60,7 +61,6 @@ public final class PeerConnections implements NodeCore.PeerTransport {
     private static final int MAX_BUFFERED_BYTES = 256 << 10;
 
     private static final long STALL_TIMEOUT_MS = 5000;
-    private static final long NEVER_MS = Long.MAX_VALUE / 2;
     private static final long HELLO_TIMEOUT_MS = 2000;
     private static final int CONNECT_TIMEOUT_MS = 2000;
     private static final int MIN_BACKOFF_MS = 25;
@@ -218,11 +218,11 @@ public final class PeerConnections implements NodeCore.PeerTransport {
         }
     }
 
-    /** Records that a message has arrived on the peer's own connection to this node. Any thread may call this. */
-    public void recordPeerActivity(int nodeId) {
+    /** Records that a peer has replied to one of this node's Raft requests. Any thread may call this. */
+    public void recordReply(int nodeId) {
         PeerLink link = findLink(nodeId);
         if (link != null) {
-            link.receivedSinceLastCheck = true;
+            link.monitor.onReplyReceived();
         }
     }
 
@@ -312,15 +312,7 @@ public final class PeerConnections implements NodeCore.PeerTransport {
          */
         private volatile boolean identityConfirmed;
 
-        /** True if a message has arrived from the peer since the last responsiveness check. */
-        private volatile boolean receivedSinceLastCheck;
-
-        /**
-         * The time of the oldest request that the peer has not replied to, or {@link #NEVER_MS} if no reply is
-         * outstanding.
-         */
-        private long awaitingReplySinceMs = NEVER_MS;
-
+        private final PeerLinkMonitor monitor;
         private final OutboundQueue out = new OutboundQueue(unsentMessages);
 
         private BytesWriter controlBuffer = new BytesWriter(4 << 10);
@@ -343,15 +335,17 @@ public final class PeerConnections implements NodeCore.PeerTransport {
         PeerLink(Topology.Node peer, EventLoop eventLoop) {
             this.peer = peer;
             this.eventLoop = eventLoop;
+            this.monitor = new PeerLinkMonitor(
+                    faults, peer.id(), self.node().settings().electionMs());
         }
 
         Vitals.Link state() {
-            return new Vitals.Link(peer.name(), channel != null, rejectionReason);
+            return new Vitals.Link(peer.name(), channel != null && !monitor.isOverdue(), rejectionReason);
         }
 
         void bufferMessage(int groupId, Message message) {
-            if (awaitingReplySinceMs == NEVER_MS && InboundMessage.expectsReply(message)) {
-                awaitingReplySinceMs = MonotonicClock.nowMs();
+            if (InboundMessage.expectsReply(message)) {
+                monitor.onRequestSent();
             }
             boolean bulk = InboundMessage.requiresOrderedDelivery(message);
             boolean large = InboundMessage.carriesData(message);
@@ -467,8 +461,7 @@ public final class PeerConnections implements NodeCore.PeerTransport {
                 if (logFrameStart >= 0) {
                     FrameCodec.finishFrame(logBuffer, logFrameStart);
                 }
-                long nowMs = MonotonicClock.nowMs();
-                if (out.writeStallMs(nowMs) > STALL_TIMEOUT_MS || isUnresponsive(nowMs)) {
+                if (out.writeStallMs(MonotonicClock.nowMs()) > STALL_TIMEOUT_MS) {
                     current.close();
                 }
                 write(current, controlBuffer);
@@ -488,22 +481,6 @@ public final class PeerConnections implements NodeCore.PeerTransport {
                 // The bytes need not pass the PartitionFilter, because it closes the connection when the link is cut.
                 out.writeDirectlyIfPossible(target, frames);
             }
-        }
-
-        /**
-         * Returns whether a reply from the peer is long overdue, and restarts the reply timer where appropriate. The
-         * network path may have failed silently. After it recovers, TCP's retransmission backoff could last as long as
-         * the outage did, so the caller opens a new connection instead.
-         */
-        private boolean isUnresponsive(long nowMs) {
-            boolean isFaultActive = faults.isLinkCutFrom(peer.id()) || faults.messageRulesTo(peer.id()) != null;
-            boolean isUnresponsive =
-                    !receivedSinceLastCheck && !isFaultActive && nowMs - awaitingReplySinceMs > STALL_TIMEOUT_MS;
-            if (receivedSinceLastCheck || isFaultActive || isUnresponsive) {
-                receivedSinceLastCheck = false;
-                awaitingReplySinceMs = NEVER_MS;
-            }
-            return isUnresponsive;
         }
 
         private void startConnecting() {
@@ -532,10 +509,10 @@ public final class PeerConnections implements NodeCore.PeerTransport {
                     .option(ChannelOption.ALLOCATOR, Server.ALLOCATOR)
                     .option(ChannelOption.CONNECT_TIMEOUT_MILLIS, CONNECT_TIMEOUT_MS)
                     .option(ChannelOption.TCP_NODELAY, true)
-                    .option(ChannelOption.SO_KEEPALIVE, true)
                     .handler(new ChannelInitializer<Channel>() {
                         @Override
                         protected void initChannel(Channel newChannel) {
+                            TcpKeepAlive.enable(newChannel);
                             if (faults.isEnabled()) {
                                 newChannel.pipeline().addLast(PartitionFilter.forOutboundConnection(faults, peer.id()));
                             }
@@ -562,7 +539,6 @@ public final class PeerConnections implements NodeCore.PeerTransport {
         private void onConnected(Channel connected) {
             backoffMs = MIN_BACKOFF_MS;
             disconnectLogged = false;
-            receivedSinceLastCheck = true;
             channel = connected;
             rejectionReason = "";
             LOG.info("{}: connected", peer.name());
@@ -618,7 +594,7 @@ public final class PeerConnections implements NodeCore.PeerTransport {
 
     /**
      * Performs the handshake on an outbound peer connection: it sends this node's hello and validates the reply. After
-     * that, the connection carries only this node's messages.
+     * that, the connection carries only this node's messages, and heartbeats in both directions.
      */
     private final class HandshakeHandler extends SimpleChannelInboundHandler<Frame> {
         private final PeerLink link;
@@ -645,18 +621,30 @@ public final class PeerConnections implements NodeCore.PeerTransport {
                 // working. The peer's identity is then unverified, but messages from it are accepted only on the
                 // connection that it opens itself.
                 ctx.pipeline().get(FrameDecoder.class).completeHandshake();
-                link.onConnected(ctx.channel());
+                onConnected(ctx.channel());
             }
+        }
+
+        private void onConnected(Channel connected) {
+            link.monitor.start(connected, link.protocolVersion, timeoutMs -> {
+                closeReason = "no response for " + timeoutMs + " ms";
+                TlsEnforcer.closeImmediately(connected);
+            });
+            link.onConnected(connected);
         }
 
         @Override
         protected void channelRead0(ChannelHandlerContext ctx, Frame frame) {
+            if (PeerHeartbeats.isHeartbeat(frame) && link.channel != null) {
+                link.monitor.onHeartbeat(ctx.channel());
+                return;
+            }
             if (frame instanceof HelloReply reply && link.channel == null) {
                 String problem = self.validateHelloReply(reply, link.peer);
                 if (problem == null) {
                     ctx.pipeline().get(FrameDecoder.class).completeHandshake();
                     link.protocolVersion = ((HelloReply.Accepted) reply).version();
-                    link.onConnected(ctx.channel());
+                    onConnected(ctx.channel());
                     link.incarnationRejected = ((HelloReply.Accepted) reply).map() != null;
                     if (!link.identityConfirmed && !link.incarnationRejected) {
                         link.identityConfirmed = true;

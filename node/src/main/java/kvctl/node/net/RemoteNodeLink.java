@@ -13,6 +13,7 @@ import io.netty.handler.ssl.SslHandler;
 import java.net.ConnectException;
 import java.net.InetSocketAddress;
 import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import kvctl.client.Transport;
 import kvctl.node.core.PendingRequest;
@@ -25,11 +26,21 @@ import kvctl.protocol.Response;
 import kvctl.protocol.Tls;
 import org.jspecify.annotations.Nullable;
 
-/** A connection from a node's embedded client to another node. It is confined to the event loop. */
+/**
+ * A connection from a node's embedded client to another node. It is confined to the event loop.
+ *
+ * <p>The connection closes itself if nothing arrives for too long after a request. The client cannot detect that,
+ * because it sees the two connections of a {@link RemoteNodeLinkPair} as one (HAZARDS A12).
+ */
 final class RemoteNodeLink extends SimpleChannelInboundHandler<Frame> implements Transport.Link {
     private static final WriteBufferWaterMark WRITE_WATER_MARKS = new WriteBufferWaterMark(4 << 20, 8 << 20);
     private static final int CONNECT_TIMEOUT_MS = 2000;
     private static final int MAX_SMALL_PAYLOAD_BYTES = 1 << 10;
+
+    /** The correlation id that reports a partly received response; see {@link Transport.Listener#answered}. */
+    private static final long PROGRESS_CORRELATION_ID = 0;
+
+    private static final long NOT_WAITING = Long.MAX_VALUE;
 
     private final EmbeddedClientTransport transport;
     private final Supplier<Hello> hello;
@@ -38,6 +49,11 @@ final class RemoteNodeLink extends SimpleChannelInboundHandler<Frame> implements
     private BytesWriter out = new BytesWriter();
     private boolean handshakeComplete;
     private boolean closed;
+
+    /** The time of the first request since bytes last arrived, or {@link #NOT_WAITING} if there is none. */
+    private long waitingSinceMs = NOT_WAITING;
+
+    private boolean isSilenceCheckScheduled;
     private String closeReason = "closed the connection";
     private Transport.Closed closeKind = Transport.Closed.LOST;
 
@@ -81,6 +97,7 @@ final class RemoteNodeLink extends SimpleChannelInboundHandler<Frame> implements
                 .handler(new ChannelInitializer<Channel>() {
                     @Override
                     protected void initChannel(Channel newChannel) {
+                        TcpKeepAlive.enable(newChannel);
                         if (tls != null) {
                             String host = address.getHostString();
                             newChannel.pipeline().addLast(new SslHandler(tls.dialling(host, address.getPort())));
@@ -135,6 +152,37 @@ final class RemoteNodeLink extends SimpleChannelInboundHandler<Frame> implements
     private void flush() {
         channel.writeAndFlush(out);
         out = new BytesWriter();
+        waitingSinceMs = Math.min(waitingSinceMs, transport.nowMs());
+        if (!isSilenceCheckScheduled) {
+            closeIfSilent();
+        }
+    }
+
+    /** Closes the connection if a response is overdue, or schedules the next check if one is still expected. */
+    private void closeIfSilent() {
+        isSilenceCheckScheduled = false;
+        if (closed || waitingSinceMs == NOT_WAITING) {
+            return;
+        }
+        long remainingMs = waitingSinceMs + transport.requestTimeoutMs() - transport.nowMs();
+        if (remainingMs > 0) {
+            isSilenceCheckScheduled = true;
+            channel.eventLoop().schedule(this::closeIfSilent, remainingMs, TimeUnit.MILLISECONDS);
+        } else {
+            closeKind = Transport.Closed.SILENT;
+            closeReason = "did not respond";
+            TlsEnforcer.closeImmediately(channel);
+        }
+    }
+
+    @Override
+    public void channelReadComplete(ChannelHandlerContext ctx) {
+        waitingSinceMs = NOT_WAITING;
+        if (!closed
+                && handshakeComplete
+                && ctx.pipeline().get(FrameDecoder.class).hasPartialFrame()) {
+            transport.runCallback(() -> listener.answered(PROGRESS_CORRELATION_ID, new Response.Ok()));
+        }
     }
 
     @Override

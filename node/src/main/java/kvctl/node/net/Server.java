@@ -117,7 +117,7 @@ public final class Server {
     private FaultRegistry faults = FaultRegistry.createDisabled();
     private @Nullable EventLoop peerEventLoop;
     private IntConsumer peerConnectedListener = nodeId -> {};
-    private IntConsumer peerActivityListener = nodeId -> {};
+    private IntConsumer peerReplyListener = nodeId -> {};
     private HostMonitor hostMonitor;
     private @Nullable Gateway gateway;
     private Consumer<ChannelPipeline> httpInitializer;
@@ -166,12 +166,12 @@ public final class Server {
 
     /**
      * Sets the event loop to which a peer's connection moves after its hello, and the listeners that receive a peer's id
-     * when it connects and whenever a message arrives from it. It must be called before {@link #bind}.
+     * when it connects and whenever it replies to a Raft request. It must be called before {@link #bind}.
      */
-    public Server withPeers(EventLoop eventLoop, IntConsumer onConnected, IntConsumer onActivity) {
+    public Server withPeers(EventLoop eventLoop, IntConsumer onConnected, IntConsumer onReply) {
         peerEventLoop = eventLoop;
         peerConnectedListener = onConnected;
-        peerActivityListener = onActivity;
+        peerReplyListener = onReply;
         return this;
     }
 
@@ -217,11 +217,11 @@ public final class Server {
                 .option(ChannelOption.ALLOCATOR, ALLOCATOR)
                 .childOption(ChannelOption.ALLOCATOR, ALLOCATOR)
                 .childOption(ChannelOption.TCP_NODELAY, true)
-                .childOption(ChannelOption.SO_KEEPALIVE, true)
                 .childOption(ChannelOption.WRITE_BUFFER_WATER_MARK, CLIENT_WATER_MARKS)
                 .childHandler(new ChannelInitializer<Channel>() {
                     @Override
                     protected void initChannel(Channel accepted) {
+                        TcpKeepAlive.enable(accepted);
                         accepted.config().setRecvByteBufAllocator(createReadBufferAllocator());
                         if (faults.isEnabled()) {
                             accepted.pipeline().addLast(PartitionFilter.forInboundConnection(faults));
@@ -435,8 +435,8 @@ public final class Server {
         peerConnectedListener.accept(nodeId);
     }
 
-    void notifyPeerActivity(int nodeId) {
-        peerActivityListener.accept(nodeId);
+    void notifyPeerReplied(int nodeId) {
+        peerReplyListener.accept(nodeId);
     }
 
     void onConnectionClosed(InboundConnection connection, @Nullable Hello hello) {

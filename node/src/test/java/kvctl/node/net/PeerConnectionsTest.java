@@ -305,8 +305,8 @@ class PeerConnectionsTest {
     void messageFromRemovedOrUnknownPeerIsIgnored() {
         peers.updatePeers(topology.shardMap().nodes().subList(0, 1), new TreeMap<>(), false);
 
-        assertThatCode(() -> peers.recordPeerActivity(2)).doesNotThrowAnyException();
-        assertThatCode(() -> peers.recordPeerActivity(9)).doesNotThrowAnyException();
+        assertThatCode(() -> peers.recordReply(2)).doesNotThrowAnyException();
+        assertThatCode(() -> peers.recordReply(9)).doesNotThrowAnyException();
     }
 
     @Test
