@@ -658,6 +658,7 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener {
         }
         for (NodeLink node : List.copyOf(connections.allLinks())) {
             sendWaitingLargeWrites(node);
+            connections.checkProbe(node, nowMs);
             if (node.state == NodeLink.State.CONNECTING) {
                 long untilMs = node.connectStartedMs + config.requestTimeoutMs();
                 if (untilMs <= nowMs) {
@@ -724,6 +725,7 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener {
 
     private void markNodeUnresponsive(NodeLink node, long nowMs) {
         node.suspectUntilMs = nowMs + 2 * config.failoverTimeoutMs();
+        connections.startProbe(node, nowMs, this::scheduleTimerNoLaterThan);
     }
 
     /** Completes a call and releases its resources. Exactly one of {@code result} and {@code failure} is non-null. */

@@ -6,6 +6,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.LongConsumer;
 import kvctl.protocol.Frame;
 import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
@@ -42,6 +43,12 @@ final class ConnectionManager {
          */
         void onDisconnected(NodeLink node, List<Call> unsentCalls, List<Call.Attempt> pendingAttempts);
     }
+
+    /**
+     * The pause between probes that open a second connection to a slow node, as a multiple of the failover timeout.
+     * Handshakes would add to the node's overload.
+     */
+    private static final int PROBE_PAUSE_FACTOR = 20;
 
     private final Transport transport;
     private final ClientConfig config;
@@ -363,6 +370,40 @@ final class ConnectionManager {
         return attempt;
     }
 
+    /**
+     * Starts a {@link ConnectionProbe} of a silent node's connection, unless one is running or has run recently.
+     *
+     * @param scheduleCheck makes the caller run {@link #checkProbe} no later than the given time
+     */
+    void startProbe(NodeLink node, long nowMs, LongConsumer scheduleCheck) {
+        if (node.state != NodeLink.State.OPEN || node.probe != null || nowMs < node.nextProbeMs) {
+            return;
+        }
+        String address = node.dialedAddress;
+        ConnectionProbe probe = new ConnectionProbe(
+                transport, config.failoverTimeoutMs(), scheduleCheck, address, ip -> createHello(address, ip));
+        node.probe = probe.start(node.link) ? probe : null;
+    }
+
+    /** Advances the node's probe, if it has one, and closes the connection if the probe shows that it has failed. */
+    void checkProbe(NodeLink node, long nowMs) {
+        if (node.probe == null) {
+            return;
+        }
+        if (node.hasPendingLargeWrites()) {
+            // The probe's request may be waiting behind a write that is still being sent, or that waits for memory.
+            node.stopProbe();
+            return;
+        }
+        ConnectionProbe.Outcome outcome = node.probe.check(nowMs);
+        if (outcome == ConnectionProbe.Outcome.CONNECTION_FAILED) {
+            node.link.close();
+            onDisconnected(node, Transport.Closed.LOST, "did not respond");
+        } else if (outcome == ConnectionProbe.Outcome.NODE_SILENT) {
+            node.stopProbe();
+        }
+    }
+
     /** Closes the connection to a node that has stopped responding. */
     void closeUnresponsiveConnection(NodeLink node, String reason) {
         if (node.state != NodeLink.State.IDLE) {
@@ -424,6 +465,13 @@ final class ConnectionManager {
     }
 
     private void onResponse(NodeLink node, long correlationId, Response response) {
+        if (node.probe != null && node.probe.hasOpenedSecondConnection()) {
+            node.nextProbeMs = transport.nowMs() + PROBE_PAUSE_FACTOR * config.failoverTimeoutMs();
+        }
+        node.stopProbe();
+        if (correlationId == ConnectionProbe.CORRELATION_ID) {
+            return; // The connection works, but the node may still be unable to serve calls.
+        }
         node.lastResponseMs = transport.nowMs();
         node.suspectUntilMs = Long.MIN_VALUE;
         node.problem = null;
@@ -437,6 +485,7 @@ final class ConnectionManager {
     }
 
     private void onDisconnected(NodeLink node, Transport.Closed kind, String reason) {
+        node.stopProbe();
         node.generation++;
         node.state = NodeLink.State.IDLE;
         node.link = null;

@@ -70,6 +70,13 @@ final class NodeLink {
     /** The time until which the client prefers other nodes, because this node was unresponsive. */
     long suspectUntilMs = Long.MIN_VALUE;
 
+    /** The probe of the current connection, or null if none is running. */
+    @Nullable
+    ConnectionProbe probe;
+
+    /** The time before which no probe starts, because the last one found that the node was only slow. */
+    long nextProbeMs = Long.MIN_VALUE;
+
     /**
      * The latest connection problem as a phrase that follows the node's name, such as "refused the connection"; null if
      * there is none.
@@ -114,6 +121,17 @@ final class NodeLink {
      */
     boolean hasCapacityForLargeWrite() {
         return pendingLargeBytes < LARGE_WRITE_WINDOW_BYTES;
+    }
+
+    boolean hasPendingLargeWrites() {
+        return pendingLargeBytes > 0;
+    }
+
+    void stopProbe() {
+        if (probe != null) {
+            probe.close();
+            probe = null;
+        }
     }
 
     boolean hasFailedRecently(long nowMs) {

@@ -19,6 +19,7 @@ import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
 import kvctl.protocol.Limits;
 import kvctl.protocol.ProtocolException;
+import kvctl.protocol.Response;
 import kvctl.protocol.Tls;
 import org.jspecify.annotations.Nullable;
 
@@ -298,6 +299,9 @@ final class SocketLink implements Transport.Link {
         inSize += count;
         try {
             parseFrames();
+            if (!closed && helloAccepted && count > 0 && inSize > 0) {
+                listener.answered(ConnectionProbe.CORRELATION_ID, new Response.Ok());
+            }
         } catch (ProtocolException e) {
             closeAndNotify(Transport.Closed.LOST, "sent an invalid response: " + e.getMessage());
         }

@@ -97,7 +97,10 @@ public interface Transport {
         /** Called when the node has accepted the connection. */
         void opened(HelloReply.Accepted hello);
 
-        /** Called with the response to the request that has this correlation id. */
+        /**
+         * Called with the response to the request that has this correlation id. The id 0 only shows that the connection
+         * works. A transport may use it, with any response, to report that part of a large response has arrived.
+         */
         void answered(long correlationId, Response response);
 
         /**

@@ -120,6 +120,11 @@ final class VirtualTransport implements Transport {
         }
     }
 
+    /** Silently drops all further traffic of the node's open connections. New connections work. */
+    void silenceConnections(NodeNetworkState node) {
+        node.links.forEach(link -> link.silenced = true);
+    }
+
     void killNode(NodeNetworkState node) {
         node.down = true;
         node.backlog.clear();
@@ -252,6 +257,7 @@ final class VirtualTransport implements Transport {
         private final NodeNetworkState node;
         private final Listener listener;
         private boolean closed;
+        private boolean silenced;
         private long lastMs;
 
         VirtualLink(NodeNetworkState node, Listener listener) {
@@ -269,6 +275,9 @@ final class VirtualTransport implements Transport {
         @Override
         public boolean send(Frame.Ask ask) {
             sentRequests++;
+            if (silenced) {
+                return true;
+            }
             deliverToNode(() -> {
                 Response response = cluster.handleRequest(node.nodeId, ask.request());
                 if (response != null) {
@@ -312,7 +321,7 @@ final class VirtualTransport implements Transport {
 
         private void deliverToClient(Runnable action) {
             schedule(nextDelayMs(), () -> {
-                if (!closed) {
+                if (!closed && !silenced) {
                     action.run();
                 }
             });
