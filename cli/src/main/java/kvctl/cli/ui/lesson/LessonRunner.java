@@ -149,6 +149,7 @@ public final class LessonRunner {
         LessonView.QuestionReply reply = new LessonView.QuestionReply(NavigationChoice.CONTINUE, null);
         if (!step.question().isEmpty()) {
             view.previewFaults(step.faultCommands().stream()
+                    .filter(variables::areAllKnownIn) // Others use a value that is saved only after the question.
                     .map(line -> bindCommand(line).displayText())
                     .toList());
             do {

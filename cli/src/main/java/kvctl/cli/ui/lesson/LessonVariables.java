@@ -174,6 +174,17 @@ final class LessonVariables {
         return expand(text, (name, values) -> String.join(" ", toArguments(name, values)));
     }
 
+    /** Returns whether every variable in the text has a value already. */
+    boolean areAllKnownIn(String text) {
+        Matcher matcher = PATTERN.matcher(text);
+        while (matcher.find()) {
+            if (resolve(matcher.group(1)) == null) {
+                return false;
+            }
+        }
+        return true;
+    }
+
     /** Fills in the variables of a command. */
     CommandTemplate.BoundCommand bind(CommandTemplate template) {
         return template.bind(name -> toArguments(name, resolve(name)));

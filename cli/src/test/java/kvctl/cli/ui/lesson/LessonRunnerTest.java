@@ -1,0 +1,35 @@
+package kvctl.cli.ui.lesson;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import kvctl.cli.ui.browser.SimulatedLessonClusters;
+import org.junit.jupiter.api.Test;
+
+/** Tests the order in which {@link LessonRunner} shows and performs the parts of a step. */
+final class LessonRunnerTest {
+    @Test
+    void questionDoesNotPreviewFaultWhoseNodeIsSavedAfterIt() {
+        LessonRecorder recorder = new LessonRecorder(SimulatedLessonClusters.startSharded());
+        recorder.storedValues.put("node", "n5");
+
+        recorder.run("""
+                == saved: A saved node
+
+                Text.
+                ? What happens?
+                + nothing
+                - something
+                % get node => save victim=value
+                $ pause n6
+                $ kill {victim}
+                """);
+
+        assertThat(recorder.transcript)
+                .filteredOn(event -> event.startsWith("previewFaults"))
+                .singleElement()
+                .asString()
+                .contains("pause n6")
+                .doesNotContain("kill");
+        assertThat(recorder.commands).extracting(Object::toString).contains("kill <n5>");
+    }
+}
