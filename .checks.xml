@@ -19,6 +19,8 @@
     <spotless.skip>false</spotless.skip>
     <!-- 2.42.0 is the last version of Error Prone that runs on JDK 17. -->
     <errorprone.version>2.42.0</errorprone.version>
+    <!-- The files that the compiler checks; .ci/check selects the changed ones. -->
+    <checked.files>**/*.java</checked.files>
   </properties>
 
   <!-- The libraries that any of the modules compiles against. -->
@@ -119,6 +121,11 @@
                 <root>cli/src/test/java</root>
                 <root>cli/testkit/src/test/java</root>
               </compileSourceRoots>
+              <testIncludes>
+                <include>${checked.files}</include>
+              </testIncludes>
+              <!-- Other files are read only for their declarations. -->
+              <implicit>none</implicit>
               <showWarnings>true</showWarnings>
               <compilerArgs>
                 <!-- Three lint categories are disabled. "processing" warns that no processor claimed a library's
@@ -211,7 +218,7 @@
 
   <profiles>
     <profile>
-      <!-- install.sh passes -Dwhole. The dependency on node makes this module start together with cli, whose
+      <!-- The long tests pass -Dwhole. The dependency on node makes this module start together with cli, whose
            compilation and unit tests leave a CPU idle. Without this profile, `mvn verify -pl .checks.xml` needs no
            other module. -->
       <id>beside-cli</id>
