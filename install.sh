@@ -1,11 +1,11 @@
 #!/bin/sh
-# Installs kvctl or, with --test, runs all checks and tests. The script is idempotent, and a repeated install is fast.
+# Installs kvctl or, with --test, runs its tests. The script is idempotent, and a repeated install is fast.
 set -eu
 
 min_java=17
 prefix=${HOME:-/root}/.local
 mode=install
-rounds=
+long=no
 
 usage() {
   cat <<'END'
@@ -18,10 +18,10 @@ usage: ./install.sh [--prefix DIR] [--library] [--test [--long]] [--help]
   --library  installs the Java client (kvctl:protocol) and the test kit
              (kvctl:testkit) into the local Maven repository, with sources and
              Javadoc; does not install the command.
-  --test     installs missing tools (also tmux, zsh, Chromium, Python and Redis,
-             for the tests that drive a terminal, another shell, a browser and the
-             example programs) and runs the checks and tests; does not install kvctl.
-  --long     with --test: also runs the long tests, as CI and release builds do.
+  --test     runs the unit tests, the simulators and a few tests with real
+             processes, in about five minutes; does not install kvctl.
+  --long     with --test: runs the static checks and all tests that CI runs, and
+             first installs tmux, zsh, Chromium, Python and Redis if they are missing.
 END
 }
 
@@ -38,7 +38,7 @@ while [ $# -gt 0 ]; do
       [ "$mode" = install ] || [ "$mode" = "${1#--}" ] || fail "--test and --library cannot be combined"
       mode=${1#--}
       ;;
-    --long) rounds=-Dkvctl.rounds=long ;;
+    --long) long=yes ;;
     --prefix)
       [ $# -gt 1 ] || fail "--prefix needs a directory"
       shift
@@ -54,7 +54,7 @@ while [ $# -gt 0 ]; do
   shift
 done
 [ -n "$prefix" ] || fail "--prefix needs a directory"
-[ -z "$rounds" ] || [ "$mode" = test ] || fail "--long requires --test"
+[ $long = no ] || [ "$mode" = test ] || fail "--long requires --test"
 case $prefix in
   /*) ;;
   *) prefix=$PWD/$prefix ;; # Resolve against the caller's directory before the cd below.
@@ -145,18 +145,20 @@ install_packages() { # JDK_PACKAGE COMMAND...
 missing=
 find_jdk || missing="$missing jdk"
 have mvn || missing="$missing maven"
-if [ "$mode" = test ] && ! have tmux; then missing="$missing tmux"; fi
-if [ "$mode" = test ] && ! have zsh; then missing="$missing zsh"; fi
-if [ "$mode" = test ] && ! have python3; then missing="$missing python3"; fi
-if [ "$mode" = test ] && ! have redis-server; then missing="$missing redis"; fi
-if [ "$mode" = test ] && ! have chromium && ! have chromium-browser && ! have google-chrome; then
-  missing="$missing chromium"
+if [ $long = yes ]; then
+  have tmux || missing="$missing tmux"
+  have zsh || missing="$missing zsh"
+  have python3 || missing="$missing python3"
+  have redis-server || missing="$missing redis"
+  have chromium || have chromium-browser || have google-chrome || missing="$missing chromium"
 fi
 missing=${missing# }
 
 if [ -n "$missing" ]; then
   if [ "$(uname -s)" = Darwin ]; then
-    fail "missing: $missing; install them with: brew install openjdk@17 maven tmux python3 redis coreutils; brew install --cask chromium"
+    command='brew install openjdk@17 maven'
+    [ $long = no ] || command="$command tmux python3 redis coreutils; brew install --cask chromium"
+    fail "missing: $missing; install them with: $command"
   fi
   if [ "$(id -u)" -eq 0 ]; then
     become_root=
@@ -181,8 +183,43 @@ if [ -n "$missing" ]; then
   have mvn || fail "no mvn on PATH, even after installing maven"
 fi
 
-if [ "$mode" = test ]; then
-  exec mvn -B verify -Dwhole $rounds
+# Prints Maven's output. Without --long, prints only a line for each module.
+show_progress() {
+  while IFS= read -r line; do
+    case $long$line in
+      yes*) printf '%s\n' "$line" ;;
+      *'] Building kvctl '[a-z]*)
+        module=${line#*Building kvctl }
+        info "building and testing ${module%% *}"
+        ;;
+    esac
+  done
+}
+
+# Runs the tests with the given options for Maven, and exits after a summary.
+run_tests() {
+  log=target/test.log
+  mkdir -p target
+  rm -f $log.passed
+  start=$(date +%s)
+  { mvn -B verify "$@" 2>&1 && : >$log.passed; } | tee $log | show_progress
+  seconds=$(($(date +%s) - start))
+  # Each test run ends with a line such as "[INFO] Tests run: 9, Failures: 0, Errors: 0, Skipped: 1".
+  counts=$(awk '/^\[[A-Z]+\] Tests run: .*Skipped: [0-9]+$/ { all += $4; failed += $6 + $8; skipped += $10 }
+    END { printf "%d tests passed, %d failed and %d were skipped", all - failed - skipped, failed, skipped }' $log)
+  summary="$counts in $((seconds / 60)) min $((seconds % 60)) s; the output is in $log"
+  if [ ! -e $log.passed ]; then
+    grep -E '^\[(ERROR|FATAL)\] .' $log | cut -c 1-300 | sed '/Failed to execute goal/q' | tail -n 20 >&2
+    fail "the build failed: $summary"
+  fi
+  info "$summary"
+  exit 0
+}
+
+if [ $long = yes ]; then
+  run_tests -Dwhole -Dkvctl.rounds=long
+elif [ "$mode" = test ]; then
+  run_tests -Dquick -pl cli -am
 fi
 
 if [ "$mode" = library ]; then
@@ -194,7 +231,9 @@ fi
 
 built=cli/target/kvctl
 # Directories are compared too, because deleting a file updates its directory's modification time.
-if [ ! -x $built ] || [ -n "$(find pom.xml .mvn ./*/pom.xml ./*/src -newer $built | head -n 1)" ]; then
+is_current() { [ -e "$1" ] && [ -z "$(find pom.xml .mvn ./*/pom.xml ./*/src -newer "$1" | head -n 1)" ]; }
+# The short tests build the executable without the in-browser simulator.
+if ! is_current $built || ! is_current cli/target/raft.html; then
   info "building (the first build downloads dependencies and may take a few minutes)"
   mvn -B -q -DskipTests -Dmaven.javadoc.skip package -pl '!cli/testkit' || fail "the build failed, see above"
 fi

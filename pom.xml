@@ -345,7 +345,8 @@
 
   <profiles>
     <profile>
-      <!-- mvn verify -Dquick skips the tests tagged "slow", which use many seeds or many processes. -->
+      <!-- mvn verify -Dquick is the test set of install.sh. It skips the tests tagged "slow", which take long or need other
+           programs, and runs only the integration tests tagged "smoke". -->
       <id>quick</id>
       <activation>
         <property>
@@ -354,6 +355,7 @@
       </activation>
       <properties>
         <excludedTags>full,long,slow</excludedTags>
+        <maven.javadoc.skip>true</maven.javadoc.skip>
       </properties>
     </profile>
     <profile>

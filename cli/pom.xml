@@ -100,7 +100,10 @@
       <plugin>
         <artifactId>maven-surefire-plugin</artifactId>
         <configuration>
-          <forkCount>2</forkCount>
+          <!-- With two forks, the CPUs are idle while tests wait for timeouts. -->
+          <forkCount>3</forkCount>
+          <!-- This order ends with the simulated tests, which keep both CPUs busy. -->
+          <runOrder>alphabetical</runOrder>
         </configuration>
       </plugin>
       <plugin>
@@ -353,6 +356,57 @@
     </plugins>
   </build>
   <profiles>
+    <profile>
+      <!-- Limits the integration tests to those tagged "smoke"; see the profile of this name in the parent POM. None of
+           them uses the in-browser simulator, so it is not built. -->
+      <id>quick</id>
+      <activation>
+        <property>
+          <name>quick</name>
+        </property>
+      </activation>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.teavm</groupId>
+            <artifactId>teavm-maven-plugin</artifactId>
+            <executions>
+              <execution>
+                <phase>none</phase>
+              </execution>
+            </executions>
+          </plugin>
+          <plugin>
+            <artifactId>maven-antrun-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>page</id>
+                <phase>none</phase>
+              </execution>
+            </executions>
+          </plugin>
+          <plugin>
+            <artifactId>maven-failsafe-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>together</id>
+                <configuration>
+                  <groups>smoke</groups>
+                </configuration>
+              </execution>
+              <execution>
+                <id>alone</id>
+                <phase>none</phase>
+              </execution>
+              <execution>
+                <id>swarm</id>
+                <phase>none</phase>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
     <profile>
       <!-- Run with `mvn -Pfuzz -pl cli process-test-classes -Dfuzz=Frame`; see node/docs/test-reference.md. The fuzz
            targets are plain methods, so only this profile depends on Jazzer. -->

@@ -31,10 +31,10 @@
   <build>
     <plugins>
       <plugin>
-        <!-- These tests mostly wait for fsync and for killed processes, so two forks run concurrently. -->
+        <!-- These tests mostly wait for fsync and for killed processes, so three forks run concurrently. -->
         <artifactId>maven-surefire-plugin</artifactId>
         <configuration>
-          <forkCount>2</forkCount>
+          <forkCount>3</forkCount>
         </configuration>
       </plugin>
     </plugins>

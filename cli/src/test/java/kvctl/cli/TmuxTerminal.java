@@ -29,7 +29,7 @@ public final class TmuxTerminal {
      */
     public TmuxTerminal(Path home, int columns, int lines) throws Exception {
         assertThat(isInstalled("tmux"))
-                .as("tmux is installed (install.sh --test does it)")
+                .as("tmux is installed (install.sh --test --long does it)")
                 .isTrue();
         this.home = home;
         this.socket = "kvctl-it-" + ProcessHandle.current().pid() + "-" + Integer.toHexString(home.hashCode());

@@ -270,6 +270,7 @@ final class ClusterIT {
     }
 
     @Tag("long")
+    @Tag("smoke")
     @Test
     void nodeCrashIsReportedAndRemainingNodesKeepServing() throws Exception {
         KvctlRunner.RunningCommand launcher = startInForeground();

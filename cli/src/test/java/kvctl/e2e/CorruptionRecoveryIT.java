@@ -31,6 +31,7 @@ final class CorruptionRecoveryIT {
 
     private KvctlRunner kvctl;
 
+    @Tag("smoke")
     @Test
     void D5_D11_suggestedCommandRepairsCorruptNode() throws Exception {
         kvctl = SharedCluster.acquire();

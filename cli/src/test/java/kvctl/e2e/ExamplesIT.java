@@ -38,6 +38,7 @@ final class ExamplesIT {
         kvctl.cleanUp();
     }
 
+    @Tag("smoke")
     @Test
     void wordCountAndTourScriptsSucceed() throws Exception {
         kvctl.startCluster("-f", copyTopologyWithFreePorts("three-nodes.yaml"));

@@ -12,6 +12,7 @@ import kvctl.Rounds;
 import kvctl.cli.command.script.FaultScript;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -50,6 +51,12 @@ final class FaultScriptsIT {
                         .out())
                 .as("a script heals the faults that it injected")
                 .isEmpty();
+    }
+
+    @Tag("smoke")
+    @Test
+    void C8_clockJumpsAndDriftCauseNoLostWritesOrStaleReads() throws Exception {
+        scriptSucceedsAndHealsItsFaults(FaultScript.forFileName("clocks.kv"));
     }
 
     /**

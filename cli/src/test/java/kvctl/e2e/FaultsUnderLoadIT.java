@@ -21,6 +21,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInfo;
 import org.junit.jupiter.api.Timeout;
@@ -78,6 +79,7 @@ final class FaultsUnderLoadIT {
         client.close();
     }
 
+    @Tag("smoke")
     @Test
     void killingLeadersLosesNoAcknowledgedWrite() throws Exception {
         for (int round = 0; round < (FULL ? 20 : 2); round++) {
@@ -90,6 +92,7 @@ final class FaultsUnderLoadIT {
         stopWritersAndVerify("kill -9 of the leader", FULL ? 20 : 2);
     }
 
+    @Tag("smoke")
     @Test
     void killingAllNodesLosesNoAcknowledgedWrite() throws Exception {
         for (int round = 0; round < (FULL ? 5 : 1); round++) {

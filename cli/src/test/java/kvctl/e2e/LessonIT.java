@@ -52,6 +52,7 @@ final class LessonIT {
         SharedCluster.release();
     }
 
+    @Tag("smoke")
     @Test
     void wrongAnswerIsCorrectedAndUserCanQuitLesson(@TempDir Path home) throws Exception {
         // Slowing the clocks and pausing the leader leaves the group without a leader for several seconds.

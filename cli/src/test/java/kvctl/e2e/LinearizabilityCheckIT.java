@@ -7,6 +7,7 @@ import java.nio.file.Path;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -31,6 +32,7 @@ final class LinearizabilityCheckIT {
         kvctl.cleanUp();
     }
 
+    @Tag("smoke")
     @Test
     void E12_clusterStaysLinearizableUnderContinuousFaults() throws Exception {
         Path history = temp.resolve("history.jsonl");

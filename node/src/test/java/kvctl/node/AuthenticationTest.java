@@ -41,6 +41,7 @@ import kvctl.protocol.HelloReply;
 import kvctl.protocol.Tls;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -53,6 +54,7 @@ import redis.clients.jedis.SslOptions;
  * with a one-line reason.
  */
 @Timeout(600)
+@Tag("slow")
 class AuthenticationTest {
     private static final List<String> LOCAL_HOSTS = List.of("127.0.0.1", "localhost");
 

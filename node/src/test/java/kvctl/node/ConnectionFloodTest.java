@@ -26,6 +26,7 @@ import kvctl.protocol.CertificateGenerator;
 import kvctl.protocol.Tls;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -36,6 +37,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Tests that a node's memory use stays bounded under a flood of connections, and that other clients are still served.
  */
 @Timeout(600)
+@Tag("slow")
 class ConnectionFloodTest {
     private static final int CONNECTIONS = 4 * UnauthenticatedConnections.MAX_CONNECTIONS;
 

@@ -19,12 +19,14 @@ import kvctl.protocol.Response.Code;
 import kvctl.protocol.Response.Refused;
 import kvctl.protocol.Response.Relaxed;
 import kvctl.protocol.Response.Value;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests read consistency levels and write acknowledgement modes against real nodes, using the native protocol. */
 @Timeout(600)
+@Tag("slow")
 class ConsistencyTest {
     private static final String GROUPS = "{ g1: [n1, n2, n3] }";
     private static final Freshness LOCAL_LINEARIZABLE = new Freshness(Level.LINEARIZABLE, true, 0, 0);

@@ -37,6 +37,7 @@ import org.junit.jupiter.api.io.TempDir;
  * corrupt file and the command that repairs it (HAZARDS D4, D5, D11).
  */
 @Timeout(600)
+@Tag("slow")
 class DamagedFilesTest {
     private static final Freshness LOCAL_LINEARIZABLE = new Freshness(Freshness.Level.LINEARIZABLE, true, 0, 0);
     private static final int VALUE_BYTES = 600_000;

@@ -28,6 +28,7 @@ import kvctl.client.Credentials;
 import kvctl.client.KvClient;
 import kvctl.protocol.CertificateGenerator;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -39,6 +40,7 @@ import redis.clients.jedis.exceptions.JedisConnectionException;
  * Tests timeouts of HTTP and RESP requests, mostly while a group has no quorum. Clients connect to n1 unless a test
  * chooses another node.
  */
+@Tag("slow")
 final class GatewayTimeoutTest {
     private static final int CLIENT_TIMEOUT_MS = 700;
 

@@ -43,6 +43,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * subscriptions and scans.
  */
 @Timeout(600)
+@Tag("slow")
 class LargeValuesTest {
     private static final int TIMEOUT_MS = 60_000;
     private static final String ACCEPT_JSON = "Accept: application/json\r\n";

@@ -10,12 +10,14 @@ import java.util.concurrent.TimeUnit;
 import kvctl.client.KvClient;
 import kvctl.protocol.NodeSight;
 import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests the diagnostics ({@link NodeSight}) that real nodes report to monitoring clients. */
 @Timeout(600)
+@Tag("slow")
 class NodeDiagnosticsTest {
     private static final int GROUP = 1;
 

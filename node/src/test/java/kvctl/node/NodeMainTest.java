@@ -16,6 +16,7 @@ import java.util.List;
 import kvctl.client.KvClient;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -25,6 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
  * cannot start. Startup failures are tested inside the test's own JVM.
  */
 @Timeout(600)
+@Tag("slow")
 class NodeMainTest {
     @TempDir
     Path directory;

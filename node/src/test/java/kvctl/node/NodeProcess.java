@@ -79,7 +79,7 @@ final class NodeProcess {
 
     /** Sends SIGQUIT to the process and returns its standard output, which then includes the JVM's thread dump. */
     private String dumpThreads() throws IOException, InterruptedException {
-        new ProcessBuilder("kill", "-QUIT", Long.toString(pid())).start().waitFor();
+        new ProcessBuilder("sh", "-c", "kill -QUIT " + pid()).start().waitFor();
         await().atMost(Duration.ofSeconds(20))
                 .until(() -> !isAlive() || Files.readString(stdoutFile).contains("JNI global refs"));
         return Files.readString(stdoutFile);

@@ -30,6 +30,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * per-connection order. The random seed determines the commands and the faults, but not their timing. Use
  * {@code -Dkvctl.seed=N} to try another seed.
  */
+@Tag("slow")
 final class PipelineWorkloadTest {
     private static final String SETTINGS = "{ heartbeat: 50ms, election: 300ms, faults: true }\nanswer_within: 400ms";
 

@@ -31,6 +31,7 @@ import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
 import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionFactory;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import redis.clients.jedis.DefaultJedisClientConfig;
@@ -42,6 +43,7 @@ import redis.clients.jedis.params.ScanParams;
 import redis.clients.jedis.resps.ClusterShardInfo;
 
 /** Tests Redis Cluster clients against nodes that are configured to reply with MOVED redirects. */
+@Tag("slow")
 final class RedisClusterTest {
     @TempDir
     Path directory;

@@ -17,6 +17,7 @@ import java.util.concurrent.CompletableFuture;
 import kvctl.node.topology.Topology;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import redis.clients.jedis.Jedis;
@@ -25,6 +26,7 @@ import redis.clients.jedis.Jedis;
  * Tests HTTP and RESP clients that are slow or stall. The node is configured with short timeouts: it waits at most 6 s
  * for a client that does not read, and 12 s for a large request to arrive.
  */
+@Tag("slow")
 final class SlowGatewayClientTest {
     private static final long STALL_TIMEOUT_MS = 1000;
 

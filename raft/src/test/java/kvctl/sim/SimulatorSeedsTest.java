@@ -10,7 +10,6 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.function.LongFunction;
 import java.util.stream.LongStream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -27,7 +26,6 @@ class SimulatorSeedsTest {
      */
     private static final int DEFAULT_SEED_COUNT = System.getProperty("kvctl.rounds") == null ? 150 : 500;
 
-    @Tag("slow")
     @Test
     void manySeedsSatisfyAllProperties() throws Exception {
         SeedRange range = SeedRange.fromProperties(System.getProperties(), DEFAULT_SEED_COUNT);
@@ -44,7 +42,6 @@ class SimulatorSeedsTest {
      * Checks all of the simulator's correctness properties while the membership changes and disks are wiped.
      * {@code -Dkvctl.members=SEED} runs a single seed and prints its trace.
      */
-    @Tag("slow")
     @Test
     void manySeedsWithMembershipChangesSatisfyAllProperties() throws Exception {
         Long singleSeed = Long.getLong("kvctl.members");

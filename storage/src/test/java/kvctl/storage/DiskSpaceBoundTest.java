@@ -20,12 +20,14 @@ import jetbrains.exodus.ArrayByteIterable;
 import jetbrains.exodus.env.Store;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests that the size of the tables follows their live data, and that cleaning is safe and ends (HAZARDS D22). */
+@Tag("slow")
 class DiskSpaceBoundTest extends DiskFixture {
     private static final String TABLE = "table/1/1/rows";
     private static final int MAX_VALUE_BYTES = 4 << 20;

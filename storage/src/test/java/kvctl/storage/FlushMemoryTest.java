@@ -11,11 +11,13 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.function.IntFunction;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * Tests that the memory needed to flush a memtable or to clean a file does not grow with the amount of data.
  */
+@Tag("slow")
 class FlushMemoryTest extends DiskFixture {
     private static final StorageConfig SMALL_CACHE = new StorageConfig(1 << 20, 0, 1_000, 256 << 10);
     private static final String HEAP = "-Xmx32m";

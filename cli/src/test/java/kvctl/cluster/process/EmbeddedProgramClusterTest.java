@@ -15,6 +15,7 @@ import kvctl.cluster.local.ProcessRef.Life;
 import kvctl.cluster.view.Poll;
 import kvctl.node.topology.Program;
 import kvctl.node.topology.Topology;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
@@ -24,6 +25,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests that an embedded cluster pauses, resumes and kills all processes of a node, and no others. */
 @EnabledOnOs(OS.LINUX)
+@Tag("slow")
 final class EmbeddedProgramClusterTest {
     private static final long TIMEOUT_MS = 30_000;
     private static final String PROGRAM = "python3 forking_node.py {name}.pids";

@@ -6,6 +6,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
+import kvctl.Rounds;
 import kvctl.protocol.Placement;
 import kvctl.sim.Fault;
 import kvctl.sim.FaultSchedule;
@@ -25,7 +26,7 @@ class ClusterSeedsTest {
 
     @Test
     void G15_shardsMigrateUnderFaultsWithoutLosingOrDuplicatingWrites() {
-        SeedRange range = SeedRange.fromProperties(System.getProperties(), SEEDS);
+        SeedRange range = SeedRange.fromProperties(System.getProperties(), Rounds.QUICK ? SEEDS / 4 : SEEDS);
         if (range.count() == 1) {
             SeedResult outcome = ClusterSimulationRun.runWithTrace(
                     ClusterSimulationRun.RunOptions.of(range.first(), ClusterSize.RANDOM), 20_000);

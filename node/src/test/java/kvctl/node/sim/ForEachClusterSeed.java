@@ -5,6 +5,7 @@ import java.lang.annotation.Retention;
 import java.lang.annotation.RetentionPolicy;
 import java.lang.annotation.Target;
 import java.util.stream.Stream;
+import kvctl.Rounds;
 import kvctl.sim.SeedRange;
 import org.junit.jupiter.api.extension.ExtensionContext;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -14,7 +15,7 @@ import org.junit.jupiter.params.provider.ArgumentsSource;
 import org.junit.jupiter.params.support.ParameterDeclarations;
 
 /**
- * Runs a test once for each of three default seeds, or for the seeds that {@link SeedRange#fromProperties} reads from system
+ * Runs a test once for each default seed, or for the seeds that {@link SeedRange#fromProperties} reads from system
  * properties.
  */
 @Target(ElementType.METHOD)
@@ -26,7 +27,9 @@ import org.junit.jupiter.params.support.ParameterDeclarations;
     final class SeedProvider implements ArgumentsProvider {
         @Override
         public Stream<Arguments> provideArguments(ParameterDeclarations parameters, ExtensionContext test) {
-            return SeedRange.fromProperties(System.getProperties(), 3).seeds().mapToObj(Arguments::of);
+            return SeedRange.fromProperties(System.getProperties(), Rounds.SCENARIO_SEEDS)
+                    .seeds()
+                    .mapToObj(Arguments::of);
         }
     }
 }

@@ -9,6 +9,7 @@ import kvctl.node.kv.ShardState;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.ShardMap;
 import kvctl.sim.Simulation;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -17,6 +18,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * Makes each leader that is involved in a shard migration fail, at every migration step and with every kind of failure.
  * The next leader must always complete the migration, and no write may be lost or duplicated (HAZARDS G12).
  */
+@Tag("slow")
 class MigrationLeaderFailureTest {
     private static final int SHARD = 1;
     private static final int VALUES = 24;

@@ -20,6 +20,7 @@ import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
 import kvctl.sim.Simulation;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -28,6 +29,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Tests that a shard migration that is delayed by an operator or by faults never leaves a shard unavailable for long,
  * and resumes as soon as it can (HAZARDS G12).
  */
+@Tag("slow")
 class MigrationProgressTest {
     private static final int SHARD = 0;
     private static final long SHORT_TIMEOUT_MS = 3_000;

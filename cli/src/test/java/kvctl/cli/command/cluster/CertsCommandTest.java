@@ -21,6 +21,7 @@ import kvctl.protocol.CertificateGenerator;
 import kvctl.protocol.HandshakeCheck;
 import kvctl.protocol.Tls;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -28,6 +29,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests the files that {@code cluster certs} writes. {@code OperationsGuideIT} takes a running cluster through the same
  * steps.
  */
+@Tag("slow")
 final class CertsCommandTest {
     private final TestConsole kv = new TestConsole();
 

@@ -21,6 +21,7 @@ import kvctl.cli.FakeNode;
 import kvctl.cli.FakeNodeTestBase;
 import kvctl.text.UserException;
 import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -473,6 +474,7 @@ final class ImportTest extends FakeNodeTestBase {
         }
     }
 
+    @Tag("slow")
     @Test
     void exportWritesFileAtomically() throws IOException {
         kv.run("put", "a", "x,y");

@@ -18,6 +18,7 @@ import kvctl.cli.FakeNodeTestBase;
 import kvctl.cli.Main;
 import kvctl.cli.core.output.Console;
 import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests running commands from {@code -e}, {@code -f} and standard input against a fake node. */
@@ -294,6 +295,7 @@ final class ScriptRunnerTest extends FakeNodeTestBase {
         assertThat(kv.err()).startsWith(file + ":10:1: Key 'b' not found");
     }
 
+    @Tag("slow")
     @Test
     void E13_noWriteIsSentBeforeThePreviousOneCompletes() throws IOException {
         Path file = writeScript("put a 1\nput b 2\nput c 3\nget a\n");

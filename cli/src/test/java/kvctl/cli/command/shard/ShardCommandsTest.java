@@ -22,6 +22,7 @@ import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Shards;
 import kvctl.text.Bytes;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -280,6 +281,7 @@ final class ShardCommandsTest extends FakeNodeTestBase {
         assertError(2, "Group 'g3' exists.", "join", "--yes", "g3", "n2");
     }
 
+    @Tag("slow")
     @Test
     void timedOutChangeExitsWithCode6ForUnknownOutcome() {
         cluster.controller = request -> request.planOnly()

@@ -13,12 +13,14 @@ import kvctl.cli.ui.lesson.LessonCluster;
 import kvctl.cli.ui.lesson.LessonRunner;
 import kvctl.cli.ui.lesson.LessonView;
 import kvctl.text.ExitCode;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests the cluster of the in-browser simulation on the JVM. */
+@Tag("slow")
 final class ReplayableSimulationTest {
     private static final int SEEDS = Integer.getInteger("kvctl.seeds", 10);
 

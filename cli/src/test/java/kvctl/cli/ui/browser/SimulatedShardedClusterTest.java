@@ -15,12 +15,14 @@ import kvctl.cli.ui.lesson.LessonView;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests the sharded cluster of the in-browser simulation on the JVM. */
+@Tag("slow")
 final class SimulatedShardedClusterTest {
     private static final int SEEDS = Integer.getInteger("kvctl.seeds", LONG ? 10 : 2);
     private static final int MAX_THINKING_TICKS = 30;

@@ -11,9 +11,11 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import kvctl.cli.verify.program.Schedule.Candidacy;
 import kvctl.cli.verify.program.Schedule.Step;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests the generation and the shrinking of schedules. */
+@Tag("slow")
 final class ScheduleTest {
     private static List<Schedule> generate(boolean mayRestart) {
         return IntStream.range(0, 15)

@@ -8,6 +8,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
+import kvctl.Rounds;
 import kvctl.cli.verify.harness.TestCaseDefinition;
 import kvctl.node.mutants.InMemoryCompiler;
 import kvctl.node.mutants.Mutant;
@@ -26,7 +27,7 @@ import org.junit.jupiter.params.provider.CsvSource;
  * {@code -Dkvctl.seed=N} runs only seed N.
  */
 final class SimulatedCasesTest {
-    private static final SeedRange SEEDS = SeedRange.fromProperties(System.getProperties(), 3);
+    private static final SeedRange SEEDS = SeedRange.fromProperties(System.getProperties(), Rounds.SCENARIO_SEEDS);
 
     @TestFactory
     Stream<DynamicTest> everyCasePasses() {
