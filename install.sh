@@ -209,7 +209,8 @@ run_tests() {
     END { printf "%d tests passed, %d failed and %d were skipped", all - failed - skipped, failed, skipped }' $log)
   summary="$counts in $((seconds / 60)) min $((seconds % 60)) s; the output is in $log"
   if [ ! -e $log.passed ]; then
-    grep -E '^\[(ERROR|FATAL)\] .' $log | cut -c 1-300 | sed '/Failed to execute goal/q' | tail -n 20 >&2
+    # Maven's launcher reports its own failures without a log level.
+    { grep -E '^\[(ERROR|FATAL)\] .' $log || cat $log; } | sed '/Failed to execute goal/q' | tail -n 20 | cut -c 1-300 >&2
     fail "the build failed: $summary"
   fi
   info "$summary"

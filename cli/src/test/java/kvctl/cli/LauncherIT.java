@@ -404,15 +404,15 @@ final class LauncherIT {
         String printJavaHome = "printf '%s' \"$JAVA_HOME\"; exit 7";
         writeExecutableScript(bin.resolve("uname"), "echo Darwin");
         writeExecutableScript(bin.resolve("mvn"), printJavaHome);
-        writeExecutableScript(bin.resolve("tmux"), "");
-        writeExecutableScript(bin.resolve("zsh"), "");
-        writeExecutableScript(bin.resolve("chromium"), "");
+        // The script writes its log beside itself, so the original would overwrite the log of this build.
+        Path script = Files.copy(Path.of("../install.sh"), home.resolve("install.sh"));
         Path newest = createFakeJdkWithCompiler("26.0.1");
         Path expected = createFakeJdkWithCompiler("21.0.2");
         String path = bin + ":" + expected.resolve("bin") + ":/usr/bin:/bin";
         for (String javaHome : List.of("/usr", newest.toString())) {
-            ProcessResult result = run(Map.of("PATH", path, "JAVA_HOME", javaHome), "../install.sh", "--test");
-            assertThat(result.out).as(result.err).isEqualTo(expected.toString());
+            ProcessResult result = run(Map.of("PATH", path, "JAVA_HOME", javaHome), "sh", script.toString(), "--test");
+            assertThat(home.resolve("target/test.log")).as(result.err).hasContent(expected.toString());
+            assertThat(result.err).startsWith(expected.toString()).contains("the build failed");
         }
     }
 
