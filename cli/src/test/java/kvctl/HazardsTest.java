@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 
 /**
  * Checks that every rule in {@code raft/HAZARDS.md} either names a test that is tagged with the rule's id and runs in
- * every build, or gives a reason for having no test.
+ * the default build, or gives a reason for having no test.
  */
 class HazardsTest {
     private static final Path HAZARDS_FILE = TestSources.PROJECT_ROOT.resolve("raft/HAZARDS.md");

@@ -269,7 +269,6 @@ final class ClusterIT {
         assertThat(nodeStates()).containsOnly(State.STOPPED);
     }
 
-    @Tag("long")
     @Tag("smoke")
     @Test
     void nodeCrashIsReportedAndRemainingNodesKeepServing() throws Exception {

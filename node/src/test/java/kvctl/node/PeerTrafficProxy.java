@@ -35,7 +35,7 @@ final class PeerTrafficProxy implements AutoCloseable {
     private final Map<Link, AtomicLong> connectCounts = new ConcurrentHashMap<>();
     private final Set<Link> pendingBitFlips = ConcurrentHashMap.newKeySet();
 
-    /** The sockets whose input is discarded, including its end. */
+    /** The sockets whose input is discarded, including the end of the stream. */
     private final Set<Socket> silenced = ConcurrentHashMap.newKeySet();
 
     private final Set<Link> silencedLinks = ConcurrentHashMap.newKeySet();
