@@ -52,7 +52,9 @@ class GatewayForwardingTest {
                 large.sendBytes(httpPut("large", 1_000_000).getBytes(US_ASCII));
                 assertThat(large.receivesNothing()).isTrue();
                 try (RawClient small = new RawClient(cluster.node(followerId))) {
-                    assertThat(small.sendAndReadToEnd(httpPut("small", 1))).contains(" 200 OK");
+                    // The node would take a half-close that a pause has delayed for a client that has given up.
+                    small.sendBytes(httpPut("small", 1).getBytes(US_ASCII));
+                    assertThat(small.readToEnd()).contains(" 200 OK");
                 }
                 assertThat(large.receivesNothing()).isTrue();
                 for (RawClient each : stalled) {
