@@ -26,11 +26,17 @@ import kvctl.node.loop.MonotonicClock;
  */
 final class GatewayConnection extends IdleStateHandler {
     /**
-     * The longest delay between a client's last request and its end of input that counts as a half-close, after which
+     * The delay between a client's last request and its end of input that still counts as a half-close, after which
      * the client still expects responses. A client that closes later, without having received a response, is assumed to
      * have given up and closed both directions.
      */
     private static final long MAX_HALF_CLOSE_DELAY_MS = 250;
+
+    /**
+     * The number of consecutive timers that measure {@link #MAX_HALF_CLOSE_DELAY_MS}. The event loop polls the socket
+     * between them, so a stall of the node itself, such as a garbage collection, cannot make a half-close seem late.
+     */
+    private static final int SILENCE_TICKS = 2;
 
     private final ConnectionRegistry registry;
     private final GatewayMemoryLimiter memory;
@@ -38,8 +44,8 @@ final class GatewayConnection extends IdleStateHandler {
     private final CompletableFuture<Void> drained = new CompletableFuture<>();
     private ChannelHandlerContext ctx;
 
-    /** The time since which the channel has been reading continuously without receiving any input. */
-    private long idleSinceMs;
+    /** The number of timers that have yet to fire, without any input, before an end of input counts as late. */
+    private int remainingSilenceTicks;
 
     /**
      * True if the next {@link #read} is the one that Netty issues automatically after a completed read, rather than a
@@ -130,10 +136,28 @@ final class GatewayConnection extends IdleStateHandler {
         if (!isFollowUpRead) {
             // Reading resumes after a pause, so restart the idle timer: the client's EOF may have been waiting behind
             // unread data.
-            idleSinceMs = MonotonicClock.nowMs();
+            restartSilenceTimer();
         }
         isFollowUpRead = false;
         super.read(ctx);
+    }
+
+    private void restartSilenceTimer() {
+        if (remainingSilenceTicks == 0) {
+            scheduleSilenceTick();
+            remainingSilenceTicks = SILENCE_TICKS;
+        } else {
+            remainingSilenceTicks = SILENCE_TICKS + 1; // The timer that is already running may be about to fire.
+        }
+    }
+
+    private void scheduleSilenceTick() {
+        Runnable tick = () -> {
+            if (--remainingSilenceTicks > 0) {
+                scheduleSilenceTick();
+            }
+        };
+        ctx.executor().schedule(tick, MAX_HALF_CLOSE_DELAY_MS / SILENCE_TICKS, TimeUnit.MILLISECONDS);
     }
 
     @Override
@@ -144,7 +168,7 @@ final class GatewayConnection extends IdleStateHandler {
 
     @Override
     public void channelRead(ChannelHandlerContext ctx, Object message) throws Exception {
-        idleSinceMs = MonotonicClock.nowMs();
+        restartSilenceTimer();
         if (draining) {
             ReferenceCountUtil.release(message);
         } else {
@@ -154,8 +178,7 @@ final class GatewayConnection extends IdleStateHandler {
 
     @Override
     public void userEventTriggered(ChannelHandlerContext ctx, Object event) throws Exception {
-        abandoned |= event instanceof ChannelInputShutdownEvent
-                && MonotonicClock.nowMs() - idleSinceMs > MAX_HALF_CLOSE_DELAY_MS;
+        abandoned |= event instanceof ChannelInputShutdownEvent && remainingSilenceTicks == 0;
         if (draining && drained.isDone() && event instanceof ChannelInputShutdownEvent) {
             ctx.close();
         } else {
