@@ -404,7 +404,7 @@ final class LauncherIT {
         String printJavaHome = "printf '%s' \"$JAVA_HOME\"; exit 7";
         writeExecutableScript(bin.resolve("uname"), "echo Darwin");
         writeExecutableScript(bin.resolve("mvn"), printJavaHome);
-        // The script writes its log beside itself, so the original would overwrite the log of this build.
+        // The script writes its log in its own directory, so the original would overwrite the log of this build.
         Path script = Files.copy(Path.of("../install.sh"), home.resolve("install.sh"));
         Path newest = createFakeJdkWithCompiler("26.0.1");
         Path expected = createFakeJdkWithCompiler("21.0.2");

@@ -10,6 +10,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
@@ -47,6 +48,10 @@ final class LectureIT {
     private static final String HEADING = "document.querySelector('#lesson h2').textContent";
     private static final String TEXT = "document.querySelector('#lesson p').textContent.trim()";
     private static final String PHASE = "document.querySelector('#figure .phase.current')?.textContent";
+
+    /** The phase in which the migration is paused after a step, by lesson and step. */
+    private static final Map<String, String> PAUSED_PHASES =
+            Map.of("move 2", "catch up", "move 3", "freeze", "handover 1", "freeze", "handover 2", "freeze");
 
     @TempDir
     static Path temp;
@@ -143,9 +148,8 @@ final class LectureIT {
         for (int step = 1; step <= lesson.steps().size(); step++) {
             String prompt = awaitStep(step);
             String text = page.evaluate(TEXT);
-            if (name.equals("handover") ? step == 1 : step == 3) {
-                // The migration has just reached its pause, and the picture shows that only after the next poll.
-                page.awaitExpressionValue(PHASE, name.equals("handover") ? "freeze" : "catch up");
+            if (prompt.equals("next")) {
+                awaitPausedPhase(name, step);
             }
             String phase = page.evaluate(PHASE);
             killNodeAndMend();
@@ -164,9 +168,21 @@ final class LectureIT {
                 assertThat(page.evaluate(TEXT)).isEqualTo(text);
             }
             completeStep(name, step);
+            awaitPausedPhase(name, step);
             page.pressKey("PageDown");
         }
         awaitPrompt("done");
+    }
+
+    /**
+     * Waits until the picture shows the phase in which a completed step has paused its migration, if any. The picture
+     * follows the cluster only with the next poll, and a slide keeps the last picture that was drawn for it.
+     */
+    private static void awaitPausedPhase(String lesson, int step) {
+        String phase = PAUSED_PHASES.get(lesson + " " + step);
+        if (phase != null) {
+            page.awaitExpressionValue(PHASE, phase);
+        }
     }
 
     private static void killNodeAndMend() {
