@@ -73,7 +73,10 @@ public final class MemoryBudget {
         WATCH_HISTORY(5, 16),
 
         /** The subscriptions of RESP clients. */
-        SUBSCRIPTIONS(1, 8);
+        SUBSCRIPTIONS(1, 8),
+
+        /** The watches that are registered with this node as a group's leader. */
+        WATCHES(2, 20);
 
         private final long minBytes;
         private final long defaultBytes;
