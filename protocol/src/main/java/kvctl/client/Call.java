@@ -140,23 +140,16 @@ final class Call implements Runnable {
      */
     Seen watermark;
 
-    /** Whether the caller supplied the request id, in which case the write may already have been sent earlier. */
-    boolean hasCallerRequestId;
-
     /**
      * Whether the cluster's nodes run a user's external program instead of kvctl's store. Such a program cannot be
      * queried for the outcome of an earlier write.
      */
     boolean targetsExternalProgram;
 
-    /** Whether the client issued this call itself to refresh the shard map. Such calls are invisible to the user. */
+    /** Whether the client issued this call itself, for example to refresh the shard map. Such calls are invisible to the user. */
     boolean internal;
 
-    /**
-     * The number of attempts of a write or configuration change that have not been definitely rejected. If the call
-     * fails while this is positive, its outcome is unknown.
-     */
-    int inDoubtAttempts;
+    final OutcomeTracker outcome;
 
     int attempts;
     int backoffs;
@@ -206,10 +199,9 @@ final class Call implements Runnable {
         this.requestFactory = builder.requestFactory;
         this.timeoutMs = builder.timeoutMs;
         this.sharedDeadline = builder.sharedDeadline;
+        this.outcome = new OutcomeTracker(isWrite || isConfigChange, builder.requestId != null);
         if (builder.requestId != null) {
             this.tag = builder.requestId.toProtocolTag();
-            this.hasCallerRequestId = true;
-            this.inDoubtAttempts = 1;
         }
     }
 

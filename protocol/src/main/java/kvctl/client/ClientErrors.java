@@ -48,10 +48,10 @@ final class ClientErrors {
     }
 
     static KvException createCallError(Call call, KvException.Code code, String message) {
-        if (call.isWrite && call.inDoubtAttempts > 0) {
+        if (call.isWrite && call.outcome.isUnknown()) {
             return writeOutcomeUnknownError(call, stripFinalPeriod(message) + "; it may still be applied");
         }
-        if (call.isConfigChange && call.inDoubtAttempts > 0) {
+        if (call.isConfigChange && call.outcome.isUnknown()) {
             return configChangeOutcomeUnknownError(call, stripFinalPeriod(message));
         }
         return KvException.notAppliedError(code, message);
@@ -65,16 +65,9 @@ final class ClientErrors {
 
     static KvException rejectionError(Call call, NodeLink node, Response.Refused refused) {
         KvException.Code code = errorCodeOf(refused.code());
-        if (code == KvException.Code.FORBIDDEN) {
-            return new KvException(
-                    code, KvException.Outcome.NOT_APPLIED, refused.message(), credentialsHint(refused.message()), null);
-        }
-        boolean isCleanConflict = code == KvException.Code.CONFLICT && call.inDoubtAttempts <= 1;
-        boolean isDeduplicated = call.hasCallerRequestId || call.isWrite && !call.targetsExternalProgram;
-        if (isDeduplicated && code == KvException.Code.BAD_REQUEST || call.hasCallerRequestId && isCleanConflict) {
-            // Any other attempt with this request id is rejected in the same way, so the write was definitely not
-            // applied.
-            return KvException.notAppliedError(code, refused.message());
+        if (call.outcome.rulesOutAllAttempts(refused.code(), call.isWrite && !call.targetsExternalProgram)) {
+            String hint = code == KvException.Code.FORBIDDEN ? credentialsHint(refused.message()) : null;
+            return new KvException(code, KvException.Outcome.NOT_APPLIED, refused.message(), hint, null);
         }
         boolean isClusterWide = code == KvException.Code.BAD_REQUEST || code == KvException.Code.CONFLICT;
         return createCallError(call, code, isClusterWide ? refused.message() : node.name + ": " + refused.message());
@@ -94,7 +87,7 @@ final class ClientErrors {
     }
 
     static KvException sessionExpiredError(Call call) {
-        String detail = call.hasCallerRequestId
+        String detail = call.outcome.hasCallerRequestId()
                 ? " can't be retried, because the nodes no longer know its request id; it may have been" + " applied."
                 : " was sent again after its session had expired; it may have been applied.";
         return new KvException(
@@ -140,13 +133,13 @@ final class ClientErrors {
 
     /** Returns the error for a call that has timed out, or that cannot reach any node that could serve it. */
     static KvException timeoutOrUnavailableError(Call call, ConnectionManager connections, long nowMs) {
-        if (call.isWrite && call.inDoubtAttempts > 0) {
+        if (call.isWrite && call.outcome.isUnknown()) {
             return writeOutcomeUnknownError(
                     call,
                     describeCall(call) + " timed out after " + formatSeconds(nowMs - call.startedMs)
                             + "; it may still be applied");
         }
-        if (call.isConfigChange && call.inDoubtAttempts > 0) {
+        if (call.isConfigChange && call.outcome.isUnknown()) {
             return configChangeOutcomeUnknownError(
                     call, describeCall(call) + " timed out after " + formatSeconds(nowMs - call.startedMs));
         }

@@ -1,0 +1,89 @@
+package kvctl.client;
+
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.function.BiConsumer;
+import kvctl.protocol.Request;
+import kvctl.protocol.Response;
+import kvctl.protocol.ShardMap;
+
+/**
+ * Requests the shard map and the leaders of groups when the cached ones seem to be outdated. It is confined to the
+ * transport's event loop.
+ */
+final class MetadataRefresher {
+    private final CallDispatcher dispatcher;
+    private final ClientConfig config;
+    private final ConnectionManager connections;
+
+    /** The groups whose leader is being looked up for large writes. */
+    private final Set<Integer> leaderLookups = new HashSet<>();
+
+    private long lastMapRefreshMs = Long.MIN_VALUE / 2;
+    private boolean refreshingMap;
+
+    MetadataRefresher(CallDispatcher dispatcher, ClientConfig config, ConnectionManager connections) {
+        this.dispatcher = dispatcher;
+        this.config = config;
+        this.connections = connections;
+    }
+
+    /**
+     * Refreshes the shard map when the data group of a call cannot be reached. The group may have been removed, and its
+     * shards moved, since the cached map was received.
+     */
+    void refreshMapIfGroupMayHaveChanged(Call call, long nowMs) {
+        if (call.shardId >= 0) {
+            refreshShardMap(nowMs);
+        }
+    }
+
+    /**
+     * Requests the shard map from the nodes in round-robin order. Refreshes are rate-limited, and only one is in flight
+     * at a time, however many calls need it.
+     */
+    void refreshShardMap(long nowMs) {
+        if (refreshingMap || nowMs < lastMapRefreshMs + ClientConfig.MIN_MAP_REFRESH_INTERVAL_MS) {
+            return;
+        }
+        refreshingMap = true;
+        lastMapRefreshMs = nowMs;
+        requestMap(0, (result, failure) -> refreshingMap = false);
+    }
+
+    /**
+     * Asks another replica who leads a group whose presumed leader is silent. Sending large writes to the other
+     * replicas, as is done with small requests, would add to the overload that may be the cause.
+     *
+     * @param onNewLeader runs if the replica names another node, after that node has become the cached leader
+     */
+    void lookUpLeader(int groupId, NodeLink silent, Runnable onNewLeader) {
+        ShardMap.Group group = connections.group(groupId);
+        List<Integer> others = group == null
+                ? List.of()
+                : group.nodeIds().stream().filter(id -> id != silent.nodeId).toList();
+        if (others.isEmpty() || !leaderLookups.add(groupId)) {
+            return;
+        }
+        requestMap(others.get(dispatcher.roundRobinIndex() % others.size()), (result, failure) -> {
+            leaderLookups.remove(groupId);
+            ShardMap.Group reported = result == null
+                    ? null
+                    : ((Response.MapReply) result.response()).map().group(groupId);
+            boolean isNewLeader = reported != null && reported.leaderId() != 0 && reported.leaderId() != silent.nodeId;
+            if (isNewLeader && !dispatcher.isClosed()) {
+                connections.updateCachedLeader(groupId, reported.leaderId());
+                onNewLeader.run();
+            }
+        });
+    }
+
+    /** Requests the shard map from the node with the given id, or with 0 from any node. */
+    private void requestMap(int nodeId, BiConsumer<Result, Throwable> onComplete) {
+        Call.Builder builder = new Call.Builder("map", tag -> new Request.GetMap());
+        builder.timeoutMs = 2 * config.failoverTimeoutMs();
+        builder.nodeId = nodeId;
+        dispatcher.submitInternal(builder, onComplete);
+    }
+}
