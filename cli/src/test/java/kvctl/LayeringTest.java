@@ -200,6 +200,7 @@ final class LayeringTest {
                     "kvctl.storage..",
                     "kvctl.raft..",
                     "kvctl.protocol..",
+                    "kvctl.watch..",
                     "java..")
             .because("the node's core logic must run unchanged in the simulator, which has no processes and no"
                     + " network");

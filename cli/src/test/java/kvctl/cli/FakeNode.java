@@ -259,6 +259,9 @@ public final class FakeNode implements AutoCloseable {
                     ? new Response.Refused(Response.Code.BAD_REQUEST, "A page has 1 to 1000 rows.", 0)
                     : machine.reader().scan(scan);
         }
+        if (request instanceof Request.PollStream) {
+            return new Response.Refused(Response.Code.BAD_REQUEST, "The fake node has no watch streams.", 0);
+        }
         if (request instanceof Request.Watch watch) {
             // The fake node does not long-poll, so the watch client polls again immediately. Pause briefly to avoid a
             // busy loop.

@@ -113,7 +113,8 @@ final class VersionGuaranteesTest {
 
         runWatchCommand("{q}quiet", quiet).assertSuccess();
         runWatchCommand("{q}changed", outdated).assertExitCode(7);
-        runWatchCommand("{q}absent", 0).assertExitCode(7);
+        runWatchCommand("{q}absent", 0).assertSuccess();
+        runWatchCommand("{q}quiet", 0).assertExitCode(7);
         runWatchCommand("--prefix {q}quiet", quiet).assertExitCode(7);
         kvctl.run("put {q}quiet y").assertSuccess();
         runWatchCommand("{q}quiet", quiet).assertExitCode(7);

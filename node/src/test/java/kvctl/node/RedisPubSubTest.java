@@ -183,10 +183,11 @@ final class RedisPubSubTest {
             keys.forEach(key -> client.txn(Txn.of(Txn.Write.put(key, new byte[2_700_000]))));
             sendAndExpect(subscriber, "subscribe gap\r\n", "*3 $9 subscribe $3 gap :1");
             // The event for an append contains the complete value, so these two events exceed the node's event
-            // buffer.
-            client.txn(new Txn(
-                    List.of(),
-                    keys.stream().map(key -> Txn.Write.append(key, key)).toList()));
+            // buffer, which then loses the message too.
+            client.txn(Txn.of(
+                    Txn.Write.publish(TestCluster.utf8Bytes("gap"), keys.get(0)),
+                    Txn.Write.append(keys.get(0), keys.get(0)),
+                    Txn.Write.append(keys.get(1), keys.get(1))));
             assertThat(subscriber.readToEnd()).isEmpty();
         }
         try (RawClient again = new RawClient(cluster.node(3));

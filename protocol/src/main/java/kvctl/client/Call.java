@@ -103,6 +103,10 @@ final class Call implements Runnable {
     private final Function<Request.Tag, Request> requestFactory;
     final CompletableFuture<Result> future = new CompletableFuture<>();
     final long timeoutMs;
+
+    /** The time for which a node may hold the request on purpose, and which therefore does not count as silence. */
+    final long holdMs;
+
     final SharedDeadline sharedDeadline;
 
     private final CallDispatcher dispatcher;
@@ -198,6 +202,7 @@ final class Call implements Runnable {
         this.ack = builder.ack;
         this.requestFactory = builder.requestFactory;
         this.timeoutMs = builder.timeoutMs;
+        this.holdMs = builder.holdMs;
         this.sharedDeadline = builder.sharedDeadline;
         this.outcome = new OutcomeTracker(isWrite || isConfigChange, builder.requestId != null);
         if (builder.requestId != null) {
@@ -295,6 +300,7 @@ final class Call implements Runnable {
         /** An upper bound on this call's timeout. The client's request timeout applies if it is shorter. */
         long timeoutMs = Long.MAX_VALUE;
 
+        long holdMs;
         SharedDeadline sharedDeadline = SharedDeadline.NONE;
 
         @Nullable

@@ -26,6 +26,10 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener {
     private final SessionManager sessions;
     private final MetadataRefresher metadata;
     private final RetryHandler retries;
+
+    /** Null until the first watch, which keeps a short-lived CLI command from loading its classes. */
+    private @Nullable WatchMultiplexer watches;
+
     private long nextTimerMs = Long.MAX_VALUE;
     private int nextRoundRobinIndex;
     private boolean closed;
@@ -51,6 +55,24 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener {
     @Nullable
     ShardMap shardMap() {
         return connections.shardMap();
+    }
+
+    void refreshShardMap() {
+        metadata.refreshShardMap(transport.nowMs());
+    }
+
+    WatchMultiplexer watches() {
+        if (watches == null) {
+            watches = new WatchMultiplexer(this, transport, config);
+        }
+        return watches;
+    }
+
+    /** Fails the watches whose view has been closed, or all of them if the client has been closed. */
+    void failWatchesOfClosedViews() {
+        if (watches != null) {
+            watches.failWatchesOfClosedViews(ClientErrors.watchClientClosedError());
+        }
     }
 
     List<Call> activeCalls() {
@@ -163,8 +185,8 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener {
         call.pendingAttempts.add(attempt);
         call.attempts++;
         call.outcome.onAttemptSent();
-        transitionToWaitState(
-                call, Call.State.SENT, call.isPinnedToNode() ? call.deadlineMs : nowMs + config.failoverTimeoutMs());
+        long failoverMs = nowMs + call.holdMs + config.failoverTimeoutMs();
+        transitionToWaitState(call, Call.State.SENT, call.isPinnedToNode() ? call.deadlineMs : failoverMs);
     }
 
     /**
@@ -328,7 +350,7 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener {
     }
 
     /**
-     * Fails all unfinished calls and rejects new ones. {@code failureMapper} receives each call with its default
+     * Fails all unfinished calls and watches, and rejects new ones. {@code failureMapper} receives each call with its default
      * "client closed" exception, and returns the exception to fail it with.
      */
     void close(BiFunction<Call, KvException, KvException> failureMapper) {
@@ -338,9 +360,14 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener {
                 finishCall(call, null, failureMapper.apply(call, ClientErrors.clientClosedError(call)));
             }
         }
+        failWatchesOfClosedViews();
     }
 
     void onTransportFailure(Throwable cause) {
+        closed = true;
+        if (watches != null) {
+            watches.failWatchesOfClosedViews(ClientErrors.internalError(cause, KvException.Outcome.NOT_APPLIED, null));
+        }
         close((call, failure) -> ClientErrors.internalError(
                 cause, failure.outcome(), failure.requestId().orElse(null)));
     }

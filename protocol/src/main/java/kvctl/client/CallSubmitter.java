@@ -7,8 +7,10 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
 import kvctl.protocol.Ack;
 import kvctl.protocol.FrameCodec;
+import kvctl.protocol.KeyEvent;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Op;
 import kvctl.protocol.Request;
@@ -168,6 +170,15 @@ final class CallSubmitter {
         return call.future;
     }
 
+    /** Queues a task for the client's watches on the event loop. Returns false if the client has been closed. */
+    boolean executeOnWatches(Consumer<WatchMultiplexer> task) {
+        return transport.execute(() -> task.accept(dispatcher.watches()));
+    }
+
+    boolean isViewClosed() {
+        return isViewClosed.get();
+    }
+
     <T> T await(CompletableFuture<T> future) {
         if (transport.inLoop()) {
             throw new IllegalStateException("a blocking method cannot be called on the client's I/O thread");
@@ -199,6 +210,7 @@ final class CallSubmitter {
             return;
         }
         isViewClosed.set(true);
+        transport.execute(dispatcher::failWatchesOfClosedViews);
         if (transport instanceof SocketTransport) {
             original.closeWhenUnreachable();
         }
@@ -206,7 +218,8 @@ final class CallSubmitter {
 
     /**
      * Keeps a program that closes only a view, as in {@code try (KvClient c = KvClient.connect(..).with(..))}, from
-     * leaking a thread and its sockets. Nothing that the transport holds may refer to a submitter, except pending calls.
+     * leaking a thread and its sockets. Nothing that the transport holds may refer to a submitter, except pending calls
+     * and open watches.
      */
     private synchronized void closeWhenUnreachable() {
         if (!isCleanerRegistered) {
@@ -237,6 +250,13 @@ final class CallSubmitter {
 
     Response.Row defensiveCopy(Response.Row row) {
         return new Response.Row(defensiveCopy(row.key()), defensiveCopy(row.value()), row.version(), row.ttlMs());
+    }
+
+    /** Copies an event that other watches of the client may receive too. */
+    KeyEvent defensiveCopy(KeyEvent event) {
+        return zeroCopy
+                ? event
+                : new KeyEvent(event.kind(), event.key().clone(), event.value().clone(), event.version());
     }
 
     Txn defensiveCopy(Txn txn) {

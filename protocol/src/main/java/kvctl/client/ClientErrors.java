@@ -103,6 +103,10 @@ final class ClientErrors {
                 call, KvException.Code.CLOSED, "The client was closed before " + describeCall(call) + " completed.");
     }
 
+    static KvException watchClientClosedError() {
+        return KvException.notAppliedError(KvException.Code.CLOSED, "The client of the watch was closed.");
+    }
+
     static KvException queueTimeoutError(Call call) {
         return createCallError(
                 call,

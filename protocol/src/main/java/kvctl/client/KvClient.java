@@ -156,8 +156,7 @@ public final class KvClient extends KeyValueOperations implements LegacyAdminMet
      */
     public Watch watch(KeyEvent.Scope scope, byte[] watched, @Nullable String position) {
         KvClient withoutDeadline = new KvClient(calls.forWatch());
-        return new Watch(withoutDeadline, calls.transport::nowMs, calls.config.failoverTimeoutMs() / 2, scope, watched)
-                .start(position);
+        return new Watch(withoutDeadline, scope, watched, position).start();
     }
 
     private Watch awaitEstablished(Watch watch) {

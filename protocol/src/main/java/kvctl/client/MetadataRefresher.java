@@ -34,7 +34,7 @@ final class MetadataRefresher {
      * shards moved, since the cached map was received.
      */
     void refreshMapIfGroupMayHaveChanged(Call call, long nowMs) {
-        if (call.shardId >= 0) {
+        if (call.shardId >= 0 || call.pinnedGroupId > ShardMap.CONTROLLER) {
             refreshShardMap(nowMs);
         }
     }

@@ -73,6 +73,9 @@ public record Hello(
     /** The first protocol version in which a node merges the shards of a group for a scan. */
     static final int MERGED_SCAN_VERSION = 8;
 
+    /** The first protocol version in which nodes keep watch streams. */
+    static final int WATCH_STREAM_VERSION = 9;
+
     /** The oldest protocol version that this build still supports. */
     public static final int OLDEST_VERSION = 1;
 

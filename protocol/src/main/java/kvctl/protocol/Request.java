@@ -225,6 +225,66 @@ public sealed interface Request {
     }
 
     /**
+     * Changes a watch stream, which a group's leader keeps for all watches of one client, and requests its next
+     * {@link Response.StreamUpdate}. The stream delivers the events of its shards that match any of its targets.
+     *
+     * @param streamId a random number that identifies the stream
+     * @param token the token of the previous update, or {@link #NO_TOKEN} to replace the stream with a new one; a new
+     *     stream without targets is closed
+     * @param addedShards the shards to add, with the versions after which their events are requested
+     * @param waitMs how long the leader may wait for an event; with 0, it confirms its leadership and reports the current
+     *     version of every shard of the stream
+     */
+    record PollStream(
+            int groupId,
+            long streamId,
+            long token,
+            List<ShardPosition> addedShards,
+            List<WatchTarget> addedTargets,
+            List<WatchTarget> removedTargets,
+            long waitMs)
+            implements Request {
+        /** The token of a stream that the leader does not have. */
+        public static final long NO_TOKEN = 0;
+
+        /** The longest time for which a leader holds a poll. */
+        public static final long MAX_WAIT_MS = 10_000;
+
+        /**
+         * The point in a shard at which a stream starts.
+         *
+         * @param afterVersion a shard version, or {@link Watch#NOW}
+         */
+        public record ShardPosition(int shardId, long afterVersion) {}
+
+        /** Returns whether the leader may hold this poll, which it does only if the poll changes nothing. */
+        public boolean mayWait() {
+            return waitMs > 0
+                    && token != NO_TOKEN
+                    && addedShards.isEmpty()
+                    && addedTargets.isEmpty()
+                    && removedTargets.isEmpty();
+        }
+
+        @Override
+        public int leastVersion() {
+            return Hello.WATCH_STREAM_VERSION;
+        }
+    }
+
+    /**
+     * Makes the leader respond at once to the {@link PollStream} with the given token, so that the client can change the
+     * stream. The response is {@link Response.Ok}, or a {@link Response.StreamUpdate} without a token if the leader does
+     * not have the stream.
+     */
+    record InterruptPoll(int groupId, long streamId, long token) implements Request {
+        @Override
+        public int leastVersion() {
+            return Hello.WATCH_STREAM_VERSION;
+        }
+    }
+
+    /**
      * Reads one page of a shard's keys in unsigned byte order. The page reflects a single point in time within the
      * shard, at the same consistency level as a {@link Get}.
      *

@@ -24,6 +24,8 @@ final class RequestCodec {
     private static final int TRANSACT = 21;
     private static final int WATCH = 22;
     private static final int MERGED_SCAN = 23;
+    private static final int POLL_STREAM = 24;
+    private static final int INTERRUPT_POLL = 25;
     private static final int GET_VERSION = 31;
     private static final int READ_SNAPSHOT = 32;
     private static final int RESTORE = 33;
@@ -96,7 +98,8 @@ final class RequestCodec {
             writeRequestId(out, transact.tag());
             transact.txn().write(out);
         } else if (request instanceof Request.Watch watch) {
-            writeWatchRequest(out, watch);
+            out.u8(WATCH);
+            WatchCodec.write(out, watch);
         } else if (request instanceof Request.OfFaults faults) {
             writeFaultRequest(out, faults);
         } else if (request instanceof Request.GetMemoryUsage) {
@@ -105,6 +108,18 @@ final class RequestCodec {
             out.u8(request instanceof Request.GetVitals ? GET_HOST_HEALTH : RECORD_BACKUP);
         } else if (request instanceof Request.OfPrograms programRequest) {
             writeExternalProgramRequest(out, programRequest);
+        } else {
+            writeWatchStreamOrAdminRequest(out, request);
+        }
+    }
+
+    private static void writeWatchStreamOrAdminRequest(BytesWriter out, Request request) {
+        if (request instanceof Request.PollStream poll) {
+            out.u8(POLL_STREAM);
+            WatchCodec.write(out, poll);
+        } else if (request instanceof Request.InterruptPoll interrupt) {
+            out.u8(INTERRUPT_POLL);
+            WatchCodec.write(out, interrupt);
         } else {
             writeAdminRequest(out, request);
         }
@@ -124,22 +139,6 @@ final class RequestCodec {
                 in.bytes(),
                 in.bytes(),
                 in.varintAsInt());
-    }
-
-    private static void writeWatchRequest(BytesWriter out, Request.Watch watch) {
-        out.u8(WATCH);
-        out.varint(watch.shardId());
-        out.u8(watch.scope().ordinal());
-        out.bytes(watch.watched());
-        out.varint(watch.afterVersion() + 1);
-        out.varint(watch.waitMs());
-    }
-
-    private static Request.Watch readWatchRequest(BytesReader in) throws ProtocolException {
-        int shardId = in.varint(Limits.MAX_SHARDS - 1);
-        KeyEvent.Scope[] scopes = KeyEvent.Scope.values();
-        return new Request.Watch(
-                shardId, scopes[in.varint(scopes.length - 1)], in.bytes(), in.varint() - 1, in.varint());
     }
 
     private static void writeAdminRequest(BytesWriter out, Request request) {
@@ -264,7 +263,9 @@ final class RequestCodec {
         return switch (kind) {
             case READ_SNAPSHOT -> new Request.ReadView(in.varint(Limits.MAX_SHARDS - 1), in.u64(), in.bytes());
             case TRANSACT -> new Request.Transact(readRequestId(in), Txn.read(in));
-            case WATCH -> readWatchRequest(in);
+            case WATCH -> WatchCodec.readWatch(in);
+            case POLL_STREAM -> WatchCodec.readPoll(in);
+            case INTERRUPT_POLL -> WatchCodec.readInterrupt(in);
             case MERGED_SCAN -> readMergedScan(in);
             case RESTORE, RESTORE_WITH_TTLS ->
                 new Request.Restore(

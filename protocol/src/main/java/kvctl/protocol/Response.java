@@ -74,6 +74,28 @@ public sealed interface Response {
     record Events(List<KeyEvent> events, long shardVersion, int groupId, long index) implements Response {}
 
     /**
+     * The response to a {@link Request.PollStream}.
+     *
+     * @param token the token for the next poll, or {@link Request.PollStream#NO_TOKEN} if the leader does not have the
+     *     stream any more
+     * @param ranges the shards that have advanced, or all shards if a report was requested
+     * @param movedShards the shards that were removed from the stream, because their next events are in another group
+     * @param nextWaitMs the time for which the next poll should wait at least, which grows with the number of streams
+     * @param refusal why the leader has added none of the poll's targets and shards, or empty if it has added them
+     */
+    record StreamUpdate(long token, List<Range> ranges, List<Integer> movedShards, long nextWaitMs, String refusal)
+            implements Response {
+        /**
+         * All events of the stream between two versions of a shard.
+         *
+         * @param afterVersion the end of the shard's previous range, unless the events since then have been discarded
+         * @param currentVersion the shard's version, or {@link Request.Watch#NOW} if the group does not serve the shard
+         */
+        public record Range(
+                int shardId, long afterVersion, long upToVersion, long currentVersion, List<KeyEvent> events) {}
+    }
+
+    /**
      * The response to a read of a key that does not exist.
      *
      * @param shardVersion the shard version, which lets clients order responses from the same shard, as in

@@ -24,7 +24,7 @@ final class ResponseCodec {
      * Limits the number of rows decoded from one message, because small rows take far more heap than wire bytes. A
      * regular page holds only a small fraction of this number.
      */
-    private static final int MAX_DECODED_ROWS = 1 << 18;
+    static final int MAX_DECODED_ROWS = 1 << 18;
 
     private static final int FAULTS = 13;
     private static final int PROBES = 14;
@@ -37,6 +37,7 @@ final class ResponseCodec {
     private static final int CONDITION_FAILED = 21;
     private static final int EVENTS = 22;
     private static final int MERGED_PAGE = 23;
+    private static final int STREAM_UPDATE = 24;
     private static final int VERSION = 31;
     private static final int SNAPSHOT_PAGE = 32;
     private static final int SNAPSHOT_PAGE_WITH_TTLS = 33;
@@ -116,6 +117,9 @@ final class ResponseCodec {
             out.u8(EVENTS);
             out.writeList(events.events(), (writer, event) -> event.write(writer));
             writeVarintAndLogPosition(out, events.shardVersion(), events.groupId(), events.index());
+        } else if (response instanceof Response.StreamUpdate update) {
+            out.u8(STREAM_UPDATE);
+            WatchCodec.write(out, update);
         } else {
             writeAdminResponse(out, response);
         }
@@ -206,6 +210,7 @@ final class ResponseCodec {
             case EVENTS ->
                 new Response.Events(
                         in.readList(4, MAX_DECODED_ROWS, KeyEvent::read), in.varint(), in.varintAsInt(), in.varint());
+            case STREAM_UPDATE -> WatchCodec.readUpdate(in);
             case PAGE, PAGE_WITH_TTLS -> readScanPage(in, kind == PAGE_WITH_TTLS);
             case SNAPSHOT_PAGE, SNAPSHOT_PAGE_WITH_TTLS ->
                 new Response.ViewPage(in.u64(), readScanPage(in, kind == SNAPSHOT_PAGE_WITH_TTLS));

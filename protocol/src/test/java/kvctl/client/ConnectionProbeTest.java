@@ -52,11 +52,16 @@ class ConnectionProbeTest {
         KvClient client = connect(45_000);
         int[] polls = {0};
         cluster.interceptor = (nodeId, request) -> {
-            if (nodeId != 1 || !(request instanceof Request.Watch)) {
-                return request instanceof Request.Watch ? new Response.Refused(Response.Code.NOT_LEADER, "", 1) : null;
+            if (!(request instanceof Request.PollStream poll)) {
+                return null;
+            } else if (nodeId != 1) {
+                return new Response.Refused(Response.Code.NOT_LEADER, "", 1);
             }
             polls[0]++;
-            return new Response.Events(List.of(), 1, 1, 1);
+            List<Response.StreamUpdate.Range> ranges = poll.addedShards().stream()
+                    .map(shard -> new Response.StreamUpdate.Range(shard.shardId(), 1, 1, 1, List.of()))
+                    .toList();
+            return new Response.StreamUpdate(1, ranges, List.of(), 0, "");
         };
         try (Watch watch = client.watch(KeyEvent.Scope.KEY, KEY, null)) {
             net.awaitResult(watch.begun());

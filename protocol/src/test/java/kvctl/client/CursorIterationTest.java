@@ -60,9 +60,9 @@ class CursorIterationTest {
         node.close();
     }
 
-    /** Answers a watch's polls immediately from {@link #eventLog}. */
+    /** Answers a watch's polls immediately from {@link #eventLog}, as a node without watch streams. */
     private @Nullable Response intercept(Request request) {
-        if (rejectReads && !(request instanceof Request.GetMap)) {
+        if (request instanceof Request.PollStream || rejectReads && !(request instanceof Request.GetMap)) {
             return new Response.Refused(Response.Code.BAD_REQUEST, "rejected by the test", 0);
         }
         if (!(request instanceof Request.Watch watch)) {

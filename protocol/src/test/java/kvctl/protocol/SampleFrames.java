@@ -72,8 +72,35 @@ final class SampleFrames {
                         Request.Watch.NOW,
                         randomLong()),
                 new Request.Watch(0, KeyEvent.Scope.MESSAGES, randomBytes(), randomInt(), randomLong())));
+        requests.addAll(watchStreamRequests());
         requests.addAll(adminRequests());
         return requests;
+    }
+
+    private List<Request> watchStreamRequests() {
+        return List.of(
+                new Request.PollStream(
+                        randomInt(),
+                        random.nextLong(),
+                        randomLong(),
+                        List.of(
+                                new Request.PollStream.ShardPosition(0, Request.Watch.NOW),
+                                new Request.PollStream.ShardPosition(random.nextInt(Limits.MAX_SHARDS), randomInt())),
+                        List.of(new WatchTarget(KeyEvent.Scope.KEY, randomBytes())),
+                        List.of(new WatchTarget(KeyEvent.Scope.MESSAGES, randomBytes())),
+                        randomLong()),
+                new Request.InterruptPoll(randomInt(), random.nextLong(), randomLong()));
+    }
+
+    private Response streamUpdate() {
+        return new Response.StreamUpdate(
+                randomLong(),
+                List.of(
+                        new Response.StreamUpdate.Range(0, randomLong(), randomLong(), Request.Watch.NOW, List.of()),
+                        new Response.StreamUpdate.Range(1, randomLong(), randomLong(), randomInt(), keyEvents())),
+                List.of(random.nextInt(Limits.MAX_SHARDS)),
+                randomLong(),
+                randomText());
     }
 
     private List<Request> adminRequests() {
@@ -159,6 +186,7 @@ final class SampleFrames {
                 new Response.Committed(randomLong(), random.nextLong(), randomInt(), randomLong()),
                 new Response.Unmet(randomInt(), randomLong(), randomLong(), randomInt(), randomLong()),
                 new Response.Events(keyEvents(), randomLong(), randomInt(), randomLong())));
+        responses.add(streamUpdate());
         responses.addAll(adminResponses());
         for (Response.Code code : Response.Code.values()) {
             responses.add(new Response.Refused(code, randomText(), randomInt()));

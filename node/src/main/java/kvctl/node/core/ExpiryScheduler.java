@@ -138,9 +138,7 @@ final class ExpiryScheduler {
      */
     void expireKeyBeforeWrite(int groupId, int shardId, byte[] key) {
         if (shouldProposeKeyExpiry(groupId, shardId, key)) {
-            ExpiryRound round = expiryRoundOf(groupId);
-            round.startMs = round.inFlight++ == 0 ? replicaManager.nowMs() : round.startMs;
-            proposeClockTick(groupId, shardId, 1, round);
+            proposeClockTickInRound(groupId, shardId);
         }
     }
 
@@ -149,19 +147,29 @@ final class ExpiryScheduler {
     }
 
     /**
-     * Starts a shard's clock, if it has none yet, by proposing a log entry with its first timestamp. From then on, the
-     * shard's recent watch events migrate with it, in a format that older releases cannot read.
+     * Starts the clocks of those shards that have none yet, by proposing log entries with their first timestamps. From
+     * then on, a shard's recent watch events migrate with it, in a format that older releases cannot read.
      *
+     * @param callback receives the outcome of the last entry
      * @return false if no entry was proposed, in which case the callback is never invoked
      */
-    boolean startShardClock(int groupId, int shardId, CompletionCallback callback) {
-        boolean isNeeded = !shardClocksOf(groupId).hasUsedTimestampsOrTtls(shardId)
-                && replicaManager.stateMachinesByGroup().get(groupId).servesShard(shardId)
-                && canProposeClockTick(groupId);
-        if (isNeeded) {
-            proposeClockTick(groupId, shardId, 1, callback);
+    boolean startShardClocks(int groupId, List<Integer> shardIds, CompletionCallback callback) {
+        KvStateMachine machine = replicaManager.stateMachinesByGroup().get(groupId);
+        List<Integer> stopped = shardIds.stream()
+                .filter(id -> machine.servesShard(id) && !machine.shardClocks().hasUsedTimestampsOrTtls(id))
+                .toList();
+        if (stopped.isEmpty() || !canProposeClockTick(groupId)) {
+            return false;
         }
-        return isNeeded;
+        stopped.subList(0, stopped.size() - 1).forEach(shardId -> proposeClockTickInRound(groupId, shardId));
+        proposeClockTick(groupId, stopped.get(stopped.size() - 1), 1, callback);
+        return true;
+    }
+
+    private void proposeClockTickInRound(int groupId, int shardId) {
+        ExpiryRound round = expiryRoundOf(groupId);
+        round.startMs = round.inFlight++ == 0 ? replicaManager.nowMs() : round.startMs;
+        proposeClockTick(groupId, shardId, 1, round);
     }
 
     private boolean canProposeClockTick(int groupId) {

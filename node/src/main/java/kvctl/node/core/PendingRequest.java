@@ -46,6 +46,11 @@ public record PendingRequest(
         default boolean isExhausted() {
             return true;
         }
+
+        /** Returns whether the client has disconnected, so that nothing needs to be kept for it. */
+        default boolean isClosed() {
+            return false;
+        }
     }
 
     /** The rejection that replaces a large response while {@link ResponseSink#isFull} is true (HAZARDS A1). */

@@ -4,7 +4,6 @@ import java.util.List;
 import java.util.stream.IntStream;
 import kvctl.node.kv.KvStateMachine;
 import kvctl.protocol.Freshness;
-import kvctl.protocol.Hello;
 import kvctl.protocol.LatencyEstimate;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Op;
@@ -19,7 +18,7 @@ import kvctl.raft.MultiRaft;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Handles the requests that read replicated state: gets, scans, watches and the views of backups. It has Raft confirm
+ * Handles the requests that read replicated state: gets, scans and the views of backups. It has Raft confirm
  * that the local state is recent enough, and then serves the read. Only the node's event loop thread uses this class.
  */
 final class ReadHandler implements RequestCallback.Handler {
@@ -30,7 +29,6 @@ final class ReadHandler implements RequestCallback.Handler {
     private final ExpiryScheduler expiryScheduler;
     private final KeyVersionFloorEnforcer versionFloor;
     private final ShardSnapshotRegistry views;
-    private final WatchManager watches;
     private final ReadScheduler scheduler;
     private final long smallValueBytes;
 
@@ -50,13 +48,8 @@ final class ReadHandler implements RequestCallback.Handler {
         this.expiryScheduler = expiryScheduler;
         this.versionFloor = versionFloor;
         this.views = views;
-        this.watches = new WatchManager(replicaManager);
         this.scheduler = new ReadScheduler(replicaManager.limits(), replicaManager.startDiskWaitTimer());
         this.smallValueBytes = replicaManager.limits().smallValueBytes();
-    }
-
-    WatchManager watches() {
-        return watches;
     }
 
     ReadScheduler scheduler() {
@@ -123,25 +116,6 @@ final class ReadHandler implements RequestCallback.Handler {
             raft.readLinearizableOnLeader(groupId, newRequestCallback(pending, groupId));
         } else {
             consistency.startRead(newRequestCallback(pending, groupId), replicaManager.nowMs());
-        }
-    }
-
-    /**
-     * Handles a watch request. Every such request confirms leadership again, so that a watch does not wait long on a
-     * partitioned node.
-     */
-    void handleWatch(PendingRequest pending, Request.Watch watch) {
-        int groupId =
-                watch.shardId() < groups.shardCount() ? groups.groupIdForShard(watch.shardId()) : ShardMap.NO_GROUP;
-        Refused rejection = groups.stateMachine(groupId) != null
-                ? groups.checkNodeProtocolVersions(Hello.KEEPS_TIME, false)
-                : groups.noReplicaRejection(groupId);
-        if (watch.watched().length > Limits.MAX_KEY_BYTES) {
-            pending.respond(new Refused(Code.BAD_REQUEST, Limits.validateKey(watch.watched()), 0));
-        } else if (rejection != null) {
-            pending.respond(rejection);
-        } else if (!expiryScheduler.startShardClock(groupId, watch.shardId(), newRequestCallback(pending, groupId))) {
-            raft.readLinearizableOnLeader(groupId, newRequestCallback(pending, groupId));
         }
     }
 
@@ -244,8 +218,6 @@ final class ReadHandler implements RequestCallback.Handler {
             // A get of an expired key waits at most once for the log entry that deletes the key.
             boolean mayWait = reply == null && callback.relaxedLevel() != Freshness.Level.STALE;
             serveGet(callback, get, mayWait);
-        } else if (request instanceof Request.Watch watch) {
-            watches.add(pending, watch, callback.groupId(), replicaManager.nowMs());
         } else if (request instanceof Request.Scan scan) {
             serveScan(callback, scan, machine);
         } else if (request instanceof Request.MergedScan scan) {
@@ -308,13 +280,11 @@ final class ReadHandler implements RequestCallback.Handler {
         callback.pending().respond(response);
     }
 
-    /** Returns the shard that a get, scan or watch reads, or -1 for any other request. */
+    /** Returns the shard that a get or a scan reads, or -1 for any other request. */
     private int shardIdOfRead(Request request) {
         if (request instanceof Request.Get get) {
             return Shards.forKey(get.key(), groups.shardCount());
-        } else if (request instanceof Request.Scan scan) {
-            return scan.shardId();
         }
-        return request instanceof Request.Watch watch ? watch.shardId() : -1;
+        return request instanceof Request.Scan scan ? scan.shardId() : -1;
     }
 }

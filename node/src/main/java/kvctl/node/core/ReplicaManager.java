@@ -18,6 +18,7 @@ import kvctl.node.kv.KvStateMachine;
 import kvctl.node.kv.WatchEventBuffer;
 import kvctl.node.memory.CoreLimits;
 import kvctl.node.memory.MemoryBudget.Share;
+import kvctl.node.memory.MemoryShare;
 import kvctl.node.migration.ShardMigrator;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Configuration;
@@ -69,6 +70,7 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
     private boolean isBootstrapMember;
     private int bootstrapVersion;
     private final WatchEventBuffer events;
+    private final MemoryShare watchMemory;
     private long nowMs;
 
     ReplicaManager(
@@ -82,6 +84,7 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
         this.initialMap = topology.shardMap();
         this.limits = dependencies.limits();
         this.events = WatchEventBuffer.withMaxCapacity(dependencies.memory().limitBytes(Share.WATCH_HISTORY));
+        this.watchMemory = dependencies.memory().share(Share.WATCHES);
         this.raft = raft;
         this.storage = dependencies.storage();
         this.watermarks = watermarks;
@@ -129,6 +132,14 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
 
     long watchHistoryBytes() {
         return events.sizeBytes();
+    }
+
+    long watchHistoryTurnoverCount() {
+        return events.turnoverCount();
+    }
+
+    MemoryShare watchMemory() {
+        return watchMemory;
     }
 
     long cachedSessionBytes() {

@@ -7,7 +7,8 @@ import kvctl.protocol.Shards;
 import kvctl.raft.MultiRaft;
 
 /**
- * Passes each client request to the {@link WriteHandler}, the {@link ReadHandler} or the {@link AdminHandler}, and
+ * Passes each client request to the {@link WriteHandler}, the {@link ReadHandler}, the {@link WatchHandler} or the
+ * {@link AdminHandler}, and
  * drives their timers. Only the node's event loop thread uses this class.
  */
 final class RequestRouter {
@@ -16,6 +17,8 @@ final class RequestRouter {
     private final KeyVersionFloorEnforcer versionFloor;
     private final WriteHandler writes;
     private final ReadHandler reads;
+    private final WatchManager watches;
+    private final WatchHandler watchHandler;
     private final AdminHandler admin;
     private long nowMs;
 
@@ -37,6 +40,8 @@ final class RequestRouter {
         this.versionFloor = new KeyVersionFloorEnforcer(raft, replicaManager);
         this.writes = new WriteHandler(groups, consistency, expiryScheduler, versionFloor);
         this.reads = new ReadHandler(groups, consistency, expiryScheduler, versionFloor, views);
+        this.watches = new WatchManager(groups);
+        this.watchHandler = new WatchHandler(groups, expiryScheduler, versionFloor, watches, this::realMs);
         this.admin = new AdminHandler(groups, reads, writes);
     }
 
@@ -88,7 +93,11 @@ final class RequestRouter {
         }
         writes.proposeQueuedPuts();
         if (request instanceof Request.Watch watch) {
-            reads.handleWatch(pending, watch);
+            watchHandler.handleShardPoll(pending, watch);
+        } else if (request instanceof Request.PollStream poll) {
+            watchHandler.handleStreamPoll(pending, poll);
+        } else if (request instanceof Request.InterruptPoll interrupt) {
+            watchHandler.handleInterrupt(pending, interrupt);
         } else if (request instanceof Request.Scan scan) {
             reads.handleScan(pending, scan);
         } else if (request instanceof Request.MergedScan scan) {
@@ -117,17 +126,20 @@ final class RequestRouter {
 
     /** Responds to the watches that are ready and schedules key expiry. Called at the end of each iteration. */
     void processWatchesAndKeyExpiry() {
-        reads.watches().respondToReadyWatches(nowMs);
+        watches.respondToReadyWatches(nowMs);
         expiryScheduler.proposeDueClockTicks(nowMs);
     }
 
     /** Returns the time at which the next pending watch times out. This timer may fire slightly late. */
     long nextWatchTimeoutMs() {
-        return reads.watches().nextTimeoutMs();
+        return watches.nextTimeoutMs();
     }
 
     /** Returns the time at which the next key is due to expire, or waiting requests must be checked. */
     long nextDeadlineMs() {
+        if (watches.hasReadyWatches()) {
+            return nowMs;
+        }
         long waitingMs =
                 Math.min(writes.admission().nextDeadlineMs(), reads.scheduler().nextDeadlineMs(realMs()));
         return Math.min(
@@ -136,7 +148,7 @@ final class RequestRouter {
     }
 
     void stop() {
-        reads.watches().stop(this::rejectOnShutdown);
+        watches.stop(this::rejectOnShutdown);
         writes.admission().stop(this::rejectOnShutdown);
         reads.scheduler().stop(this::rejectOnShutdown);
     }

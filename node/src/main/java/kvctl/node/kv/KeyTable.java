@@ -273,12 +273,12 @@ final class KeyTable {
     }
 
     /**
-     * Returns whether the key is stored with this version. An expired key still counts until its row is deleted, which
+     * Returns whether the key is stored with this version or an older one. An expired key still counts until its row is deleted, which
      * produces a watch event.
      */
-    boolean hasVersion(ShardMetadata shard, byte[] key, long version) {
+    boolean isUnchangedSince(ShardMetadata shard, byte[] key, long version) {
         byte[] row = readStoredRow(key);
-        return row != null && shard.keyVersionOf(row) == version;
+        return row != null && shard.keyVersionOf(row) <= version;
     }
 
     /**

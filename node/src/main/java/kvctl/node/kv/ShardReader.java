@@ -226,17 +226,22 @@ public final class ShardReader {
         keys.enableWatchHistory();
         ShardMetadata shard = shards.getOrDefault(watch.shardId());
         long after = afterVersion == Request.Watch.NOW ? shard.local.events.lastVersion() : afterVersion;
-        if (!shard.isServed()
-                && (after < shard.local.events.historyStartVersion() || after >= shard.local.events.lastVersion())) {
+        if (!shard.isServed() && !shard.local.events.hasEventsAfter(after)) {
             return shard.wrongGroupResponse(groupId);
         }
         if (after < shard.local.events.historyStartVersion()
                 && watch.scope() == KeyEvent.Scope.KEY
-                && keys.hasVersion(shard, ShardMetadata.rowKey(shard.id, watch.watched()), after)) {
+                && keys.isUnchangedSince(shard, ShardMetadata.rowKey(shard.id, watch.watched()), after)) {
             // The watched key is unchanged, so none of the events evicted from the buffer concerned it.
             after = shard.local.events.historyStartVersion();
         }
         return shard.local.events.readPage(watch, after, groupId, tables.lastApplied());
+    }
+
+    /** Returns the recent events of a shard for a watch. A restore, a migration or a snapshot replaces the object. */
+    public WatchEventBuffer.ShardEventBuffer eventHistory(int shardId) {
+        keys.enableWatchHistory();
+        return shards.getOrDefault(shardId).local.events;
     }
 
     /**

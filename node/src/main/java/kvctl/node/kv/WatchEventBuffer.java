@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Iterator;
 import java.util.List;
+import java.util.function.BiPredicate;
 import kvctl.protocol.KeyEvent;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Request;
@@ -34,6 +35,7 @@ public final class WatchEventBuffer {
     private final long baseCapacityBytes;
     private boolean isWatched;
     private long bytes;
+    private long totalAddedBytes;
 
     // Events and chunks are reused. Otherwise every young garbage collection would have to copy the whole buffer.
     private final ArrayDeque<BufferedEvent> unusedEvents = new ArrayDeque<>();
@@ -103,6 +105,14 @@ public final class WatchEventBuffer {
     }
 
     /**
+     * Returns how often new events have replaced half of the capacity that a node has before its first watch. That is
+     * all the history that a new leader may have.
+     */
+    public long turnoverCount() {
+        return totalAddedBytes / Math.max(1, baseCapacityBytes / 2);
+    }
+
+    /**
      * Records an event, and evicts the node's oldest events if the buffer is over capacity. The newest event is always
      * retained, however large it is.
      *
@@ -128,6 +138,10 @@ public final class WatchEventBuffer {
         shard.local.events.lastVersion = version;
         allEvents.add(buffered);
         bytes += buffered.sizeBytes;
+        totalAddedBytes += buffered.sizeBytes;
+        if (buffered.shard.listener != null) {
+            buffered.shard.listener.onEvent(kind, buffered.key(), version);
+        }
         while (bytes > (isWatched ? WATCHED_CAPACITY_FACTOR : 1) * baseCapacityBytes && allEvents.size() > 1) {
             evictOldest();
         }
@@ -177,13 +191,26 @@ public final class WatchEventBuffer {
     }
 
     /** The buffered watch events of one shard. */
-    static final class ShardEventBuffer {
+    public static final class ShardEventBuffer {
+        /** Receives each event of a shard as it is recorded, which is in the middle of applying an entry. */
+        public interface Listener {
+            void onEvent(KeyEvent.Kind kind, byte[] key, long version);
+        }
+
+        /**
+         * The matching events of consecutive versions.
+         *
+         * @param upToVersion the version up to which the list is complete
+         */
+        public record Page(List<KeyEvent> events, long upToVersion, long sizeBytes) {}
+
         private final ArrayDeque<BufferedEvent> buffered = new ArrayDeque<>(0);
 
         /** All events with a version higher than this one are buffered. */
         private long completeAfter;
 
         private long lastVersion;
+        private @Nullable Listener listener;
 
         /**
          * Creates an empty buffer for a shard that reached this version without producing events on this node, that is,
@@ -198,8 +225,22 @@ public final class WatchEventBuffer {
             return completeAfter;
         }
 
-        long lastVersion() {
+        public long lastVersion() {
             return lastVersion;
+        }
+
+        public void setListener(@Nullable Listener newListener) {
+            listener = newListener;
+        }
+
+        /** Returns whether the shard has reached this version, and no event after it is missing. */
+        public boolean covers(long version) {
+            return version >= completeAfter && version <= lastVersion;
+        }
+
+        /** Returns whether there are events after this version, and none of them is missing. */
+        public boolean hasEventsAfter(long version) {
+            return covers(version) && version < lastVersion;
         }
 
         /**
@@ -207,7 +248,7 @@ public final class WatchEventBuffer {
          * that version is outside the buffered range.
          */
         Response readPage(Request.Watch watch, long version, int groupId, long index) {
-            if (version < completeAfter || version > lastVersion) {
+            if (!covers(version)) {
                 String problem = version > lastVersion
                         ? ("is only at version %d, so version %d is from another cluster, or from before a"
                                         + " restore")
@@ -218,20 +259,32 @@ public final class WatchEventBuffer {
                         .formatted(watch.shardId(), problem);
                 return new Response.Refused(Response.Code.CONFLICT, message, 0);
             }
+            Page page = read(
+                    version,
+                    Limits.TARGET_PAGE_BYTES,
+                    (kind, key) -> watch.scope().covers(watch.watched(), kind, key, 0));
+            return new Response.Events(page.events(), page.upToVersion(), groupId, index);
+        }
+
+        /**
+         * Returns the matching events after a version that this buffer {@linkplain #covers covers}. The page ends with
+         * the version that reaches {@code maxBytes}, which must be positive.
+         */
+        public Page read(long afterVersion, long maxBytes, BiPredicate<KeyEvent.Kind, byte[]> filter) {
             List<KeyEvent> events = new ArrayList<>();
             long pageBytes = 0;
-            long upTo = version;
-            for (BufferedEvent each : newestEvents(version, Long.MAX_VALUE)) {
-                if (pageBytes >= Limits.TARGET_PAGE_BYTES && each.version != upTo) {
+            long upTo = afterVersion;
+            for (BufferedEvent each : newestEvents(afterVersion, Long.MAX_VALUE)) {
+                if (pageBytes >= maxBytes && each.version != upTo) {
                     break;
                 }
                 upTo = each.version;
-                if (watch.scope().covers(watch.watched(), each.kind, each.key(), 0)) {
+                if (filter.test(each.kind, each.key())) {
                     events.add(each.toKeyEvent());
                     pageBytes += each.sizeBytes;
                 }
             }
-            return new Response.Events(events, upTo, groupId, index);
+            return new Page(events, upTo, pageBytes);
         }
 
         /**

@@ -111,7 +111,10 @@ public final class NodeMetrics {
                 ? 1 + refused.code().ordinal()
                 : 0;
         boolean isTxn = request instanceof Request.Transact;
-        int other = request instanceof Request.Watch ? WATCH : OTHER;
+        boolean isWatch = request instanceof Request.Watch
+                || request instanceof Request.PollStream
+                || request instanceof Request.InterruptPoll;
+        int other = isWatch ? WATCH : OTHER;
         responseCounts[op != null ? op.ordinal() : isTxn ? TXN : other][outcome].increment();
         if (op != null || isTxn) {
             (isTxn || op.writes() ? writeLatency : readLatency).add(System.nanoTime() - receivedNs);

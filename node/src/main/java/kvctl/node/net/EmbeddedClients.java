@@ -52,8 +52,8 @@ public final class EmbeddedClients {
     }
 
     /**
-     * Returns a separate embedded client for watches. A watch always has one request in flight for each of its shards,
-     * which would make all other requests of a shared client wait.
+     * Returns a separate embedded client for watches, so that the pages of watches that catch up do not delay the
+     * responses to other requests.
      */
     public KvClient watchClient() {
         watchClient = ensureRunning(watchClient, server.memoryBudget().connectionResponseBytes());

@@ -240,7 +240,9 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
         Frame.Ask requestFrame = received.frame();
         long id = requestFrame.correlationId();
         // A watch waits for seconds, so it must not hold memory that other requests need. WatchManager limits watches.
-        int bytes = requestFrame.request() instanceof Request.Watch ? 0 : received.bytes();
+        boolean mayWait = requestFrame.request() instanceof Request.Watch
+                || requestFrame.request() instanceof Request.PollStream poll && poll.mayWait();
+        int bytes = mayWait ? 0 : received.bytes();
         PendingRequest pending =
                 new PendingRequest(this, id, requestFrame.request(), received.deadlineMs(), bytes, System.nanoTime());
         if (inFlight.get() >= MAX_IN_FLIGHT) {
@@ -314,6 +316,11 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
     @Override
     public boolean isExhausted() {
         return server.isResponseBudgetExhausted();
+    }
+
+    @Override
+    public boolean isClosed() {
+        return !channel.isOpen();
     }
 
     @Override

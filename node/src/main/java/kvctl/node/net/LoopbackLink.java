@@ -10,6 +10,7 @@ import kvctl.node.loop.MonotonicClock;
 import kvctl.protocol.Frame;
 import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
+import kvctl.protocol.KeyEvent;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 
@@ -85,11 +86,19 @@ final class LoopbackLink implements Transport.Link, PendingRequest.ResponseSink 
         } else if (response instanceof Response.MergedPage page) {
             return payloadBytes(page.rows());
         } else if (response instanceof Response.Events found) {
-            return found.events().stream()
-                    .mapToInt(event -> event.key().length + event.value().length)
+            return eventBytes(found.events());
+        } else if (response instanceof Response.StreamUpdate update) {
+            return update.ranges().stream()
+                    .mapToInt(range -> eventBytes(range.events()))
                     .sum();
         }
         return response instanceof Response.Value value ? value.value().length : 0;
+    }
+
+    private static int eventBytes(List<KeyEvent> events) {
+        return events.stream()
+                .mapToInt(event -> event.key().length + event.value().length)
+                .sum();
     }
 
     private static int payloadBytes(List<Response.Row> rows) {

@@ -22,6 +22,7 @@ import kvctl.protocol.Frame;
 import kvctl.protocol.FrameCodec;
 import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
+import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.Tls;
 import org.jspecify.annotations.Nullable;
@@ -52,6 +53,9 @@ final class RemoteNodeLink extends SimpleChannelInboundHandler<Frame> implements
 
     /** The time of the first request since bytes last arrived, or {@link #NOT_WAITING} if there is none. */
     private long waitingSinceMs = NOT_WAITING;
+
+    /** The time until which the node may hold the polls of watch streams, and so need not send anything. */
+    private long heldUntilMs = Long.MIN_VALUE;
 
     private boolean isSilenceCheckScheduled;
     private String closeReason = "closed the connection";
@@ -142,6 +146,9 @@ final class RemoteNodeLink extends SimpleChannelInboundHandler<Frame> implements
             out.truncate(before);
             return false;
         }
+        if (frame.request() instanceof Request.PollStream poll) {
+            heldUntilMs = Math.max(heldUntilMs, transport.nowMs() + poll.waitMs());
+        }
         if (before == 0) {
             // The flush runs after the current task, so that all requests sent until then share one write.
             channel.eventLoop().execute(this::flush);
@@ -164,7 +171,7 @@ final class RemoteNodeLink extends SimpleChannelInboundHandler<Frame> implements
         if (closed || waitingSinceMs == NOT_WAITING) {
             return;
         }
-        long remainingMs = waitingSinceMs + transport.requestTimeoutMs() - transport.nowMs();
+        long remainingMs = Math.max(waitingSinceMs, heldUntilMs) + transport.requestTimeoutMs() - transport.nowMs();
         if (remainingMs > 0) {
             isSilenceCheckScheduled = true;
             channel.eventLoop().schedule(this::closeIfSilent, remainingMs, TimeUnit.MILLISECONDS);

@@ -19,7 +19,6 @@ import kvctl.node.loop.Inbox;
 import kvctl.node.loop.IterationDriver;
 import kvctl.node.memory.MemoryBudget;
 import kvctl.node.topology.Topology;
-import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
@@ -93,6 +92,7 @@ public final class SimServer extends SimProcess {
     private @Nullable NodeCore core;
     private Inbox inbox;
     private IterationDriver driver;
+    private MemoryBudget memoryBudget;
 
     /** The faults injected by CLI commands. They are discarded when the process restarts. */
     private SimFaultInjector faults;
@@ -134,6 +134,10 @@ public final class SimServer extends SimProcess {
         return self.address();
     }
 
+    MemoryBudget memoryBudget() {
+        return memoryBudget;
+    }
+
     /** Returns the node's core, or null while the process is down. */
     public @Nullable NodeCore core() {
         return core;
@@ -169,14 +173,10 @@ public final class SimServer extends SimProcess {
             disk.setScheduler(new BackgroundThread());
             disk.setReadLatencyNs(limits.readLatencyNs());
             storage = Storage.openSimulated(disk, identity, diskIncarnation, limits.storage());
+            memoryBudget = new MemoryBudget(self.settings().heapBytes());
             SplittableRandom random = new SplittableRandom(rng.nextLong());
             NodeCore.Dependencies ports = new NodeCore.Dependencies(
-                    storage,
-                    new SimPeerTransport(),
-                    random,
-                    this::processStats,
-                    new MemoryBudget(self.settings().heapBytes()),
-                    limits.core());
+                    storage, new SimPeerTransport(), random, this::processStats, memoryBudget, limits.core());
             core = new NodeCore(topology, self.id(), limits.migration(), ports, nowMs());
             driver = new IterationDriver(inbox, core, new SimulatedEnvironment());
             listener.onIterationFinished(this);
@@ -351,9 +351,9 @@ public final class SimServer extends SimProcess {
         open.forEach(SimTransport.SimClientConnection::onServerClosed);
     }
 
-    HelloReply createHelloReply() {
+    HelloReply.Accepted createHelloReply(int protocolVersion) {
         return new HelloReply.Accepted(
-                Hello.VERSION, topology.cluster(), self.id(), self.name(), storage.incarnation(), core.shardMap());
+                protocolVersion, topology.cluster(), self.id(), self.name(), storage.incarnation(), core.shardMap());
     }
 
     // --- event loop ---

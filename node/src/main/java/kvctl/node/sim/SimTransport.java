@@ -17,6 +17,7 @@ import kvctl.protocol.Response;
 import kvctl.sim.LinkFaults;
 import kvctl.sim.Simulation;
 import kvctl.sim.Trace;
+import kvctl.watch.WatchBufferLimit;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -24,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  * connection stay in order. As with TCP, a lost frame breaks the connection, and the client notices that only after a
  * delay.
  */
-final class SimTransport implements Transport {
+final class SimTransport implements Transport, WatchBufferLimit {
     private static final long EPOCH_MS = 1_700_000_000_000L;
     private static final int FRAME_BYTES = 100;
     private static final long MEAN_LOSS_DETECTION_US = 300_000;
@@ -37,6 +38,9 @@ final class SimTransport implements Transport {
     private final long epochOffsetMs;
     private final Set<Integer> unreachable = new TreeSet<>();
     private LinkFaults faults = LinkFaults.NONE;
+    private int maxWatchBufferBytes = WatchBufferLimit.DEFAULT_BYTES;
+    private int maxProtocolVersion = Hello.VERSION;
+    private double fullProbability;
     private Runnable wake;
     private long wakeAtMs = Long.MAX_VALUE;
     private boolean inCallback;
@@ -65,6 +69,27 @@ final class SimTransport implements Transport {
     void partitionFromNodes(Set<Integer> nodeIds) {
         unreachable.clear();
         unreachable.addAll(nodeIds);
+    }
+
+    /**
+     * Makes the client a slow reader.
+     *
+     * @param bufferBytes the size of the events that each of its watches buffers
+     * @param probability how often a node finds that the client's connection is full
+     */
+    void readSlowly(int bufferBytes, double probability) {
+        maxWatchBufferBytes = bufferBytes;
+        fullProbability = probability;
+    }
+
+    /** Makes new connections use at most this protocol version, as with nodes of an older release. */
+    void limitProtocolVersion(int version) {
+        maxProtocolVersion = version;
+    }
+
+    @Override
+    public int maxWatchBufferBytes() {
+        return maxWatchBufferBytes;
     }
 
     @Override
@@ -174,8 +199,8 @@ final class SimTransport implements Transport {
                     responsePath =
                             colocatedNodeId == 0 ? null : server.faultInjector().newClientResponseLink(colocatedNodeId);
                     server.enqueueTask(nowMs -> {
-                        HelloReply reply = server.createHelloReply();
-                        sendToClient(() -> listener.opened((HelloReply.Accepted) reply));
+                        HelloReply.Accepted reply = server.createHelloReply(maxProtocolVersion);
+                        sendToClient(() -> listener.opened(reply));
                     });
                 } else {
                     sendToClient(() -> closeAndNotifyClient(Closed.REFUSED, "refused the connection"));
@@ -229,7 +254,12 @@ final class SimTransport implements Transport {
 
         @Override
         public boolean isFull() {
-            return false;
+            return fullProbability > 0 && linkRandom.nextDouble() < fullProbability;
+        }
+
+        @Override
+        public boolean isClosed() {
+            return closed || broken;
         }
 
         @Override

@@ -23,7 +23,7 @@ import kvctl.sim.Simulation;
 
 /**
  * The transactional workload of a simulation. Each client sends the requests of a {@link TxnWorkload} one at a time,
- * and two more clients run watches. Every key that is given a TTL is read again at about its expiry time, which is when
+ * and two more clients run three watches. Every key that is given a TTL is read again at about its expiry time, which is when
  * expiry bugs become visible.
  */
 final class SimTxnWorkload {
@@ -32,6 +32,8 @@ final class SimTxnWorkload {
      * elections and migrations.
      */
     private static final int MAX_TTL_MS = 800;
+
+    private static final int LAST_VERSION_WITHOUT_STREAMS = 8;
 
     /**
      * The maximum delay with which a follower sees a key expire in a fault-free cluster. The leader expires the key on
@@ -80,13 +82,27 @@ final class SimTxnWorkload {
             boolean atReplicas = spreadsReadsOverReplicas(this.clients.size());
             this.clients.add(atReplicas ? client.kv().with(Reads.LINEARIZABLE.from(Reads.EACH)) : client.kv());
         }
-        watchers.add(new WatchRecorder(cluster, KeyEvent.Scope.PREFIX, ""));
+        watchers.add(new WatchRecorder(cluster, cluster.newWatchClient().kv(), KeyEvent.Scope.PREFIX, "", false));
+        addWatchersWithSharedClient();
+    }
+
+    /** Adds watches that share the streams of one client. In some runs, it polls as if the nodes were older. */
+    private void addWatchersWithSharedClient() {
+        SimKvCluster.Client shared = cluster.newWatchClient();
+        shared.transport().readSlowly(random.nextBoolean() ? 0 : 500, random.nextBoolean() ? 0 : 0.05);
+        if (random.nextInt(5) == 0) {
+            shared.transport().limitProtocolVersion(LAST_VERSION_WITHOUT_STREAMS);
+        }
+        KvClient client = shared.kv();
+        boolean isSlow = random.nextBoolean();
         watchers.add(
                 switch (random.nextInt(3)) {
-                    case 0 -> new WatchRecorder(cluster, KeyEvent.Scope.KEY, "{0}" + TxnWorkload.LOCK);
-                    case 1 -> new WatchRecorder(cluster, KeyEvent.Scope.PREFIX, "{0}");
-                    default -> new WatchRecorder(cluster, KeyEvent.Scope.MESSAGES, "");
+                    case 0 -> new WatchRecorder(cluster, client, KeyEvent.Scope.KEY, "{0}" + TxnWorkload.LOCK, isSlow);
+                    case 1 -> new WatchRecorder(cluster, client, KeyEvent.Scope.PREFIX, "", isSlow);
+                    default -> new WatchRecorder(cluster, client, KeyEvent.Scope.MESSAGES, "", isSlow);
                 });
+        watchers.add(
+                new WatchRecorder(cluster, client, KeyEvent.Scope.PREFIX, random.nextBoolean() ? "{0}" : "", true));
     }
 
     private static boolean spreadsReadsOverReplicas(int client) {

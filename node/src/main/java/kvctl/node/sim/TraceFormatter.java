@@ -2,6 +2,7 @@ package kvctl.node.sim;
 
 import java.nio.charset.StandardCharsets;
 import java.util.List;
+import java.util.stream.Collectors;
 import kvctl.check.TxnOperation;
 import kvctl.protocol.KeyEvent;
 import kvctl.protocol.Op;
@@ -23,6 +24,17 @@ final class TraceFormatter {
             return "watch shard " + watch.shardId()
                     + (watch.afterVersion() == Request.Watch.NOW ? " from now" : " after v" + watch.afterVersion());
         }
+        if (request instanceof Request.PollStream poll) {
+            return truncate("%s watch stream of g%d, +%d -%d targets%s"
+                    .formatted(
+                            poll.token() == Request.PollStream.NO_TOKEN ? "open" : "poll",
+                            poll.groupId(),
+                            poll.addedTargets().size(),
+                            poll.removedTargets().size(),
+                            poll.addedShards().stream()
+                                    .map(shard -> ", shard " + shard.shardId() + " after v" + shard.afterVersion())
+                                    .collect(Collectors.joining())));
+        }
         if (request.key() == null) {
             return truncate(request.toString());
         }
@@ -42,6 +54,18 @@ final class TraceFormatter {
         }
         if (response instanceof Response.Events found) {
             return truncate("up to v" + found.shardVersion() + " " + format(found.events()));
+        }
+        if (response instanceof Response.StreamUpdate update) {
+            return truncate(update.ranges().stream()
+                            .map(range -> "shard %d v%d..v%d %s "
+                                    .formatted(
+                                            range.shardId(),
+                                            range.afterVersion(),
+                                            range.upToVersion(),
+                                            format(range.events())))
+                            .collect(Collectors.joining())
+                    + (update.movedShards().isEmpty() ? "" : "moved " + update.movedShards() + " ")
+                    + (update.token() == Request.PollStream.NO_TOKEN ? "(closed)" : "(open)"));
         }
         return truncate(response.toString());
     }

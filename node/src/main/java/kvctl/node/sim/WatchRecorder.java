@@ -19,14 +19,15 @@ import kvctl.sim.Simulation;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A simulated client that runs a watch for a whole run and records the events that it receives. It occasionally closes
+ * A simulated program that runs a watch for a whole run and records the events that it receives. It occasionally closes
  * the watch, pauses, and resumes from its last position with a new one. If a watch is lost, the client starts a new one
- * at the current version, which leaves a gap in the record.
+ * at the current version, which leaves a gap in the record. A slow one now and then stops reading for a while.
  */
 final class WatchRecorder {
     private static final long RETRY_DELAY_US = 20_000;
     private static final long MEAN_PAUSE_US = 100_000;
     private static final int MEAN_EVENTS_PER_PAUSE = 40;
+    private static final int MEAN_EVENTS_PER_STALL = 15;
 
     /** The watch events of one shard version, and the time at which they were received. */
     record EventBatch(List<KeyEvent> eventsAt, long atNs) {}
@@ -43,6 +44,7 @@ final class WatchRecorder {
     private final RandomGenerator random;
     private final KeyEvent.Scope scope;
     private final byte[] watched;
+    private final boolean isSlow;
     private final int[] shards;
     private final List<NavigableMap<Long, EventBatch>> received = new ArrayList<>();
     private final List<VersionRange> completeRanges = new ArrayList<>();
@@ -59,11 +61,12 @@ final class WatchRecorder {
     private long lostByRestart;
     private long lostBySnapshot;
 
-    WatchRecorder(SimKvCluster cluster, KeyEvent.Scope scope, String watched) {
+    WatchRecorder(SimKvCluster cluster, KvClient client, KeyEvent.Scope scope, String watched, boolean isSlow) {
         this.cluster = cluster;
         this.simulation = cluster.simulation();
-        this.client = cluster.newWatchClient().kv();
-        this.random = simulation.newRandom("watch " + scope + watched);
+        this.client = client;
+        this.isSlow = isSlow;
+        this.random = simulation.newRandom("watch " + scope + watched + (isSlow ? " slow" : ""));
         this.scope = scope;
         this.watched = SimWorkload.toLatin1Bytes(watched);
         int all = cluster.shardMap().shardGroups().length;
@@ -115,6 +118,10 @@ final class WatchRecorder {
                 first.version(),
                 shardOf(first.key()));
         shardEvents.put(first.version(), new EventBatch(events, simulation.nowUs() * 1000));
+        if (isSlow && random.nextInt(MEAN_EVENTS_PER_STALL) == 0) {
+            simulation.schedule(Simulation.sampleExponential(random, MEAN_PAUSE_US), this::requestNextEvents);
+            return;
+        }
         if (random.nextInt(MEAN_EVENTS_PER_PAUSE) > 0) {
             requestNextEvents();
             return;
@@ -249,6 +256,6 @@ final class WatchRecorder {
 
     @Override
     public String toString() {
-        return "the watch of " + scope + " '" + TxnOperation.text(watched) + "'";
+        return (isSlow ? "the slow watch of " : "the watch of ") + scope + " '" + TxnOperation.text(watched) + "'";
     }
 }

@@ -42,7 +42,7 @@ class TxnSimulationTest {
         assertThat(faultFree.counters())
                 .allMatch(count -> !count.label().startsWith("watches lost") || count.value() == 0)
                 .anyMatch(count -> count.label().equals("gets at expiry") && count.value() > 10);
-        assertThat(faultFree.trace()).contains("if lock is missing: put lock", "watch shard 0 after v", "[expire {");
+        assertThat(faultFree.trace()).contains("if lock is missing: put lock", "poll watch stream of g1", "[expire {");
         assertThat(faultFree.formatReport()).contains("kvctl simulate --trace --txn --only none --seed 1");
     }
 

@@ -1,0 +1,306 @@
+package kvctl.client;
+
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.BiConsumer;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import kvctl.protocol.KeyEvent;
+import kvctl.protocol.Request;
+import kvctl.protocol.Response;
+import kvctl.protocol.ShardMap;
+import kvctl.protocol.WatchTarget;
+import kvctl.watch.WatchIndex;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Serves all watches of a client from one {@link GroupWatchStream} per group, and moves shards between the streams when
+ * they migrate (HAZARDS T5). It is confined to the transport's event loop.
+ *
+ * <p>For each of its shards, a watch first joins the {@link ShardFeed}: it waits until the leader has registered its
+ * target and reported the shard's version. It is then attached to the feed and receives events from the stream, unless
+ * it is behind. A watch that is behind holds only its position, and the {@link WatchPoller} reads the shard's history for
+ * it until it can be attached.
+ */
+final class WatchMultiplexer {
+    /** How long the watches of a shard poll nodes of an older release before a stream is tried again. */
+    private static final long STREAM_RETRY_INTERVAL_MS = 10_000;
+
+    private final CallDispatcher dispatcher;
+    private final Transport transport;
+    private final long minWaitMs;
+    private final WatchPoller poller;
+    private final WatchIndex<WatchSubscription> subscriptions = new WatchIndex<>();
+    private final Set<WatchSubscription> allShardSubscriptions = new LinkedHashSet<>();
+    private final Map<Integer, GroupWatchStream> streams = new TreeMap<>();
+    private final List<WatchCursor> awaitingMap = new ArrayList<>();
+
+    /** The feeds by shard id. The list is empty until the number of shards is known. */
+    private List<ShardFeed> feeds = List.of();
+
+    /** The timeout of the requests that the watches share, which is that of the newest watch. */
+    private long timeoutMs;
+
+    WatchMultiplexer(CallDispatcher dispatcher, Transport transport, ClientConfig config) {
+        this.dispatcher = dispatcher;
+        this.transport = transport;
+        this.minWaitMs = Math.max(1, config.failoverTimeoutMs() / 2);
+        this.poller = new WatchPoller(this, transport, minWaitMs);
+    }
+
+    ShardFeed feed(int shardId) {
+        return feeds.get(shardId);
+    }
+
+    // --- Watches ---
+
+    void add(WatchCursor cursor) {
+        if (dispatcher.isClosed() || cursor.calls.isViewClosed()) {
+            cursor.terminate(ClientErrors.watchClientClosedError());
+            return;
+        }
+        timeoutMs = Math.max(minWaitMs, cursor.calls.requestTimeoutMs);
+        cursor.startDeadlineMs = transport.nowMs() + cursor.calls.requestTimeoutMs;
+        if (dispatcher.shardMap() != null) {
+            subscribe(cursor);
+            return;
+        }
+        awaitingMap.add(cursor);
+        if (awaitingMap.size() == 1) {
+            requestFirstMap();
+        }
+    }
+
+    private void requestFirstMap() {
+        call(new Call.Builder("map", tag -> new Request.GetMap()), (result, failure) -> {
+            List<WatchCursor> waiting = List.copyOf(awaitingMap);
+            awaitingMap.clear();
+            waiting.forEach(failure == null ? this::subscribe : cursor -> cursor.terminate(failure));
+        });
+    }
+
+    private void subscribe(WatchCursor cursor) {
+        if (feeds.isEmpty()) {
+            int shardCount = dispatcher.shardMap().shardGroups().length;
+            feeds = IntStream.range(0, shardCount).mapToObj(ShardFeed::new).toList();
+        }
+        if (!cursor.tryStart(feeds)) {
+            return;
+        }
+        WatchSubscription subscription = subscriptions.get(cursor.target);
+        if (subscription == null) {
+            subscription = new WatchSubscription(cursor.target);
+            subscriptions.put(cursor.target, subscription);
+            subscriptionSetOf(cursor).add(subscription);
+            streamsOf(cursor).forEach(stream -> stream.addTarget(cursor.target));
+        }
+        subscription.cursors.add(cursor);
+        cursor.feeds().forEach(feed -> advance(cursor, feed));
+    }
+
+    /** Unsubscribes a watch that has ended. It has no effect on one that is not subscribed. */
+    void remove(WatchCursor cursor) {
+        WatchSubscription subscription = subscriptions.get(cursor.target);
+        if (subscription != null && subscription.cursors.remove(cursor) && subscription.cursors.isEmpty()) {
+            subscriptions.remove(cursor.target);
+            subscriptionSetOf(cursor).remove(subscription);
+            streamsOf(cursor).forEach(stream -> stream.removeTarget(cursor.target));
+        }
+    }
+
+    private Set<WatchSubscription> subscriptionSetOf(WatchCursor cursor) {
+        return cursor.feeds().size() == 1 ? cursor.feeds().get(0).subscriptions : allShardSubscriptions;
+    }
+
+    private static Stream<GroupWatchStream> streamsOf(WatchCursor cursor) {
+        return cursor.feeds().stream().filter(feed -> feed.stream != null).map(feed -> feed.stream);
+    }
+
+    private Stream<WatchSubscription> subscriptionsOf(ShardFeed feed) {
+        return Stream.concat(allShardSubscriptions.stream(), feed.subscriptions.stream());
+    }
+
+    private List<WatchCursor> cursorsOf(ShardFeed feed) {
+        return subscriptionsOf(feed).flatMap(each -> each.cursors.stream()).toList();
+    }
+
+    /** Takes the next step for a watch that is not attached to the feed and has no poll of the shard in flight. */
+    void advance(WatchCursor cursor, ShardFeed feed) {
+        if (cursor.isTerminated()) {
+            return;
+        }
+        if (feed.state == ShardFeed.State.POLLING && transport.nowMs() < feed.pollingUntilMs) {
+            poller.longPoll(cursor, feed);
+        } else if (!cursor.isRegistered(feed) || feed.version == Request.Watch.NOW) {
+            join(cursor, feed);
+        } else if (!cursor.tryAttach(feed)) {
+            poller.catchUp(cursor, feed);
+        }
+    }
+
+    /** Fetches the events that a watch has left in a shard's history because its buffer was full. */
+    void resume(WatchCursor cursor, ShardFeed feed) {
+        poller.catchUp(cursor, feed);
+    }
+
+    private void join(WatchCursor cursor, ShardFeed feed) {
+        feed.joiners.add(cursor);
+        if (feed.state == ShardFeed.State.STREAMING) {
+            feed.stream.requestReport();
+        } else if (feed.state != ShardFeed.State.LOCATING) {
+            assign(feed, dispatcher.shardMap().shardGroups()[feed.shardId]);
+        }
+    }
+
+    void failWatches(WatchTarget target, KvException failure) {
+        WatchSubscription subscription = subscriptions.get(target);
+        if (subscription != null) {
+            failAndRemove(List.copyOf(subscription.cursors), failure);
+        }
+    }
+
+    void failWatches(ShardFeed feed, KvException failure) {
+        failAndRemove(cursorsOf(feed), failure);
+    }
+
+    /** Fails the watches whose view has been closed, or all of them if the client has been closed. */
+    void failWatchesOfClosedViews(KvException failure) {
+        List<WatchCursor> all = new ArrayList<>(awaitingMap);
+        subscriptions.values().forEach(subscription -> all.addAll(subscription.cursors));
+        all.removeIf(cursor -> !dispatcher.isClosed() && !cursor.calls.isViewClosed());
+        failAndRemove(all, failure);
+    }
+
+    private void failAndRemove(List<WatchCursor> cursors, KvException failure) {
+        for (WatchCursor cursor : cursors) {
+            cursor.terminate(failure);
+            remove(cursor);
+        }
+    }
+
+    // --- Events ---
+
+    /**
+     * Passes the events of one shard to the attached watches.
+     *
+     * @param isReport whether the range has the shard's current version, as confirmed after the targets were registered
+     */
+    void onRange(Response.StreamUpdate.Range range, boolean isReport) {
+        ShardFeed feed = feed(range.shardId());
+        boolean hasGap = feed.version != Request.Watch.NOW && feed.version != range.afterVersion();
+        // After a gap, each watch reads the history for itself, which fails unless the gap cannot have concerned it.
+        List<WatchCursor> detached = hasGap ? detachAll(feed) : List.of();
+        Map<WatchSubscription, List<KeyEvent>> matches = new LinkedHashMap<>();
+        for (KeyEvent event : range.events()) {
+            subscriptions.forEachMatch(
+                    event.kind(),
+                    event.key(),
+                    subscription -> matches.computeIfAbsent(subscription, unused -> new ArrayList<>())
+                            .add(event));
+        }
+        matches.forEach((subscription, events) ->
+                subscription.cursors.forEach(cursor -> cursor.onStreamEvents(feed, events, range.upToVersion())));
+        // Other threads read the version, so it may advance only after the events are in the watches' buffers.
+        feed.version = range.upToVersion();
+        feed.outage = null;
+        detached.forEach(cursor -> poller.catchUp(cursor, feed));
+        for (; isReport && feed.confirmableJoinerCount > 0; feed.confirmableJoinerCount--) {
+            WatchCursor cursor = feed.joiners.remove();
+            if (cursor.register(feed, range.currentVersion())) {
+                advance(cursor, feed);
+            } else {
+                poller.catchUp(cursor, feed); // The node explains why it does not know the watch's position.
+            }
+        }
+    }
+
+    private List<WatchCursor> detachAll(ShardFeed feed) {
+        List<WatchCursor> detached = new ArrayList<>(cursorsOf(feed));
+        detached.removeIf(cursor -> !cursor.tryDetach(feed));
+        return detached;
+    }
+
+    // --- Shards ---
+
+    private void assign(ShardFeed feed, int groupId) {
+        if (groupId == ShardMap.NO_GROUP) {
+            locate(feed);
+            return;
+        }
+        GroupWatchStream stream =
+                streams.computeIfAbsent(groupId, id -> new GroupWatchStream(this, transport, id, minWaitMs));
+        subscriptionsOf(feed).forEach(subscription -> stream.addTarget(subscription.target));
+        stream.addFeed(feed);
+    }
+
+    /** Finds the group that serves a shard, and adds the shard to its stream. It keeps trying through outages. */
+    void locate(ShardFeed feed) {
+        if (feed.subscriptions.isEmpty() && allShardSubscriptions.isEmpty()) {
+            feed.reset();
+            return;
+        }
+        feed.state = ShardFeed.State.LOCATING;
+        Request request = new Request.Watch(feed.shardId, KeyEvent.Scope.PREFIX, new byte[0], Request.Watch.NOW, 0);
+        Call.Builder builder = new Call.Builder("watch", tag -> request);
+        builder.shardId = feed.shardId;
+        call(builder, (result, failure) -> {
+            if (failure == null) {
+                assign(feed, result.groupId());
+            } else if (WatchPoller.isTransient(failure)) {
+                onOutage(feed, failure);
+            } else {
+                failWatches(feed, failure);
+                feed.reset();
+            }
+        });
+    }
+
+    /** Finds another source of events for the shards of a stream whose request has failed. */
+    void onStreamFailed(int groupId, List<ShardFeed> streamFeeds, KvException failure) {
+        if (dispatcher.shardMap().group(groupId) == null) {
+            dispatcher.refreshShardMap(); // The group has left, or is newer than the cached map.
+            streamFeeds.forEach(this::locate);
+        } else if (WatchPoller.isTransient(failure)) {
+            streamFeeds.forEach(feed -> onOutage(feed, failure));
+        } else {
+            // If the cause is not an older release, the polls fail too, and each watch gets the node's error.
+            streamFeeds.forEach(this::startPolling);
+        }
+    }
+
+    /** Records that a shard is unavailable, and fails the watches that have run out of time to start. */
+    private void onOutage(ShardFeed feed, KvException failure) {
+        feed.outage = failure;
+        List<WatchCursor> overdue = new ArrayList<>(feed.joiners);
+        overdue.removeIf(cursor -> cursor.isEstablished() || transport.nowMs() < cursor.startDeadlineMs);
+        failAndRemove(overdue, failure);
+        feed.joiners.removeIf(WatchCursor::isTerminated);
+        locate(feed);
+    }
+
+    private void startPolling(ShardFeed feed) {
+        List<WatchCursor> cursors = detachAll(feed);
+        cursors.addAll(feed.joiners);
+        feed.reset();
+        feed.state = ShardFeed.State.POLLING;
+        feed.pollingUntilMs = transport.nowMs() + STREAM_RETRY_INTERVAL_MS;
+        cursors.forEach(cursor -> advance(cursor, feed));
+    }
+
+    /** Starts a request on behalf of several watches. The outcome is handled in a task of its own. */
+    void call(Call.Builder builder, BiConsumer<Result, @Nullable KvException> onComplete) {
+        builder.timeoutMs = timeoutMs + builder.holdMs;
+        dispatcher.submitInternal(
+                builder,
+                (result, thrown) -> transport.execute(() -> {
+                    if (!dispatcher.isClosed()) {
+                        onComplete.accept(result, thrown == null ? null : KvClient.failure(thrown));
+                    }
+                }));
+    }
+}
