@@ -2,6 +2,7 @@ package kvctl.node.http;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelHandlerContext;
@@ -11,7 +12,6 @@ import io.netty.handler.codec.http.HttpHeaderNames;
 import io.netty.handler.codec.http.HttpHeaderValues;
 import io.netty.handler.codec.http.HttpResponseStatus;
 import io.netty.handler.codec.http.HttpVersion;
-import java.util.Map;
 import kvctl.node.net.ChunkedContent;
 import org.jspecify.annotations.Nullable;
 
@@ -55,28 +55,35 @@ final class ServerSentEvents {
      * @param id the event's id, or null if it has none
      */
     static ChannelFuture sendEvent(ChannelHandlerContext ctx, String kind, @Nullable String id, Object data) {
-        return ctx.writeAndFlush(new DefaultHttpContent(
-                Unpooled.wrappedBuffer(encodeEventPrefix(kind, id), Json.encode(data), END_OF_EVENT)));
+        return send(ctx, encodeEvent(kind, id, data), null);
     }
 
-    /** Sends a server-sent event for a key change. The event's field {@code value} may be large. */
-    static ChannelFuture sendChangeEvent(
-            ChannelHandlerContext ctx, String kind, String id, Map<String, Object> fields) {
-        StreamedJsonDocument large = Json.toStreamedJsonIfLarge(fields);
-        return large == null
-                ? sendEvent(ctx, kind, id, fields)
-                : ctx.writeAndFlush(large.appendTo(new ChunkedContent().add(encodeEventPrefix(kind, id)))
-                        .add(END_OF_EVENT));
+    /**
+     * Sends encoded events.
+     *
+     * @param largeData the data of the last event, of which {@code text} has only the prefix; or null
+     */
+    static ChannelFuture send(ChannelHandlerContext ctx, byte[] text, @Nullable StreamedJsonDocument largeData) {
+        return ctx.writeAndFlush(
+                largeData == null
+                        ? new DefaultHttpContent(Unpooled.wrappedBuffer(text))
+                        : largeData.appendTo(new ChunkedContent().add(text)).add(END_OF_EVENT));
     }
 
-    private static byte[] encodeEventPrefix(String kind, @Nullable String id) {
+    static byte[] encodeEvent(String kind, @Nullable String id, Object data) {
+        return ByteBufUtil.getBytes(
+                Unpooled.wrappedBuffer(encodeEventPrefix(kind, id), Json.encode(data), END_OF_EVENT));
+    }
+
+    /** Encodes the part of an event that precedes its data. */
+    static byte[] encodeEventPrefix(String kind, @Nullable String id) {
         return ("event: " + kind + (id == null ? "" : "\nid: " + id) + "\ndata: ").getBytes(UTF_8);
     }
 
     /**
-     * Sends an id without an event. A browser dispatches nothing for it, but still remembers it as the last event id.
+     * Encodes an id without an event. A browser dispatches nothing for it, but still remembers it as the last event id.
      */
-    static void sendId(ChannelHandlerContext ctx, String id) {
-        ctx.writeAndFlush(new DefaultHttpContent(Unpooled.copiedBuffer("id: " + id + "\n\n", UTF_8)));
+    static byte[] encodeId(String id) {
+        return ("id: " + id + "\n\n").getBytes(UTF_8);
     }
 }

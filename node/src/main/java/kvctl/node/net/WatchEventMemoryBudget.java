@@ -8,6 +8,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Consumer;
 import java.util.function.IntConsumer;
 import kvctl.protocol.KeyEvent;
 import org.jspecify.annotations.Nullable;
@@ -83,10 +84,33 @@ public final class WatchEventMemoryBudget {
 
     /** Opens an account for a connection. Closing the connection releases all of the account's reservations. */
     public ClientMemoryAccount openAccount(Channel channel) {
-        ClientMemoryAccount account = new ClientMemoryAccount(channel);
-        accounts.add(account);
+        ClientMemoryAccount account = register(self -> {
+            self.close();
+            disconnect(channel);
+        });
         channel.closeFuture().addListener(closed -> account.close());
         return account;
+    }
+
+    /**
+     * Opens an account that several connections share. The caller must close it.
+     *
+     * @param disconnectSlowest removes the connections that are furthest behind, and closes the account after the last
+     */
+    public ClientMemoryAccount openAccount(Runnable disconnectSlowest) {
+        return register(self -> disconnectSlowest.run());
+    }
+
+    private ClientMemoryAccount register(Consumer<ClientMemoryAccount> onFurthestBehind) {
+        ClientMemoryAccount account = new ClientMemoryAccount(onFurthestBehind);
+        accounts.add(account);
+        return account;
+    }
+
+    /** Closes the connection of a client that is too far behind. */
+    public static void disconnect(Channel channel) {
+        LOG.warn("disconnected {}, which reads its events too slowly", channel.remoteAddress());
+        TlsEnforcer.closeImmediately(channel);
     }
 
     private void disconnectSlowestWhileOverBudget() {
@@ -94,10 +118,11 @@ public final class WatchEventMemoryBudget {
             ClientMemoryAccount slowest = accounts.stream()
                     .filter(account -> !account.reservations.isEmpty())
                     .min(Comparator.comparingLong(account -> account.reservations.element().sequence))
-                    .orElseThrow();
-            LOG.warn("disconnected {}, which reads its events too slowly", slowest.channel.remoteAddress());
-            slowest.close();
-            TlsEnforcer.closeImmediately(slowest.channel);
+                    .orElse(null);
+            if (slowest == null) {
+                return;
+            }
+            slowest.onFurthestBehind.accept(slowest);
         }
     }
 
@@ -106,11 +131,16 @@ public final class WatchEventMemoryBudget {
      * exceeds the budget may disconnect any client, including this one.
      */
     public final class ClientMemoryAccount {
-        private final Channel channel;
-        private final ArrayDeque<Reservation> reservations = new ArrayDeque<>();
+        private final Consumer<ClientMemoryAccount> onFurthestBehind;
+        private final ArrayDeque<Reservation> reservations = new ArrayDeque<>(0);
 
-        private ClientMemoryAccount(Channel channel) {
-            this.channel = channel;
+        private ClientMemoryAccount(Consumer<ClientMemoryAccount> onFurthestBehind) {
+            this.onFurthestBehind = onFurthestBehind;
+        }
+
+        /** Adjusts the size of the encoded events, which the caller must bring back to 0. It disconnects nobody. */
+        public void adjustEncodedBytes(int deltaBytes) {
+            adjustSharedEventBytes(deltaBytes);
         }
 
         /** Reserves memory for this client's own encoded copy of an event. */
@@ -157,7 +187,7 @@ public final class WatchEventMemoryBudget {
             }
         }
 
-        private void close() {
+        public void close() {
             accounts.remove(this);
             while (!reservations.isEmpty()) {
                 releaseOldest();

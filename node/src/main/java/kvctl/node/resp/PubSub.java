@@ -48,8 +48,8 @@ final class PubSub {
     private static final int MAX_PATTERNS = 256;
 
     /**
-     * How long the node's watch on pub/sub messages stays open after its last subscriber leaves. Without this delay,
-     * short-lived clients would pile up the pending requests of closed watches.
+     * How long the node's watch on pub/sub messages stays open after its last subscriber leaves. Short-lived
+     * subscribers then need not wait for a new watch to start.
      */
     private static final long WATCH_LINGER_MS = 10_000;
 
@@ -191,7 +191,8 @@ final class PubSub {
                     "ERR a node allows at most " + MAX_PATTERNS + " different patterns: use fewer, or another node");
         }
         return bytes > memory.limitBytes()
-                ? Reply.error("ERR this node has reached its subscription limit: use a pattern, or another node")
+                ? Reply.error("ERR this node has reached its subscription limit of " + (memory.limitBytes() >> 20)
+                        + " MiB: use a pattern or another node, or raise 'heap' in the topology")
                 : null;
     }
 
@@ -264,9 +265,13 @@ final class PubSub {
         if (others.isEmpty()) {
             subscriberMapFor(topic).remove(topic);
         }
-        if (memory.usedBytes() == 0) {
+        if (!hasSubscriptions()) {
             scheduleWatchClose();
         }
+    }
+
+    private boolean hasSubscriptions() {
+        return !channels.isEmpty() || !patterns.isEmpty();
     }
 
     /** Removes all subscriptions of a connection. */
@@ -308,7 +313,7 @@ final class PubSub {
 
     private void closeWatchIfUnused() {
         Watch unused = watch;
-        if (unused == null || memory.usedBytes() > 0) {
+        if (unused == null || hasSubscriptions()) {
             return;
         }
         if (unused.begun().isDone()) {
