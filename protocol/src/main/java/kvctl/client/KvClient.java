@@ -170,6 +170,37 @@ public final class KvClient extends KeyValueOperations implements LegacyAdminMet
     }
 
     /**
+     * Acquires a distributed lock, which the client renews until it is closed. The caller must close the lock.
+     *
+     * @param name the key that represents the lock
+     * @param ttl the time after which the lock expires if its holder stops renewing it, at least 2 seconds
+     * @param maxWait how long to wait for other holders; if it is zero or negative, only a free lock is acquired
+     * @throws KvException with {@code CONFLICT} if the lock is still held after {@code maxWait}, with
+     *     {@code BAD_REQUEST} if the TTL is too short or the key exists without a TTL, or with another code if the
+     *     cluster is unavailable at the start or at the end of the wait
+     */
+    public KvLock lock(String name, Duration ttl, Duration maxWait) {
+        CursorReadFuture.checkMayBlock(this);
+        KvLock lock = requestLock(utf8(name), ttl, maxWait);
+        try {
+            await(lock.acquired());
+            return lock;
+        } catch (RuntimeException e) {
+            lock.close();
+            throw e;
+        }
+    }
+
+    /**
+     * Starts acquiring a lock like {@link #lock}, without blocking. {@link KvLock#acquired} reports when the lock is
+     * held or the attempt has failed. The caller must close the lock, which also ends the wait.
+     */
+    public KvLock requestLock(byte[] name, Duration ttl, Duration maxWait) {
+        KvClient withoutDeadline = new KvClient(calls.forWatch());
+        return new KvLock(withoutDeadline, name.clone(), Timeouts.toMillis(ttl), Timeouts.toMillis(maxWait)).start();
+    }
+
+    /**
      * Returns a view of this client with a different read consistency level. The view shares this client's connections,
      * and closing the view does not close them. Even a stale read never returns data older than what this client or its
      * views have already read or written.
@@ -197,7 +228,7 @@ public final class KvClient extends KeyValueOperations implements LegacyAdminMet
      * view shares this client's connections, and closing the view does not close them.
      *
      * @param timeout the time from now until the deadline; if it is zero or negative, every request fails. Watches
-     *     ignore the deadline.
+     *     and locks ignore the deadline.
      */
     public KvClient during(Duration timeout) {
         return during(timeout, SharedDeadline.NONE.cancelled());
@@ -208,7 +239,7 @@ public final class KvClient extends KeyValueOperations implements LegacyAdminMet
      * can be cancelled. The view shares this client's connections, and closing the view does not close them.
      *
      * @param timeout the time from now until the deadline; if it is zero or negative, every request fails. Watches
-     *     ignore the deadline.
+     *     and locks ignore the deadline.
      * @param cancelled returns true once no further request should be sent; it runs on the client's I/O thread
      */
     public KvClient during(Duration timeout, BooleanSupplier cancelled) {
@@ -477,7 +508,7 @@ public final class KvClient extends KeyValueOperations implements LegacyAdminMet
                             maxInFlight,
                             maxWaiting,
                             giveUpWhenAllRefuse),
-                    transport,
+                    SchedulingTransport.wrapIfNeeded(transport),
                     zeroCopy));
         }
     }

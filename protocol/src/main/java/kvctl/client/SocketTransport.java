@@ -47,6 +47,9 @@ final class SocketTransport implements Transport {
     private boolean stopping;
     private volatile boolean stopped;
 
+    /** Created on first use, because each class that is loaded slows a short-lived CLI command. */
+    private volatile @Nullable TaskScheduler scheduler;
+
     /**
      * Creates a socket transport.
      *
@@ -155,6 +158,17 @@ final class SocketTransport implements Transport {
         stopping = true;
     }
 
+    /**
+     * Returns the scheduler of delayed tasks. Unlike {@link #nowMs}, its clock includes the time spent on TLS
+     * handshakes, because a lock's TTL continues to elapse during them.
+     */
+    synchronized TaskScheduler scheduler() {
+        if (scheduler == null) {
+            scheduler = new TaskScheduler(() -> System.nanoTime() / 1_000_000, () -> {});
+        }
+        return scheduler;
+    }
+
     Selector selector() {
         return selector;
     }
@@ -196,6 +210,9 @@ final class SocketTransport implements Transport {
         while ((task = tasks.poll()) != null) {
             task.run();
         }
+        if (scheduler != null) {
+            scheduler.stop();
+        }
         for (SelectionKey key : selector.keys()) {
             ((SocketLink) key.attachment()).close();
         }
@@ -213,12 +230,15 @@ final class SocketTransport implements Transport {
             // Return without blocking: a thread that is blocked in the selector would keep the process from exiting.
             return;
         }
-        long waitMs = Math.max(0, wakeAtMs - nowMs());
+        long waitMs = millisUntil(wakeAtMs, nowMs());
+        if (scheduler != null) {
+            waitMs = Math.min(waitMs, millisUntil(scheduler.nextDueMs(), scheduler.nowMs()));
+        }
         selecting.set(true);
         if (!tasks.isEmpty() || !linksToFlush.isEmpty() || waitMs == 0) {
             selector.selectNow();
         } else {
-            selector.select(wakeAtMs == Long.MAX_VALUE ? 0 : Math.min(waitMs, TimeUnit.HOURS.toMillis(1)));
+            selector.select(waitMs == Long.MAX_VALUE ? 0 : Math.min(waitMs, TimeUnit.HOURS.toMillis(1)));
         }
         selecting.set(false);
         for (SelectionKey key : selector.selectedKeys()) {
@@ -229,6 +249,13 @@ final class SocketTransport implements Transport {
             wakeAtMs = Long.MAX_VALUE;
             timerCallback.run();
         }
+        if (scheduler != null) {
+            scheduler.runDueTasks();
+        }
+    }
+
+    private static long millisUntil(long atMs, long nowMs) {
+        return atMs == Long.MAX_VALUE ? Long.MAX_VALUE : Math.max(0, atMs - nowMs);
     }
 
     private void runTasks() {

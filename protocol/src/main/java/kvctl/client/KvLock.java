@@ -1,0 +1,239 @@
+package kvctl.client;
+
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import kvctl.protocol.Txn;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A distributed lock with a fencing token. The lock is a key with a TTL, whose value identifies the holder. The client
+ * renews the TTL until the lock is closed, so the key expires only if the holder crashes, stalls or cannot reach the
+ * cluster.
+ *
+ * <pre>{@code
+ * try (KvLock lock = client.lock("report", Duration.ofSeconds(30), Duration.ofMinutes(5))) {
+ *     lock.lost().thenRun(job::cancel);
+ *     job.run(lock.token());
+ * }
+ * }</pre>
+ *
+ * <p>A paused process cannot notice that its lock has expired, so the protected resource should check the {@link #token}
+ * or the {@link #holder}. The lock is not reentrant, and waiters do not acquire it in any particular order.
+ *
+ * <p>This class is thread-safe. Futures complete on the client's I/O thread, so their callbacks must not block.
+ */
+public final class KvLock implements AutoCloseable {
+    private static final long MIN_TTL_MS = 2_000;
+    private static final int RENEWALS_PER_TTL = 5;
+    private static final long RETRY_DELAY_MS = 100;
+
+    /** The most by which a jump of the leader's clock shortens a TTL. */
+    private static final long MAX_CLOCK_JUMP_MS = 200;
+
+    private final KvClient client;
+    private final Transport transport;
+    private final TaskScheduler scheduler;
+    private final byte[] key;
+    private final long ttlMs;
+    private final LockAcquisition acquisition;
+    private final CompletableFuture<Void> acquired = new CompletableFuture<>();
+    private final CompletableFuture<KvException> lost = new CompletableFuture<>();
+    private final CompletableFuture<Void> released = new CompletableFuture<>();
+    private volatile LockAcquisition.@Nullable Grant grant;
+    private volatile boolean isClosed;
+
+    /** The earliest time at which the key can expire, or {@link Long#MIN_VALUE} if the lock is not held. */
+    private volatile long validUntilMs = Long.MIN_VALUE;
+
+    // Only the transport's event loop uses the remaining fields.
+    private TaskScheduler.@Nullable Task renewalTimer;
+    private TaskScheduler.@Nullable Task lossTimer;
+    private boolean isReleasing;
+
+    KvLock(KvClient client, byte[] key, long ttlMs, long maxWaitMs) {
+        this.client = client;
+        this.transport = client.calls.transport;
+        this.scheduler = SchedulingTransport.schedulerOf(transport);
+        this.key = key;
+        this.ttlMs = ttlMs;
+        this.acquisition = new LockAcquisition(client, scheduler, key, ttlMs, maxWaitMs);
+    }
+
+    KvLock start() {
+        acquisition.result().whenComplete((granted, thrown) -> {
+            if (thrown == null) {
+                grant = granted;
+                extendValidity(granted.sentMs());
+                acquired.complete(null);
+            } else {
+                acquired.completeExceptionally(thrown);
+            }
+        });
+        if (ttlMs < MIN_TTL_MS) {
+            acquired.completeExceptionally(KvException.notAppliedError(
+                    KvException.Code.BAD_REQUEST,
+                    "A lock's TTL must be at least " + MIN_TTL_MS / 1000 + " seconds, to leave time for renewals."));
+        } else if (!transport.execute(acquisition::start)) {
+            acquired.completeExceptionally(clientClosedError());
+        }
+        return this;
+    }
+
+    /**
+     * Returns a future that completes once the lock is held, or fails with a {@link KvException} as described for
+     * {@link KvClient#lock}. Cancelling the future has no effect: {@link #close} ends the wait.
+     */
+    public CompletableFuture<Void> acquired() {
+        return acquired.copy();
+    }
+
+    /**
+     * Returns the fencing token. It is higher than that of every earlier holder, and renewals do not change it.
+     *
+     * @throws IllegalStateException if the lock has not been acquired
+     */
+    public long token() {
+        return requireGrant().token();
+    }
+
+    /**
+     * Returns the unique id of this holder, which is the value of the lock's key. A transaction in the same shard can
+     * use it in {@link Txn.Condition#value(String, String)} to write only while the lock is held.
+     *
+     * @throws IllegalStateException if the lock has not been acquired
+     */
+    public String holder() {
+        return requireGrant().holder();
+    }
+
+    private LockAcquisition.Grant requireGrant() {
+        LockAcquisition.Grant granted = grant;
+        if (granted == null) {
+            throw new IllegalStateException("The lock has not been acquired.");
+        }
+        return granted;
+    }
+
+    /**
+     * Returns a future that completes with the reason when the holder must stop its work. That happens if no renewal
+     * has succeeded for two thirds of the TTL, if a renewal finds that the key was deleted or replaced, or if the
+     * client is closed. The lock is not renewed after that. Closing the lock does not complete the future.
+     */
+    public CompletableFuture<KvException> lost() {
+        return lost.copy();
+    }
+
+    /**
+     * Returns the time for which the lock cannot expire, even without another renewal. After {@link #lost} has
+     * completed, this is the time that the holder has left to stop. It is zero if the lock is not held.
+     */
+    public Duration remainingTime() {
+        long nowMs = scheduler.nowMs();
+        return isClosed ? Duration.ZERO : Duration.ofMillis(Math.max(nowMs, validUntilMs) - nowMs);
+    }
+
+    /**
+     * Records a successful write of the TTL, and schedules the next renewal. The leader starts counting the TTL after
+     * {@code sentMs}, and an election can only delay the expiry (HAZARDS T2). The margin allows for a leader whose
+     * clock jumps, or runs up to 10% faster than this one.
+     */
+    private void extendValidity(long sentMs) {
+        validUntilMs = sentMs + ttlMs - ttlMs / 10 - MAX_CLOCK_JUMP_MS;
+        scheduler.cancel(lossTimer);
+        lossTimer = schedule(sentMs + ttlMs * 2 / 3, () -> reportLoss(notRenewedError()));
+        renewalTimer = schedule(sentMs + ttlMs / RENEWALS_PER_TTL, this::renew);
+    }
+
+    private TaskScheduler.Task schedule(long dueMs, Runnable action) {
+        return scheduler.schedule(dueMs, action, () -> reportLoss(clientClosedError()));
+    }
+
+    /** Renews the TTL. A renewal is idempotent, so one with an unknown outcome is ignored and sent again. */
+    private void renew() {
+        long sentMs = scheduler.nowMs();
+        client.during(Duration.ofMillis(lossTimer.dueMs() - sentMs))
+                .txnAsync(ifStillHeld().then(Txn.Write.expire(key, ttlMs)))
+                .whenComplete((renewal, thrown) -> {
+                    if (isReleasing || lost.isDone()) {
+                        return;
+                    }
+                    if (thrown != null) {
+                        onRenewalFailed(KvClient.failure(thrown));
+                    } else if (renewal.done()) {
+                        extendValidity(sentMs);
+                    } else {
+                        validUntilMs = Long.MIN_VALUE;
+                        reportLoss(KvException.notAppliedError(
+                                KvException.Code.CONFLICT,
+                                "The lock '" + ClientErrors.formatKey(key)
+                                        + "' has expired, or was deleted or overwritten."));
+                    }
+                });
+    }
+
+    private void onRenewalFailed(KvException error) {
+        if (error.code().retryable()) {
+            renewalTimer = schedule(scheduler.nowMs() + RETRY_DELAY_MS, this::renew);
+        } else {
+            reportLoss(error);
+        }
+    }
+
+    private Txn ifStillHeld() {
+        return Txn.when(Txn.Condition.value(key, holder().getBytes(StandardCharsets.UTF_8)));
+    }
+
+    private void reportLoss(KvException reason) {
+        cancelTimers();
+        if (!isClosed) {
+            lost.complete(reason);
+        }
+    }
+
+    private void cancelTimers() {
+        scheduler.cancel(renewalTimer);
+        scheduler.cancel(lossTimer);
+    }
+
+    private KvException notRenewedError() {
+        return KvException.notAppliedError(
+                KvException.Code.TIMED_OUT,
+                "The lock '" + ClientErrors.formatKey(key) + "' could not be renewed in time.");
+    }
+
+    static KvException clientClosedError() {
+        return KvException.notAppliedError(KvException.Code.CLOSED, "The client of the lock was closed.");
+    }
+
+    /**
+     * Releases the lock, or stops waiting for it. A key that belongs to another holder is never deleted. This method
+     * waits for the cluster's response, except on the client's I/O thread or an interrupted thread. If the release
+     * fails, no exception is thrown, and the lock expires after its TTL. Closing a lock again has no effect.
+     */
+    @Override
+    public void close() {
+        isClosed = true;
+        if (transport.execute(this::release) && !transport.inLoop()) {
+            try {
+                client.await(released);
+            } catch (KvException interrupted) {
+                // The release continues in the background, and the thread keeps its interrupt status.
+            }
+        }
+    }
+
+    private void release() {
+        if (isReleasing) {
+            return;
+        }
+        isReleasing = true;
+        cancelTimers();
+        acquisition.abort(KvException.notAppliedError(KvException.Code.CLOSED, "The lock was closed."));
+        acquisition
+                .result()
+                .thenCompose(granted -> client.during(Duration.ofMillis(ttlMs))
+                        .txnAsync(ifStillHeld().then(Txn.Write.delete(key))))
+                .whenComplete((ignored, thrown) -> released.complete(null));
+    }
+}
