@@ -10,6 +10,11 @@ fail() {
   exit 127
 }
 
+# Saves the variable named $1 before it is changed for the JVM, so that `kvctl lock` can restore it for its command.
+save_variable() {
+  eval "export KVCTL_SAVED_$1=\"\${$1+=\$$1}\""
+}
+
 # Sets $release to the major version of the java command $1 (empty if unknown) and $full_version to its full version.
 # Reads the JDK's "release" file. If there is none and $2 is "run", falls back to `java -version`, which is slow because
 # it starts a second JVM on every call.
@@ -59,7 +64,9 @@ fi
 case ${LC_ALL:-${LC_CTYPE:-${LANG:-C}}} in
   C | POSIX)
     if [ -d /usr/lib/locale/C.utf8 ] || [ -d /usr/lib/locale/C.UTF-8 ]; then
-      if [ -n "${LC_ALL:-}" ]; then export LC_ALL=C.UTF-8; else export LC_CTYPE=C.UTF-8; fi
+      if [ -n "${LC_ALL:-}" ]; then name=LC_ALL; else name=LC_CTYPE; fi
+      save_variable $name
+      export "$name=C.UTF-8"
     fi
     ;;
 esac
@@ -110,6 +117,7 @@ tty=
 [ -p /dev/fd/1 ] && tty=${tty}p
 # Shells set COLUMNS but do not export it, so query the terminal width.
 if [ -t 1 ] && [ -z "${COLUMNS:-}" ] && { size=$(stty size </dev/tty); } 2>/dev/null; then
+  save_variable COLUMNS
   export COLUMNS="${size#* }"
 fi
 
@@ -119,6 +127,7 @@ quick_jit="-XX:TieredStopAtLevel=1 -XX:CompileThresholdScaling=5"
 plain=yes startup_opts=$quick_jit heap=-Xmx128m
 for each in "$@"; do
   case $each in
+    --) plain="" && break ;; # Only keys, values or the command of "lock" follow.
     --prefix) plain="" heap="" ;; # May scan, so it needs the same heap as scan.
     --program | --program=*) plain="" startup_opts=$quick_jit ;; # The grader leaves the CPUs to the program.
     -*) plain= ;;
@@ -139,6 +148,7 @@ set -f # Disable globbing, because options may contain a *.
 for name in JAVA_TOOL_OPTIONS JDK_JAVA_OPTIONS _JAVA_OPTIONS; do
   eval "all=\${$name:-}"
   [ -n "$all" ] || continue
+  save_variable $name
   kept=""
   for each in $all; do
     case $each in
