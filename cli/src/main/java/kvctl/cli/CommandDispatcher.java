@@ -50,6 +50,11 @@ public final class CommandDispatcher implements CommandRunner {
 
     @Override
     public int run(String... args) {
+        return runTopLevel(false, args);
+    }
+
+    private int runTopLevel(boolean isProcessCommandLine, String... args) {
+        shell.setProcessCommandLine(isProcessCommandLine);
         shell.resetSettings();
         return expandTildesAndExecute(cachedTreeFor(args), args);
     }
@@ -67,12 +72,12 @@ public final class CommandDispatcher implements CommandRunner {
         for (String arg : args) {
             String problem = arg.equals("--") ? "" : Tokenizer.typographicDashError(arg);
             if ("".equals(problem)) {
-                return run(args);
+                return runTopLevel(true, args);
             } else if (problem != null && matchesOptionName(arg, args)) {
                 return rejectTypographicDash(arg, problem, args);
             }
         }
-        return run(args);
+        return runTopLevel(true, args);
     }
 
     /**
@@ -115,6 +120,7 @@ public final class CommandDispatcher implements CommandRunner {
     @Override
     public int runNested(String... rawArgs) {
         String[] args = CommandLineExecutor.stripPastedPrompt(rawArgs);
+        shell.setProcessCommandLine(false);
         GlobalSettings outerSettings = shell.settings();
         GlobalSettings base = shell.baseSettings();
         String name = findCommandName(args);

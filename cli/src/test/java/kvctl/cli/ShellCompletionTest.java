@@ -20,6 +20,7 @@ final class ShellCompletionTest extends FakeNodeTestBase {
         "-e sca, scan",
         "ex, export explain expect expect-error",
         "kill s, solo",
+        "lock s, ''",
         "kill leader:g, leader:g1 leader:g2",
         "leave g, g1 g2",
         "node remove n, n2",
@@ -80,6 +81,7 @@ final class ShellCompletionTest extends FakeNodeTestBase {
         Files.createDirectory(dir.resolve("my certs"));
         kv.env.put("HOME", dir.toString());
         assertThat(complete("check", "~/my d")).containsExactly("~/my data.csv");
+        assertThat(complete("lock", "job", "--", "~/my d")).containsExactly("~/my data.csv");
         assertThat(complete("--tls=~/my")).containsExactly("--tls=~/my certs/");
         assertOutput(0, "file\t~/my\\ data.csv\n", "__complete", "bash", "kvctl import ~/my\\ d", "~/my\\ d");
     }

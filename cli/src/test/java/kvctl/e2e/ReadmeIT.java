@@ -425,7 +425,8 @@ final class ReadmeIT {
      * Returns whether the line is free of pipes, redirections and variables, which the REPL would treat as plain text.
      */
     private static boolean isReplCompatible(String line) {
-        return !SHELL_SYNTAX.matcher(line.replaceAll("'[^']*'", "")).find();
+        return !line.startsWith("kvctl lock ")
+                && !SHELL_SYNTAX.matcher(line.replaceAll("'[^']*'", "")).find();
     }
 
     /**

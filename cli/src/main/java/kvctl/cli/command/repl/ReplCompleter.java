@@ -248,6 +248,8 @@ public final class ReplCompleter implements Completer {
                 case "--request-id" -> "";
                 default -> label.equals("STEP") ? "ROTATION STEP" : label;
             };
+        } else if (argument.command().name().equals("lock")) {
+            return label.equals("NAME") ? "KEY" : "FILE";
         } else if (!label.equals("NAME")) {
             return label;
         }

@@ -17,6 +17,7 @@ import kvctl.cli.core.syntax.CliText;
 import kvctl.cli.core.syntax.InvisibleCharacters;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
+import kvctl.client.KvLock;
 import kvctl.client.Reads;
 import kvctl.client.RequestId;
 import kvctl.client.Result;
@@ -165,6 +166,11 @@ public final class ClusterConnection implements AutoCloseable {
     /** Starts a watch. Use {@link #await} to wait for its events. */
     public Watch watch(KeyEvent.Scope scope, byte[] watched, @Nullable String after) {
         return client().watch(scope, watched, after);
+    }
+
+    /** Starts acquiring a lock. Use {@link #await} to wait until it is held. */
+    public KvLock requestLock(byte[] key, Duration ttl, Duration maxWait) {
+        return client().requestLock(key, ttl, maxWait);
     }
 
     /** Sends a write without waiting. Use {@link #awaitWrite} to wait for the response. */

@@ -34,8 +34,8 @@ public final class HelpOverview {
             printEntry(console, "prompt", 9, "TAB completes, Ctrl-R searches, \\? lists the backslash commands");
         }
         String kvctl = isRepl ? "" : "kvctl ";
-        console.println("\nFor more, type '" + kvctl + "help COMMAND', '" + kvctl + "help GROUP' or '" + kvctl
-                + "help --all'.");
+        console.println(
+                "For more, type '" + kvctl + "help COMMAND', '" + kvctl + "help GROUP' or '" + kvctl + "help --all'.");
         console.flush();
     }
 

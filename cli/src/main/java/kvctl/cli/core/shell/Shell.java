@@ -41,6 +41,7 @@ public final class Shell implements AutoCloseable {
     private boolean isStdinReserved;
     private boolean isRepl;
     private boolean isConfinedToCluster;
+    private boolean isProcessCommandLine;
     private boolean outputClosed;
     private @Nullable ResultWithLatency lastResult;
     private @Nullable ReplListener replListener;
@@ -142,6 +143,18 @@ public final class Shell implements AutoCloseable {
 
     public void setConfinedToCluster(boolean confined) {
         isConfinedToCluster = confined;
+    }
+
+    /**
+     * Returns whether the running command is the command line of this process, and not a command from a script, the
+     * REPL, a lesson, the web UI or another command.
+     */
+    public boolean isProcessCommandLine() {
+        return isProcessCommandLine && console.ownsProcessStreams();
+    }
+
+    public void setProcessCommandLine(boolean value) {
+        isProcessCommandLine = value;
     }
 
     /** Returns whether the commands come from the REPL, so that the process keeps running after each one. */

@@ -91,6 +91,7 @@ public final class CommandTable {
             ttl           writes   command.data.TtlCommand*                         : expire pexpire pttl
             persist       writes   command.data.TtlCommand$RemoveTtlCommand*
             txn           writes   command.data.TxnCommand*                         : multi exec begin transaction
+            lock          writes   command.lock.LockCommand*                        : flock mutex
             scan          reads    command.data.ScanCommand                         : ls list dir find range
             keys          reads    command.data.KeysCommand
             import        writes   command.importexport.ImportKeysCommand

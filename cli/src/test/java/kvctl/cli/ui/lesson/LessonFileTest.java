@@ -67,6 +67,8 @@ final class LessonFileTest {
                     == a: A;$ put a 'b                    | 2 | not complete
                     == a: A;$ export --out all.tsv        | 2 | 'export' is not one of them
                     == a: A;~ cluster down --purge --yes  | 2 | 'cluster' is not one of them
+                    == a: A;$ lock a -- touch b           | 2 | 'lock' is not one of them
+                    == a: A;~ lock a -- touch b           | 2 | 'lock' is not one of them
                     == a: A;% check run                   | 2 | 'check' is not one of them
                     == a: A;$ bench compare a b           | 2 | 'bench' is not one of them
                     == a: A;$ put a --file=notes.txt      | 2 | the option '--file=notes.txt'

@@ -123,6 +123,17 @@ class WebUiServerTest {
     }
 
     @Test
+    void lockCommandCannotRunAProgram() throws IOException {
+        Path marker = home.resolve("marker");
+        for (String start : new String[] {"", "kvctl ", "-q ", "expect-error 1 "}) {
+            assertThat(fetchResponse("POST", address.getPath() + "run", start + "lock a -- touch " + marker))
+                    .as(start)
+                    .contains("\"code\":2", "run others in a terminal");
+        }
+        assertThat(marker).doesNotExist();
+    }
+
+    @Test
     void largeOutputIsTruncated() throws IOException {
         String run = address.getPath() + "run";
         for (int i = 0; i < 3; i++) {

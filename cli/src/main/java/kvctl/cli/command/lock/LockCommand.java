@@ -1,0 +1,192 @@
+package kvctl.cli.command.lock;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import kvctl.cli.core.options.DurationConverter;
+import kvctl.cli.core.options.TtlOption;
+import kvctl.cli.core.output.KeyTextCodec;
+import kvctl.cli.core.shell.ClusterConnection;
+import kvctl.cli.core.shell.Shell;
+import kvctl.client.KvLock;
+import kvctl.cluster.view.Time;
+import kvctl.protocol.DurationFormat;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+
+/**
+ * Implements {@code kvctl lock}, which runs a program while it holds a {@link KvLock}. Because it runs any program, and
+ * takes over the standard streams and signals, it is accepted only as the command line of the kvctl process itself.
+ */
+@Command(
+        name = "lock",
+        header = "Run a program while holding a lock, so that only one runs at a time.",
+        customSynopsis = "kvctl lock [OPTIONS] NAME -- COMMAND...",
+        description = "%nWaits for the lock, runs COMMAND, renews the lock until COMMAND exits, releases it, and"
+                + " returns the exit code of COMMAND. COMMAND receives the fencing token in KVCTL_LOCK_TOKEN, and the"
+                + " value of the lock's key in KVCTL_LOCK_HOLDER. If the lock cannot be renewed, COMMAND is terminated"
+                + " before the lock expires, and the exit code is 6. Run 'lock' from a system shell: it is not"
+                + " available in the interactive shell or in kvctl scripts.",
+        footer = {
+            "  Run a job on one machine at a time:",
+            "    kvctl lock report -- ./report.sh",
+            "  Skip the job if it is already running somewhere:",
+            "    kvctl lock report --wait 0 -- ./report.sh",
+            "  Print the fencing token:",
+            "    kvctl lock report --ttl 10s -- printenv KVCTL_LOCK_TOKEN"
+        })
+public final class LockCommand implements Callable<Integer> {
+    private static final String USAGE_HINT = "kvctl lock NAME -- COMMAND";
+    private static final long WAITING_NOTE_DELAY_MS = 1_000;
+
+    /** The longest time between SIGTERM and SIGKILL. */
+    private static final long MAX_GRACE_PERIOD_MS = 10_000;
+
+    /** How long before the lock can expire SIGKILL is sent, because sending it takes time too. */
+    private static final long KILL_MARGIN_MS = 100;
+
+    private static final long EXIT_POLL_INTERVAL_MS = 10;
+
+    private final Shell shell;
+
+    @Spec
+    private CommandSpec spec;
+
+    @Parameters(index = "0", paramLabel = "NAME", description = "The name of the lock, which is a key.")
+    private String name;
+
+    @Parameters(
+            index = "1..*",
+            paramLabel = "COMMAND",
+            description = "The program and its arguments, after --. For a pipeline, use sh -c '...'.")
+    private @Nullable List<String> command;
+
+    @Option(
+            names = "--ttl",
+            paramLabel = "TIME",
+            defaultValue = "30s",
+            description = "Expire the lock after this time if it is not renewed (default 30s, at least 2s).")
+    private String ttl;
+
+    @Option(
+            names = "--wait",
+            paramLabel = "TIME",
+            converter = DurationConverter.class,
+            description = "How long to wait for the lock before failing with exit code 7; 0 does not wait. By"
+                    + " default, there is no limit.")
+    private @Nullable Long waitMs;
+
+    public LockCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() throws InterruptedException {
+        if (!shell.isProcessCommandLine()) {
+            throw UserException.usage(
+                    "'lock' runs another program, so it works only as a command of its own in a system shell.",
+                    shell.isRepl() ? "\\! runs a command in a system shell" : USAGE_HINT);
+        }
+        byte[] key = KeyTextCodec.parse(name);
+        Duration lockTtl = parseTtl();
+        Duration maxWait = Duration.ofMillis(waitMs == null ? Long.MAX_VALUE : waitMs);
+        ProgramLauncher launcher = new ProgramLauncher(parseCommand());
+        ClusterConnection connection = shell.keyValueConnection();
+        try (SignalForwarder signals = new SignalForwarder(shell.console());
+                KvLock lock = connection.requestLock(key, lockTtl, maxWait)) {
+            awaitLockOrSignal(key, lock, signals);
+            if (signals.firstExitCode().isDone()) {
+                return signals.firstExitCode().join();
+            }
+            connection.await(lock.acquired());
+            return runWhileHeld(key, lock, launcher, signals);
+        }
+    }
+
+    /** Parses the TTL. Zero is left for the lock to reject, because its minimum is higher than that of other keys. */
+    private Duration parseTtl() {
+        boolean isZero = DurationFormat.parseMsDefaultingToSeconds(ttl.trim()) == 0;
+        return isZero ? Duration.ZERO : Duration.ofMillis(TtlOption.parseMs(ttl));
+    }
+
+    /**
+     * Returns the arguments after {@code --}. The separator is required, because otherwise kvctl would take the
+     * program's options for its own, or the program for a missing NAME.
+     */
+    private List<String> parseCommand() {
+        List<String> args = spec.root().commandLine().getParseResult().originalArgs();
+        List<String> afterSeparator = args.subList(args.indexOf("--") + 1, args.size());
+        if (command == null || !afterSeparator.equals(command)) {
+            throw UserException.usage("'lock' needs one NAME, then --, then the COMMAND to run.", USAGE_HINT);
+        }
+        return afterSeparator;
+    }
+
+    private void awaitLockOrSignal(byte[] key, KvLock lock, SignalForwarder signals) throws InterruptedException {
+        CompletableFuture<?> either = CompletableFuture.anyOf(lock.acquired(), signals.firstExitCode());
+        if (!shell.clock().await(either, WAITING_NOTE_DELAY_MS)
+                && shell.console().isStderrTty()) {
+            shell.printInfo("Waiting for the lock " + KeyTextCodec.formatForMessage(key) + "; Ctrl-C stops waiting.");
+        }
+        shell.clock().await(either, Time.FOREVER_MS);
+    }
+
+    private int runWhileHeld(byte[] key, KvLock lock, ProgramLauncher launcher, SignalForwarder signals)
+            throws InterruptedException {
+        if (isLost(lock)) {
+            throw new UserException(ExitCode.CONFLICT, describeLoss(key, lock) + " The command was not started.", null);
+        }
+        try (ProcessTree processes = launcher.start(
+                Map.of("KVCTL_LOCK_TOKEN", Long.toString(lock.token()), "KVCTL_LOCK_HOLDER", lock.holder()))) {
+            signals.forwardTo(processes);
+            CompletableFuture<?> either = CompletableFuture.anyOf(processes.onExit(), lock.lost());
+            // The timeout covers a stalled I/O thread, which would report the loss too late.
+            while (!either.isDone() && millisUntilKill(lock) > 0) {
+                shell.clock().await(either, millisUntilKill(lock));
+            }
+            boolean wasRunning = processes.isCommandAlive();
+            boolean mayHaveExpired = millisUntilKill(lock) <= 0;
+            terminate(processes, lock);
+            if (wasRunning || mayHaveExpired) {
+                String consequence = wasRunning
+                        ? " The command was terminated, and its work may be incomplete."
+                        : " The command has exited, but may have run without the lock.";
+                throw new UserException(ExitCode.UNKNOWN_OUTCOME, describeLoss(key, lock) + consequence, null);
+            }
+            return processes.exitCode();
+        } catch (IOException e) {
+            throw launcher.startError(e);
+        }
+    }
+
+    /** Sends SIGTERM to the processes that are still running, and SIGKILL to those that outlast the grace period. */
+    private void terminate(ProcessTree processes, KvLock lock) throws InterruptedException {
+        processes.terminate();
+        shell.pollUntil(
+                MAX_GRACE_PERIOD_MS, EXIT_POLL_INTERVAL_MS, () -> millisUntilKill(lock) <= 0 || !processes.isAlive());
+        processes.kill();
+    }
+
+    private static long millisUntilKill(KvLock lock) {
+        return lock.remainingTime().toMillis() - KILL_MARGIN_MS;
+    }
+
+    private static boolean isLost(KvLock lock) {
+        return lock.lost().isDone() || millisUntilKill(lock) <= 0;
+    }
+
+    private static String describeLoss(byte[] key, KvLock lock) {
+        return lock.lost().isDone()
+                ? lock.lost().join().getMessage()
+                : "The lock " + KeyTextCodec.formatForMessage(key) + " could not be renewed in time.";
+    }
+}
