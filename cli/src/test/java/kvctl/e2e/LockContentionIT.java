@@ -1,0 +1,234 @@
+package kvctl.e2e;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.EnumMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.Callable;
+import kvctl.Rounds;
+import kvctl.cluster.local.ProcessRef;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Lets {@code kvctl lock} processes contend for one lock while leaders and holders are killed and paused. Every holder
+ * keeps appending its token to one file, so the order of the lines shows an overlap without the help of a clock.
+ *
+ * <p>With {@code -Dkvctl.rounds=full}, 50 processes contend for two minutes. Otherwise, 6 processes meet each fault
+ * once.
+ */
+@Tag("long")
+final class LockContentionIT {
+    private static final int CONTENDERS = Rounds.FULL ? 50 : 6;
+    private static final Duration MIN_DURATION = Duration.ofMinutes(Rounds.FULL ? 2 : 0);
+
+    /** Writes from a descendant that ignores SIGTERM, until a file tells it to finish or two minutes have passed. */
+    private static final String JOB = """
+            trap '' TERM
+            (
+              for i in $(seq 2400); do
+                echo "$KVCTL_LOCK_TOKEN $PPID" >> "$1/writes"
+                [ -e "$1/finish-$KVCTL_LOCK_TOKEN" ] && break
+                sleep 0.05
+              done
+            ) &
+            wait
+            """;
+
+    private enum Fault {
+        NONE,
+        KILL_HOLDER,
+        PAUSE_HOLDER_BRIEFLY,
+        KILL_LEADER,
+        PAUSE_HOLDER_BEYOND_TTL,
+        PAUSE_LEADER,
+        PAUSE_ALL_NODES
+    }
+
+    /** One line of the shared file: a fencing token, and the pid of the kvctl process that received it. */
+    private record Write(long token, long pid) {}
+
+    @TempDir
+    Path temp;
+
+    private KvctlRunner kvctl;
+    private KvctlRunner smallHeapKvctl;
+    private final Map<Long, KvctlRunner.RunningCommand> contenders = new TreeMap<>();
+    private final Set<Write> pausedBeyondTtl = new HashSet<>();
+
+    @AfterEach
+    void stopProcesses() throws Exception {
+        contenders.values().forEach(each -> each.process().destroyForcibly());
+        for (KvctlRunner.RunningCommand each : contenders.values()) {
+            each.process().waitFor();
+        }
+        kvctl.cleanUp();
+    }
+
+    @Test
+    void tokensOnlyRiseAndHoldersDoNotOverlap() throws Exception {
+        kvctl = new KvctlRunner(temp.resolve("home"));
+        kvctl.startCluster("--nodes", "3", "--groups", "1");
+        smallHeapKvctl = kvctl.withHomeAndEnvironment(".", List.of(), Map.of("JAVA_TOOL_OPTIONS", "-Xmx32m"));
+        Files.createFile(temp.resolve("writes"));
+        replaceExitedContenders();
+
+        Map<Fault, Integer> faults = new EnumMap<>(Fault.class);
+        Write holder = awaitHolderAfter(0);
+        long startNs = System.nanoTime();
+        for (int i = 0; i < Fault.values().length || System.nanoTime() - startNs < MIN_DURATION.toNanos(); i++) {
+            Fault fault = Fault.values()[i % Fault.values().length];
+            inject(fault, holder);
+            faults.merge(fault, 1, Integer::sum);
+            holder = awaitHolderAfter(holder.token());
+            replaceExitedContenders();
+        }
+
+        List<Write> writes = readWrites();
+        List<Write> holders = writes.stream().distinct().toList();
+        Map<Integer, Integer> exitCodes = countExitCodes();
+        Set<Write> overlapping = findOverlappingHolders(writes);
+        System.out.printf(
+                "%d contenders, %d holders, %d writes, %d overlapping holders, faults %s, exit codes %s%n",
+                CONTENDERS, holders.size(), writes.size(), overlapping.size(), faults, exitCodes);
+        assertThat(holders.stream().map(Write::token).toList()).isSorted().doesNotHaveDuplicates();
+        assertThat(holders.stream().map(Write::pid)).doesNotHaveDuplicates();
+        assertThat(overlapping).isSubsetOf(pausedBeyondTtl);
+        // Code 7 means that a process stalled between acquiring the lock and starting its command.
+        assertThat(exitCodes.keySet()).contains(0, 6).isSubsetOf(0, 6, 7, 137);
+    }
+
+    /** Injects a fault that ends the holder's tenure, or lets the holder finish during the fault. */
+    private void inject(Fault fault, Write holder) throws Exception {
+        Process process = contenders.get(holder.pid()).process();
+        switch (fault) {
+            case NONE -> finish(holder);
+            case KILL_HOLDER -> {
+                awaitMoreWrites(holder, 10);
+                process.destroyForcibly();
+            }
+            case PAUSE_HOLDER_BRIEFLY -> {
+                signal("STOP", process);
+                awaitMoreWrites(holder, 5);
+                signal("CONT", process);
+                finish(holder);
+            }
+            case PAUSE_HOLDER_BEYOND_TTL -> {
+                pausedBeyondTtl.add(holder);
+                signal("STOP", process);
+                awaitHolderAfter(holder.token());
+                signal("CONT", process);
+                assertLockWasLost(holder);
+            }
+            case KILL_LEADER -> handOverDuring("kill leader-of:job", "start all", holder);
+            case PAUSE_LEADER -> handOverDuring("pause leader-of:job", "resume all", holder);
+            case PAUSE_ALL_NODES -> {
+                kvctl.run("pause", "all").assertSuccess();
+                assertLockWasLost(holder);
+                kvctl.run("-e", "resume all", "-e", "wait healthy").assertSuccess();
+            }
+        }
+    }
+
+    private void handOverDuring(String fault, String repair, Write holder) throws Exception {
+        kvctl.run("-e", fault).assertSuccess();
+        finish(holder);
+        awaitHolderAfter(holder.token());
+        kvctl.run("-e", repair, "-e", "wait healthy").assertSuccess();
+    }
+
+    private void assertLockWasLost(Write holder) throws InterruptedException {
+        assertThat(contenders.get(holder.pid()).awaitExit().assertExitCode(6).err())
+                .contains("The command was terminated");
+    }
+
+    private void finish(Write holder) throws IOException {
+        Files.createFile(temp.resolve("finish-" + holder.token()));
+    }
+
+    /** Sends a signal to kvctl only, so that its command continues to write, as during a long garbage collection. */
+    private static void signal(String name, Process process) throws IOException {
+        ProcessRef ref = ProcessRef.of(process.pid()).orElse(null);
+        if (ref != null) {
+            ref.signalGroup(name);
+        }
+    }
+
+    private void replaceExitedContenders() throws IOException {
+        long running = contenders.values().stream()
+                .filter(each -> each.process().isAlive())
+                .count();
+        for (; running < CONTENDERS; running++) {
+            KvctlRunner.RunningCommand contender = smallHeapKvctl.startCommand(
+                    "lock", "job", "--ttl", "3s", "--", "sh", "-c", JOB, "sh", temp.toString());
+            contenders.put(contender.process().pid(), contender);
+        }
+    }
+
+    private Write awaitHolderAfter(long token) throws IOException {
+        awaitCondition(() -> readWrites().stream().anyMatch(write -> write.token() > token));
+        return readWrites().stream().max(Comparator.comparingLong(Write::token)).orElseThrow();
+    }
+
+    /** Waits for further writes of the holder, unless it loses the lock first because the machine is overloaded. */
+    private void awaitMoreWrites(Write holder, int count) throws IOException {
+        long target = countWrites(holder) + count;
+        Process process = contenders.get(holder.pid()).process();
+        awaitCondition(() -> countWrites(holder) >= target
+                || !process.isAlive()
+                || readWrites().stream().anyMatch(write -> write.token() > holder.token()));
+    }
+
+    private long countWrites(Write holder) throws IOException {
+        return readWrites().stream().filter(holder::equals).count();
+    }
+
+    private static void awaitCondition(Callable<Boolean> condition) {
+        await().atMost(Duration.ofSeconds(90)).until(condition);
+    }
+
+    private List<Write> readWrites() throws IOException {
+        String text = Files.readString(temp.resolve("writes"));
+        List<Write> writes = new ArrayList<>();
+        text.substring(0, text.lastIndexOf('\n') + 1).lines().forEach(line -> {
+            int space = line.indexOf(' ');
+            writes.add(new Write(Long.parseLong(line.substring(0, space)), Long.parseLong(line.substring(space + 1))));
+        });
+        return writes;
+    }
+
+    /** Returns the holders that wrote after a later holder had begun to write. */
+    private static Set<Write> findOverlappingHolders(List<Write> writes) {
+        Set<Write> overlapping = new HashSet<>();
+        long highestToken = 0;
+        for (Write write : writes) {
+            if (write.token() < highestToken) {
+                overlapping.add(write);
+            }
+            highestToken = Math.max(highestToken, write.token());
+        }
+        return overlapping;
+    }
+
+    private Map<Integer, Integer> countExitCodes() {
+        Map<Integer, Integer> counts = new TreeMap<>();
+        contenders.values().stream()
+                .map(KvctlRunner.RunningCommand::process)
+                .filter(process -> !process.isAlive())
+                .forEach(process -> counts.merge(process.exitValue(), 1, Integer::sum));
+        return counts;
+    }
+}
