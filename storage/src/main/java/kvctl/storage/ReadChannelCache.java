@@ -1,9 +1,7 @@
 package kvctl.storage;
 
-import com.sun.management.UnixOperatingSystemMXBean;
 import java.io.IOException;
 import java.io.RandomAccessFile;
-import java.lang.management.ManagementFactory;
 import java.nio.ByteBuffer;
 import java.nio.channels.ClosedChannelException;
 import java.nio.channels.FileChannel;
@@ -21,28 +19,13 @@ final class ReadChannelCache {
     /** The cache may always keep this many files open. */
     static final int MIN_OPEN_FILES = 16;
 
-    /** The cache leaves three quarters of the process's file descriptors for sockets and other files. */
-    private static final int PROCESS_LIMIT_DIVISOR = 4;
-
     private final LongFunction<Path> paths;
     private final IntSupplier maxOpenFiles;
     private final Map<Long, FileChannel> channels = new LinkedHashMap<>(MIN_OPEN_FILES, 0.75f, true);
 
-    /** Reads the process's limit on first use. That loads JMX, which a node with few files does not otherwise need. */
-    private static final class ProcessLimitHolder {
-        static final long OPEN_FILES =
-                ManagementFactory.getOperatingSystemMXBean() instanceof UnixOperatingSystemMXBean unix
-                        ? unix.getMaxFileDescriptorCount()
-                        : 0;
-    }
-
-    /**
-     * Creates a cache whose size follows the process's limit on open files. It never has more files than
-     * {@link CachePageChecksums}, because opening one of the others costs little next to verifying a full page of it.
-     */
+    /** Creates a cache whose size follows the process's limit on open files. */
     ReadChannelCache(LongFunction<Path> paths) {
-        this(paths, () ->
-                (int) Math.min(ProcessLimitHolder.OPEN_FILES / PROCESS_LIMIT_DIVISOR, CachePageChecksums.MAX_FILES));
+        this(paths, () -> OpenFileLimit.maxTableFiles(OpenFileLimit.ofProcess()));
     }
 
     ReadChannelCache(LongFunction<Path> paths, IntSupplier maxOpenFiles) {

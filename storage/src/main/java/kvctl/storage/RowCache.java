@@ -14,7 +14,7 @@ final class RowCache {
     private static final int MIN_ROWS_PER_GENERATION = 8;
 
     private final ChunkPool pool = new ChunkPool();
-    private final long generationBytes;
+    private long generationBytes;
     private RowMap newer = new RowMap(pool);
     private RowMap older = new RowMap(pool);
     private @Nullable LargeRow largeRow;
@@ -23,6 +23,15 @@ final class RowCache {
 
     RowCache(long maxBytes) {
         generationBytes = maxBytes / 2;
+    }
+
+    /** Changes the size of the cache, and evicts the rows that no longer fit. */
+    void resize(long maxBytes) {
+        generationBytes = maxBytes / 2;
+        if (largeRow != null && largeRow.value.length > 2 * generationBytes) {
+            largeRow = null;
+        }
+        evictIfFull();
     }
 
     /** Returns the cached value of a row, which may be {@link RowMap#TOMBSTONE}, or null on a cache miss. */

@@ -7,6 +7,7 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.Executor;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import kvctl.raft.RaftStore.WritePressure;
 import org.jspecify.annotations.Nullable;
@@ -39,8 +40,7 @@ final class StateStore {
 
     private final StorageEngine engine;
     private final Executor worker;
-    private final long flushThresholdBytes;
-    private final long fullMemtableBytes;
+    private final StorageConfig config;
     private final long maxMemtableBytes;
     private final long fullTransactionBytes;
     private final DiskWaitTimer transactionTimer;
@@ -48,6 +48,10 @@ final class StateStore {
     private final ChunkPool pool = new ChunkPool();
     private final ReplacedRowLedger ledger = new ReplacedRowLedger();
     private Memtable active = new Memtable(pool);
+    private long flushThresholdBytes;
+    private long fullMemtableBytes;
+    private LongSupplier borrowedBytes = () -> 0;
+    private long lentBytes;
 
     /** An empty memtable that has been used before, or null. */
     private @Nullable Memtable spare;
@@ -80,6 +84,7 @@ final class StateStore {
      * @param worker the background thread, or null to write each commit to the engine immediately
      */
     StateStore(StorageEngine engine, @Nullable Executor worker, StorageConfig config) {
+        this.config = config;
         this.cache = new RowCache(worker == null ? 0 : config.rowCacheBytes());
         this.fullMemtableBytes = config.fullMemtableBytes();
         this.maxMemtableBytes = config.memtableBytes();
@@ -98,6 +103,30 @@ final class StateStore {
      */
     void setCheckpointHook(Supplier<Runnable> task) {
         checkpointHook = task;
+    }
+
+    /** See {@link Storage#lendMemory}. A store that writes each commit to the engine has no memory to lend. */
+    void lendMemory(LongSupplier newBorrowedBytes) {
+        if (flushThresholdBytes > 0) {
+            borrowedBytes = newBorrowedBytes;
+        }
+    }
+
+    /**
+     * Resizes the memtables and the row cache if the lent memory has changed. The size at which {@link #commit} blocks
+     * stays the same, so memtables that are now too large only cause write pressure until they have been flushed.
+     */
+    private void updateLentMemory() {
+        long bytes = Math.min(borrowedBytes.getAsLong(), config.lendableBytes());
+        if (bytes != lentBytes) {
+            lentBytes = bytes;
+            long memtablePart = config.memtablePartOf(bytes);
+            StorageConfig reduced = config.withMemory(config.cacheBytes(), config.memtableBytes() - memtablePart);
+            flushThresholdBytes = reduced.flushThresholdBytes();
+            fullMemtableBytes = reduced.fullMemtableBytes();
+            pool.trimTo(fullMemtableBytes - memtableBytes());
+            cache.resize(config.rowCacheBytes() - (bytes - memtablePart));
+        }
     }
 
     // ---- rows
@@ -227,6 +256,7 @@ final class StateStore {
     // ---- flushing
 
     void beginTransaction() {
+        updateLentMemory();
         transactionBytes = 0;
         transactionTimer.restart();
     }
@@ -321,6 +351,7 @@ final class StateStore {
      * Performs periodic housekeeping: flushes the memtable even if it is not full, and lets the engine reclaim space.
      */
     void runMaintenance() {
+        updateLentMemory();
         completeFlush(false);
         boolean isLoadLight = bytesSinceMaintenance <= flushThresholdBytes / LIGHT_LOAD_DIVISOR;
         boolean isIdle = bytesSinceMaintenance <= MAX_IDLE_BYTES;

@@ -10,6 +10,7 @@ import java.util.Objects;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.Executor;
+import java.util.function.LongSupplier;
 import kvctl.raft.HardState;
 import kvctl.raft.Invariant;
 import kvctl.raft.Members;
@@ -371,6 +372,14 @@ public final class Storage implements RaftStore {
 
     public DiskWaitTimer startDiskWaitTimer() {
         return state.startDiskWaitTimer();
+    }
+
+    /**
+     * Makes the memtables and the row cache shrink by the memory that other uses have borrowed, up to
+     * {@link StorageConfig#lendableBytes}. The amount is read before each transaction and by {@link #runMaintenance}.
+     */
+    public void lendMemory(LongSupplier borrowedBytes) {
+        state.lendMemory(borrowedBytes);
     }
 
     /** Returns the memory that the memtables use. */

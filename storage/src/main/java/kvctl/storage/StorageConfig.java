@@ -25,6 +25,9 @@ public record StorageConfig(
 
     public static final long MIN_MEMTABLE_BYTES = DEFAULT_ENTRY_BYTES * 7 / 3;
 
+    /** The part of the row cache that is never lent. */
+    private static final long MIN_ROW_CACHE_BYTES = 1 << 20;
+
     public static final StorageConfig DEFAULT = new StorageConfig(32L << 20, 2_000, 600_000, 6 << 20);
 
     public StorageConfig {
@@ -55,6 +58,20 @@ public record StorageConfig(
     public StorageConfig withMemory(long newCacheBytes, long newMemtableBytes) {
         return new StorageConfig(
                 newCacheBytes, newMemtableBytes, entryBytes, lockWaitMs, snapshotIdleTimeoutMs, segmentBytes);
+    }
+
+    /** Returns the memory that the memtables and the row cache can lend to other uses. See {@link Storage#lendMemory}. */
+    public long lendableBytes() {
+        return lendableMemtableBytes() + Math.max(0, rowCacheBytes() - MIN_ROW_CACHE_BYTES);
+    }
+
+    private long lendableMemtableBytes() {
+        return memtableBytes - entryBytes * 7 / 3;
+    }
+
+    /** Returns the part of the lent memory that the memtables give up. The row cache gives up the rest. */
+    long memtablePartOf(long lentBytes) {
+        return lentBytes == 0 ? 0 : lentBytes * lendableMemtableBytes() / lendableBytes();
     }
 
     /**

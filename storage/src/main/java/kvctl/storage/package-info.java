@@ -36,7 +36,7 @@
  *       {@code PatriciaNode}s with {@code PatriciaTreeWriter} and {@code XodusLogAppender}; {@code XodusLogReader} and
  *       {@code PatriciaTreeIterator} read them, with an {@code InnerNodeCache}.
  *       {@code XodusLogFiles} does the file I/O, and verifies it with
- *       {@code ChecksumTrailer} and {@code CachePageChecksums}.
+ *       {@code ChecksumTrailer} and {@code CachePageChecksums}. {@code OpenFileLimit} bounds the number of open files.
  *   <dt>Cleaner
  *   <dd>{@code XodusCleaner} uses {@code FileUtilization} to make a {@code CleaningPlan}, and runs it as a
  *       {@code CleaningPass}.

@@ -7,6 +7,7 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
 import kvctl.raft.RaftStore.WritePressure;
 import org.junit.jupiter.api.Test;
 
@@ -74,6 +75,39 @@ class MemtableLimitTest {
         assertThat(store.memtableBytes()).isBetween(CONFIG.fullMemtableBytes(), CONFIG.memtableBytes());
         runFlushes();
         assertThat(store.writePressure()).isEqualTo(WritePressure.LOW);
+    }
+
+    @Test
+    void A1_memtablesAndRowCacheShrinkWhileTheirMemoryIsLent() {
+        StorageConfig config = CONFIG.withMemory(24 << 20, 38 << 20);
+        StateStore lender = new StateStore(new MemoryDisk().openEngine(), tasks::add, config);
+        AtomicLong borrowedBytes = new AtomicLong();
+        lender.lendMemory(borrowedBytes::get);
+        for (byte key = 0; key < 120; key++) {
+            lender.put("table", new byte[] {key}, new byte[100_000]);
+        }
+        lender.commit();
+        lender.flushAndWait();
+        for (byte key = 0; key < 120; key++) {
+            lender.get("table", new byte[] {key});
+        }
+        lender.beginTransaction();
+        for (byte key = 0; key < 10; key++) {
+            lender.put("other", new byte[] {key}, new byte[VALUE_BYTES]);
+        }
+        lender.commit();
+        assertThat(lender.cacheBytes()).isGreaterThan(10 << 20);
+        assertThat(lender.writePressure()).isEqualTo(WritePressure.LOW);
+
+        borrowedBytes.set(config.lendableBytes());
+        lender.beginTransaction();
+        assertThat(lender.cacheBytes()).isLessThanOrEqualTo(1 << 20);
+        assertThat(lender.writePressure()).isEqualTo(WritePressure.FULL);
+        assertThat(lender.isFlushing()).isTrue();
+
+        borrowedBytes.set(0);
+        lender.beginTransaction();
+        assertThat(lender.writePressure()).isEqualTo(WritePressure.LOW);
     }
 
     @Test
