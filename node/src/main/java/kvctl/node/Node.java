@@ -32,6 +32,7 @@ import kvctl.node.topology.Topology;
 import kvctl.protocol.FileFlaw;
 import kvctl.protocol.Tls;
 import kvctl.storage.DiskFaultHook;
+import kvctl.storage.OpenFileLimit;
 import kvctl.storage.Storage;
 import kvctl.storage.StorageConfig;
 import kvctl.storage.StorageException;
@@ -113,21 +114,33 @@ public final class Node {
     /** Starts a node with a custom timeout for clients that stall in the middle of an exchange. */
     static Node start(
             Topology topology, String name, Path dataDirectory, Consumer<Throwable> onFatalError, long stallTimeoutMs) {
+        return start(topology, name, dataDirectory, onFatalError, stallTimeoutMs, OpenFileLimit.ofProcess());
+    }
+
+    /** Starts a node that also derives its limit on connections from a custom limit on open files. */
+    static Node start(
+            Topology topology,
+            String name,
+            Path dataDirectory,
+            Consumer<Throwable> onFatalError,
+            long stallTimeoutMs,
+            long openFileLimit) {
         Topology.Node node = topology.node(name);
         return start(
                 new StartupConfig(topology, node, node, loadAccessPolicy(topology, node)),
                 dataDirectory,
                 onFatalError,
-                stallTimeoutMs);
+                stallTimeoutMs,
+                openFileLimit);
     }
 
     /** Starts a node whose bind address may differ from its advertised address. */
     static Node start(StartupConfig config, Path dataDirectory, Consumer<Throwable> onFatalError) {
-        return start(config, dataDirectory, onFatalError, CLIENT_STALL_TIMEOUT_MS);
+        return start(config, dataDirectory, onFatalError, CLIENT_STALL_TIMEOUT_MS, OpenFileLimit.ofProcess());
     }
 
     private static Node start(
-            StartupConfig config, Path dataDirectory, Consumer<Throwable> onFatalError, long stallTimeoutMs) {
+            StartupConfig config, Path dataDirectory, Consumer<Throwable> onFatalError, long stallMs, long maxFiles) {
         Topology topology = config.topology();
         Topology.Node node = config.node();
         String name = node.name();
@@ -163,7 +176,8 @@ public final class Node {
                 new NodeCore.Dependencies(storage, peers, random, processMetrics::snapshot, memory);
         NodeCore core = new NodeCore(topology, node.id(), dependencies, nowMs);
         core.setMinKeyVersionAfterRestore(versionFloor);
-        Server server = new Server(self, inbox, core::shardMap, memory, stallTimeoutMs, onFatalError)
+        Server server = new Server(self, inbox, core::shardMap, memory, stallMs, onFatalError)
+                .withOpenFileLimit(maxFiles)
                 .withFaultRegistry(faults)
                 .withHostMonitor(new HostMonitor(dataDirectory, tls, backgroundExecutor, peers::linkStates))
                 .withPeers(networkThreads.peers(), peers::connectNow, peers::recordReply);
@@ -330,7 +344,7 @@ public final class Node {
         try {
             bootstrapRecord.verifyDataMatchesTopology(node.name());
             StorageIdentity identity = new StorageIdentity(topology.cluster(), node.name(), node.id());
-            StorageConfig storageConfig = createStorageConfig(memory);
+            StorageConfig storageConfig = memory.storageConfig();
             DiskFaultHook diskFaults = node.settings().faults() ? faults.diskFaultHook() : DiskFaultHook.NONE;
             Storage storage = topology.isInMemory()
                     ? Storage.openVolatile(
@@ -340,6 +354,7 @@ public final class Node {
                             node.settings().memoryBytes(),
                             diskFaults)
                     : Storage.open(dataDirectory, identity, storageConfig, diskFaults);
+            storage.lendMemory(memory::borrowedBytes);
             bootstrapRecord.persist();
             lastBuild.recordCurrentBuild();
             return storage;
@@ -349,10 +364,6 @@ public final class Node {
             throw new NodeException(
                     "can't read or write next to " + dataDirectory + ": " + FileErrorMessages.describe(e));
         }
-    }
-
-    private static StorageConfig createStorageConfig(MemoryBudget memory) {
-        return StorageConfig.DEFAULT.withMemory(memory.storageCacheBytes(), memory.limitBytes(Share.MEMTABLES));
     }
 
     /**

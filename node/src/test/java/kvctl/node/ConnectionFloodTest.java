@@ -21,7 +21,7 @@ import kvctl.client.Credentials;
 import kvctl.client.KvClient;
 import kvctl.node.memory.MemoryBudget.Share;
 import kvctl.node.memory.MemoryShare;
-import kvctl.node.net.UnauthenticatedConnections;
+import kvctl.node.memory.OpenFileBudget;
 import kvctl.protocol.CertificateGenerator;
 import kvctl.protocol.Tls;
 import org.junit.jupiter.api.AfterAll;
@@ -39,7 +39,10 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Timeout(600)
 @Tag("slow")
 class ConnectionFloodTest {
-    private static final int CONNECTIONS = 4 * UnauthenticatedConnections.MAX_CONNECTIONS;
+    private static final int CONNECTIONS = 4 * OpenFileBudget.MAX_UNAUTHENTICATED;
+
+    /** The limits of the cluster with TLS, which allow fewer connections than a flood has. */
+    private static final OpenFileBudget FILES = new OpenFileBudget(1024);
 
     @TempDir
     static Path directory;
@@ -55,7 +58,8 @@ class ConnectionFloodTest {
         certs = directory.resolve("certs");
         new CertificateGenerator(certs, LocalDateTime.now().minusMinutes(5), 5)
                 .createMissingCertificates(Map.of("n1", List.of("127.0.0.1")));
-        cluster = new TestCluster(directory, 1, "{ g1: [n1] }", "{ heap: 128m }\ntls: " + certs)
+        cluster = new TestCluster(directory, 1, "{ g1: [n1] }", "{ heap: 128m }\nanswer_within: 60s\ntls: " + certs)
+                .withOpenFileLimit(FILES.openFileLimit())
                 .withClientCredentials(new Credentials("", certs))
                 .startAll();
         cluster.awaitLeader(1);
@@ -95,9 +99,10 @@ class ConnectionFloodTest {
                 flood.add(socket);
                 socket.getOutputStream().write(initialBytes);
             }
+            // Only connections that have sent nothing may use the places of clients.
+            int expectedCount = startTls ? FILES.maxUnauthenticated() : FILES.maxConnections();
             await().atMost(Duration.ofSeconds(20))
-                    .until(() ->
-                            cluster.unauthenticatedConnectionCount(1) == UnauthenticatedConnections.MAX_CONNECTIONS);
+                    .until(() -> cluster.unauthenticatedConnectionCount(1) == expectedCount);
             // TLS handshakes are still in progress, and their garbage counts as used memory until the next GC.
             await().atMost(Duration.ofSeconds(20)).until(() -> usedHeapBytes() - before < 32 << 20);
             try (KvClient client = cluster.createClient(20_000)) {
@@ -176,8 +181,7 @@ class ConnectionFloodTest {
                 flood.get(i).sendBytes((i % 2 == 0 ? "*" : "GET / HTTP/1.1\r\nX:").getBytes(US_ASCII));
             }
             await().atMost(Duration.ofSeconds(20))
-                    .until(() -> plainCluster.unauthenticatedConnectionCount(1)
-                            == UnauthenticatedConnections.MAX_CONNECTIONS);
+                    .until(() -> plainCluster.unauthenticatedConnectionCount(1) == OpenFileBudget.MAX_UNAUTHENTICATED);
             for (String request : List.of("GET /healthz HTTP/1.0\r\n\r\n", "ping\r\nquit\r\n")) {
                 try (RawClient other = new RawClient(plainCluster.node(1))) {
                     other.sendBytes(request.getBytes(US_ASCII));
@@ -195,7 +199,7 @@ class ConnectionFloodTest {
     void A1_largeFirstRedisCommandIsNotEvictedByNewConnections() throws Exception {
         List<RawClient> clients = new ArrayList<>();
         try {
-            for (int i = 0; i < UnauthenticatedConnections.MAX_CONNECTIONS + 10; i++) {
+            for (int i = 0; i < OpenFileBudget.MAX_UNAUTHENTICATED + 10; i++) {
                 clients.add(new RawClient(plainCluster.node(1)));
                 clients.get(i).sendBytes("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$50000\r\nv".getBytes(US_ASCII));
             }
@@ -212,38 +216,74 @@ class ConnectionFloodTest {
         }
     }
 
-    /**
-     * Health checks must succeed on a node that is at its connection limit, or a supervisor would restart it. A client
-     * must not be able to use this exemption for any other request.
-     */
     @Test
-    void A1_healthChecksSucceedAtConnectionLimit() throws Exception {
-        List<Socket> sockets = new ArrayList<>();
+    void burstOfClientsMayConnectFirstAndAuthenticateLater() throws Exception {
+        List<RawClient> clients = new ArrayList<>();
         try {
-            for (int i = 0; i < 1025; i++) {
-                Socket socket = new Socket("127.0.0.1", plainCluster.node(1).port());
-                sockets.add(socket);
-                socket.getOutputStream().write("ping\r\n".getBytes(US_ASCII));
-                assertThat(socket.getInputStream().readNBytes(5)).asString().isIn("+PONG", "-ERR ");
+            for (int i = 0; i < CONNECTIONS; i++) {
+                clients.add(new RawClient(plainCluster.node(1)));
             }
-            String[][] cases = {{"/healthz", " 200 OK"}, {"/readyz?verbose", " 200 OK"}, {"/v1/status", " 503 "}};
-            for (String[] each : cases) {
-                try (RawClient other = new RawClient(plainCluster.node(1))) {
-                    other.sendBytes("GET %s HTTP/1.1\r\nHost: localhost\r\n\r\n"
-                            .formatted(each[0])
-                            .repeat(2)
-                            .getBytes(US_ASCII));
-                    assertThat(other.readToEnd().split("HTTP/1.1"))
-                            .as("exactly one response before the connection closes")
-                            .hasSize(2)
-                            .satisfies(responses -> assertThat(responses[1]).startsWith(each[1]));
-                }
+            await().until(() -> plainCluster.unauthenticatedConnectionCount(1) == CONNECTIONS);
+            for (RawClient each : clients) {
+                each.sendBytes("ping\r\n".getBytes(US_ASCII));
+                assertThat(each.readLine()).isEqualTo("+PONG");
             }
         } finally {
-            for (Socket each : sockets) {
+            for (RawClient each : clients) {
                 each.close();
             }
         }
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$15000\r\nv",
+                "PUT /v1/kv/k HTTP/1.1\r\nHost: localhost\r\nContent-Length: 15000\r\n\r\nv"
+            })
+    void A1_smallRequestsReserveMemoryWhenThereAreManyConnections(String partialRequest) throws Exception {
+        MemoryShare requests = plainCluster.memoryBudget(1).share(Share.GATEWAY_REQUESTS);
+        await().until(() -> requests.usedBytes() == 0);
+        List<RawClient> clients = new ArrayList<>();
+        try {
+            for (int i = 0; i < 1300; i++) {
+                clients.add(new RawClient(plainCluster.node(1)));
+                clients.get(i).sendBytes("ping\r\n".getBytes(US_ASCII));
+                assertThat(clients.get(i).readLine()).isEqualTo("+PONG");
+            }
+            clients.add(new RawClient(plainCluster.node(1)));
+            clients.get(1300).sendBytes(partialRequest.getBytes(US_ASCII));
+            await().until(() -> requests.usedBytes() > 0);
+        } finally {
+            for (RawClient each : clients) {
+                each.close();
+            }
+        }
+    }
+
+    @Test
+    void A1_tlsConnectionThatWaitsForMemoryIsChargedForOneRecord() throws Exception {
+        MemoryShare readBuffers = cluster.memoryBudget(1).share(Share.READ_BUFFERS);
+        byte[] upload = ("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$4000000\r\n" + "v".repeat(40_000)).getBytes(US_ASCII);
+        Tls tls = Tls.ofClient(certs);
+        int waitingCount = 10;
+        List<RawClient> clients = new ArrayList<>();
+        try {
+            // The memory for large requests holds two of these uploads.
+            for (int i = 0; i < 2 + waitingCount; i++) {
+                clients.add(new RawClient(cluster.node(1), tls));
+                clients.get(i).sendBytes("ping\r\n".getBytes(US_ASCII));
+                assertThat(clients.get(i).readLine()).isEqualTo("+PONG");
+                clients.get(i).sendBytes(upload);
+            }
+            await().untilAsserted(() ->
+                    assertThat(readBuffers.usedBytes() / waitingCount).isBetween(16L << 10, 21L << 10));
+        } finally {
+            for (RawClient each : clients) {
+                each.close();
+            }
+        }
+        await().atMost(Duration.ofSeconds(20)).until(() -> readBuffers.usedBytes() == 0);
     }
 
     @Test

@@ -216,20 +216,6 @@ class LargeValuesTest {
     }
 
     @Test
-    void eventStreamClientGetsRetryHintInsteadOf503() throws IOException {
-        for (int i = 0; i < 32; i++) {
-            openWatch("idle");
-        }
-        for (String path : List.of("/v1/watch?key=idle", "/v1/events")) {
-            assertThat(httpGet(path, "")).startsWith("HTTP/1.1 503");
-            assertThat(httpGet(path, "Accept: text/event-stream\r\n"))
-                    .startsWith("HTTP/1.1 200")
-                    .contains("content-type: text/event-stream")
-                    .endsWith("\r\n\r\nretry: 1000\n: Too many clients are watching n1.\n");
-        }
-    }
-
-    @Test
     void scanUsesBoundedMemoryAndReturnsEveryKeyInOrder() {
         int shards = client.admin().shardMapAsync().join().shardGroups().length;
         Set<Integer> usedShards = new HashSet<>();
@@ -301,12 +287,8 @@ class LargeValuesTest {
 
     /** Opens a watch and reads up to the end of its first event, {@code begun}. */
     private InputStream openWatch(String key) throws IOException {
-        // The watchers of an earlier test count against the limit until the node notices that they have closed.
-        InputStream in = await().atMost(Duration.ofMillis(TIMEOUT_MS))
-                .pollDelay(Duration.ZERO)
-                .until(
-                        () -> sendOnNewConnection("GET /v1/watch?key=" + key + " HTTP/1.0\r\n\r\n"),
-                        response -> Arrays.equals(utf8Bytes("HTTP/1.1 200"), readHttpStatusPrefix(response)));
+        InputStream in = sendOnNewConnection("GET /v1/watch?key=" + key + " HTTP/1.0\r\n\r\n");
+        assertNextBytes(in, "HTTP/1.1 200");
         for (int next = in.read(); next != '}'; next = in.read()) {
             assertThat(next).isNotNegative();
         }

@@ -26,6 +26,7 @@ import kvctl.protocol.NodeStatus;
 import kvctl.protocol.ProtocolException;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
+import kvctl.storage.OpenFileLimit;
 
 /** A test fixture that runs the nodes of a cluster inside the test's JVM, on real sockets and disks. */
 final class TestCluster implements AutoCloseable {
@@ -48,6 +49,7 @@ final class TestCluster implements AutoCloseable {
     private final Path directory;
     private final TreeMap<Integer, Node> running = new TreeMap<>();
     private long stallTimeoutMs = DEFAULT_STALL_TIMEOUT_MS;
+    private long openFileLimit = OpenFileLimit.ofProcess();
     private IntFunction<Topology> topologyByNode;
     private Credentials credentials = Credentials.NONE;
 
@@ -143,6 +145,12 @@ final class TestCluster implements AutoCloseable {
         return this;
     }
 
+    /** Sets the limit on open files from which the nodes derive their limit on connections. */
+    TestCluster withOpenFileLimit(long openFileLimit) {
+        this.openFileLimit = openFileLimit;
+        return this;
+    }
+
     TestCluster startAll() {
         topology.nodes().forEach(node -> start(node.id()));
         return this;
@@ -152,7 +160,14 @@ final class TestCluster implements AutoCloseable {
         Topology.Node node = topology.node(nodeId);
         Topology nodeTopology = topologyByNode.apply(nodeId);
         running.put(
-                nodeId, Node.start(nodeTopology, node.name(), dataDirectory(nodeId), fatalErrors::add, stallTimeoutMs));
+                nodeId,
+                Node.start(
+                        nodeTopology,
+                        node.name(),
+                        dataDirectory(nodeId),
+                        fatalErrors::add,
+                        stallTimeoutMs,
+                        openFileLimit));
     }
 
     Path dataDirectory(int nodeId) {

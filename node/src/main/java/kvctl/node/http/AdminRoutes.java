@@ -48,6 +48,12 @@ final class AdminRoutes {
         return path.equals("/healthz") || path.equals("/readyz");
     }
 
+    /** Returns whether the request is one that a node answers even at its limit on connections. */
+    static boolean isMonitoringRequest(HttpRequest request) {
+        String path = pathOf(request);
+        return path.equals("/metrics") || path.equals("/v1/status") || path.equals("/v1/config");
+    }
+
     /** Returns whether the request is for the status events that {@link StatusEventStream} sends. */
     static boolean isStatusStreamRequest(HttpRequest request) {
         return pathOf(request).equals("/v1/events") && request.method().equals(HttpMethod.GET);
@@ -138,6 +144,7 @@ final class AdminRoutes {
                             monitor.nativeConnectionCount(),
                             "other",
                             gateway.connections().count())),
+                    monitor.maxConnections(),
                     runtime.totalMemory() - runtime.freeMemory(),
                     monitor.memoryUsage(),
                     new PrometheusFormatter.PeerInfo(

@@ -7,6 +7,7 @@ import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.socket.ChannelInputShutdownEvent;
 import io.netty.handler.codec.http.DefaultFullHttpResponse;
+import io.netty.handler.codec.http.DefaultHttpRequest;
 import io.netty.handler.codec.http.FullHttpResponse;
 import io.netty.handler.codec.http.HttpContent;
 import io.netty.handler.codec.http.HttpHeaderNames;
@@ -24,6 +25,7 @@ import io.netty.handler.ssl.SslHandler;
 import io.netty.handler.timeout.IdleStateEvent;
 import io.netty.util.ReferenceCountUtil;
 import java.util.ArrayDeque;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
@@ -31,7 +33,9 @@ import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.node.auth.AccessPolicy;
 import kvctl.node.loop.MonotonicClock;
+import kvctl.node.memory.MemoryBudget;
 import kvctl.node.net.ChunkedContent;
+import kvctl.node.net.ConnectionAccount;
 import kvctl.node.net.ConnectionRegistry;
 import kvctl.node.net.Gateway;
 import kvctl.protocol.ShardMap;
@@ -60,9 +64,17 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
     /** Matches the quality value {@code q=0}, with which an Accept header marks a media type as unacceptable. */
     private static final Pattern ZERO_QUALITY = Pattern.compile(";\\s*q=0(\\.0*)?\\s*(;|$)", Pattern.CASE_INSENSITIVE);
 
+    /** The heap that a watch holds beside its connection, if no other connection watches the same key or prefix. */
+    private static final int WATCH_BYTES = 2_200;
+
+    /** The size of a request head that the charge for every connection covers. */
+    private static final int USUAL_HEAD_BYTES = 512;
+
     private final Gateway gateway;
-    private final ArrayDeque<HttpObject> queuedParts = new ArrayDeque<>();
+    private final ConnectionAccount account;
+    private final ArrayDeque<HttpObject> queuedParts = new ArrayDeque<>(2);
     private ChannelHandlerContext ctx;
+    private int chargedInputBytes;
 
     /** True if the next queued part of a request may be processed. */
     private boolean readyForInput = true;
@@ -81,12 +93,13 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
     // The state of the current request. The request and body are null between requests.
     private @Nullable HttpRequest request;
     private @Nullable RequestBody body;
-    private Runnable onBodyComplete;
+    private @Nullable Runnable onBodyComplete;
     private boolean requestComplete;
     private boolean responded;
 
-    HttpConnectionHandler(Gateway gateway) {
+    HttpConnectionHandler(Gateway gateway, ConnectionAccount account) {
         this.gateway = gateway;
+        this.account = account;
     }
 
     @Override
@@ -116,12 +129,21 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
             ReferenceCountUtil.release(part);
         }
         processing = false;
+        chargedInputBytes = account.updateReadBuffer(chargedInputBytes, queuedInputBytes());
         if (readyForInput && shouldClose()) {
             ctx.close();
             return;
         }
         // Keep reading while a request executes, to notice when a client gives up and closes the connection.
         ctx.channel().config().setAutoRead((readyForInput || requestComplete && !responded) && queuedParts.isEmpty());
+    }
+
+    /** Estimates the memory of the queued parts, which are slices of at most one or two read buffers. */
+    private int queuedInputBytes() {
+        if (queuedParts.size() > 1) {
+            return MemoryBudget.MAX_SMALL_BYTES;
+        }
+        return queuedParts.peek() instanceof HttpContent part ? ConnectionAccount.allocatedBytes(part.content()) : 0;
     }
 
     private boolean shouldClose() {
@@ -180,7 +202,12 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
                     isTls(),
                     host -> hasToken || isClusterHostName(host),
                     isTxn || keyRequest != null && keyRequest.isWrite());
-            checkConnectionLimitAndToken(head);
+            checkToken(head);
+            String limitReason = account.tryAdmit(extraHeapBytes(head));
+            if (limitReason != null) {
+                serveAtConnectionLimit(head, limitReason);
+                return;
+            }
             gateway.connections().markAuthenticated(ctx.channel());
             if (AdminRoutes.isStatusStreamRequest(head) || AdminRoutes.isWatchRequest(head)) {
                 startEventStream(head);
@@ -210,27 +237,60 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
         }
     }
 
-    private void startEventStream(HttpRequest head) throws HttpException {
-        if (!gateway.connections().tryAcquireWatcherSlot(ctx.channel())) {
-            throw HttpException.serviceUnavailable("Too many clients are watching "
-                    + gateway.cluster().localNode().name() + ".");
+    /**
+     * Returns the heap that a request makes its connection hold beyond the usual. A long head counts twice, because the
+     * decoder keeps a buffer of that size.
+     */
+    private static int extraHeapBytes(HttpRequest head) {
+        int headBytes = head.uri().length();
+        for (Map.Entry<String, String> header : head.headers()) {
+            headBytes += header.getKey().length() + header.getValue().length();
         }
+        return 2 * Math.max(0, headBytes - USUAL_HEAD_BYTES) + (AdminRoutes.isWatchRequest(head) ? WATCH_BYTES : 0);
+    }
+
+    /** Answers a monitoring request or rejects any other one, and then closes the connection. */
+    private void serveAtConnectionLimit(HttpRequest head, String reason) throws HttpException {
+        if (!AdminRoutes.isMonitoringRequest(head)) {
+            account.reportRejection(reason);
+            throw HttpException.serviceUnavailable(reason)
+                    .withHeader(HttpHeaderNames.CONNECTION, HttpHeaderValues.CLOSE);
+        }
+        AdminRoutes.route(head, gateway)
+                .exceptionally(
+                        failure -> HttpException.of(KvClient.failure(failure)).toReply(acceptsJson()))
+                .thenAccept(reply -> respond(reply.withHeader(HttpHeaderNames.CONNECTION, HttpHeaderValues.CLOSE)));
+    }
+
+    private void startEventStream(HttpRequest head) throws HttpException {
         if (AdminRoutes.isStatusStreamRequest(head)) {
+            if (!gateway.connections().tryAddStatusStream(ctx.channel())) {
+                throw HttpException.serviceUnavailable("%s has reached its fixed limit of %d clients of /v1/events."
+                        .formatted(gateway.cluster().localNode().name(), ConnectionRegistry.MAX_STATUS_STREAMS));
+            }
             streaming = true;
             new StatusEventStream(ctx, gateway).start();
             return;
         }
         Consumer<HttpException> onRejected =
-                error -> // Close the connection on an error, because it occupies a watcher slot until it is closed.
+                error -> // Close the connection on an error, because it is charged for a watch until it is closed.
                 respond(error.withHeader(HttpHeaderNames.CONNECTION, HttpHeaderValues.CLOSE)
                         .toReply(acceptsJson()));
         try {
             WatchStream watch = new WatchStream(ctx, gateway, head);
             streaming = true;
+            request = copyForErrorResponse(head);
             watch.start(onRejected);
         } catch (HttpException error) {
             onRejected.accept(error);
         }
+    }
+
+    /** Returns a copy of a request with only the headers that an error response depends on, to save memory. */
+    private static HttpRequest copyForErrorResponse(HttpRequest head) {
+        HttpRequest copy = new DefaultHttpRequest(head.protocolVersion(), head.method(), head.uri());
+        copy.headers().add(HttpHeaderNames.ACCEPT, head.headers().getAll(HttpHeaderNames.ACCEPT));
+        return copy;
     }
 
     private void executeTxn(@Nullable String id) {
@@ -258,7 +318,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
     private void serveHealthCheck(HttpRequest head) throws HttpException {
         boolean isAuthorized =
                 gateway.cluster().accessPolicy().roleOf(parseBearerToken(head)) != AccessPolicy.Role.NOBODY;
-        boolean keepOpen = isAuthorized && !gateway.connections().isOverConnectionLimit();
+        boolean keepOpen = isAuthorized && account.tryAdmit(extraHeapBytes(head)) == null;
         if (keepOpen) {
             gateway.connections().markAuthenticated(ctx.channel());
         }
@@ -286,11 +346,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
                         .anyMatch(each -> each.host().equalsIgnoreCase(host));
     }
 
-    private void checkConnectionLimitAndToken(HttpRequest head) throws HttpException {
-        if (gateway.connections().isOverConnectionLimit()) {
-            throw HttpException.serviceUnavailable(gateway.cluster().localNode().name() + " has too many connections.")
-                    .withHeader(HttpHeaderNames.CONNECTION, HttpHeaderValues.CLOSE);
-        }
+    private void checkToken(HttpRequest head) throws HttpException {
         String token = parseBearerToken(head);
         if (gateway.cluster().accessPolicy().roleOf(token) == AccessPolicy.Role.NOBODY) {
             throw new HttpException(
@@ -401,7 +457,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
                 onComplete.run();
             }
         };
-        body = new RequestBody(gateway.memory(), length);
+        body = new RequestBody(gateway.memory(), length, gateway.connections().maxUnreservedRequestBytes());
         body.reserveMemory(this::rejectForLackOfMemory, this::onBodyReadTimeout, () -> {
             if (!ctx.channel().isActive()) {
                 body.close();
@@ -512,6 +568,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
     private void finishRequest() {
         request = null;
         body = null;
+        onBodyComplete = null;
         resumeProcessing();
     }
 

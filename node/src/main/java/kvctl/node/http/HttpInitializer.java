@@ -1,9 +1,11 @@
 package kvctl.node.http;
 
+import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelPipeline;
 import io.netty.handler.codec.http.HttpDecoderConfig;
 import io.netty.handler.codec.http.HttpRequestDecoder;
 import io.netty.handler.codec.http.HttpResponseEncoder;
+import kvctl.node.net.ConnectionAccount;
 import kvctl.node.net.Gateway;
 
 /** Sets up the Netty pipeline of an HTTP/1.1 connection. */
@@ -17,12 +19,30 @@ public final class HttpInitializer {
 
     private HttpInitializer() {}
 
+    /** A request decoder that charges the connection for the incomplete line that it holds between reads. */
+    private static final class RequestDecoder extends HttpRequestDecoder {
+        private final ConnectionAccount account;
+        private int chargedBytes;
+
+        RequestDecoder(ConnectionAccount account) {
+            super(new HttpDecoderConfig()
+                    .setMaxInitialLineLength(MAX_REQUEST_LINE_BYTES)
+                    .setMaxHeaderSize(MAX_HEADER_BYTES)
+                    .setMaxChunkSize(MAX_CHUNK_BYTES));
+            this.account = account;
+        }
+
+        @Override
+        public void channelRead(ChannelHandlerContext ctx, Object message) throws Exception {
+            super.channelRead(ctx, message);
+            chargedBytes = account.updateReadBuffer(chargedBytes, ConnectionAccount.allocatedBytes(internalBuffer()));
+        }
+    }
+
     /** Appends the HTTP codec and the request handler to a connection's pipeline. */
     public static void addHandlers(ChannelPipeline pipeline, Gateway gateway) {
-        HttpDecoderConfig limits = new HttpDecoderConfig()
-                .setMaxInitialLineLength(MAX_REQUEST_LINE_BYTES)
-                .setMaxHeaderSize(MAX_HEADER_BYTES)
-                .setMaxChunkSize(MAX_CHUNK_BYTES);
-        pipeline.addLast(new HttpRequestDecoder(limits), new HttpResponseEncoder(), new HttpConnectionHandler(gateway));
+        ConnectionAccount account = ConnectionAccount.of(pipeline.channel());
+        pipeline.addLast(
+                new RequestDecoder(account), new HttpResponseEncoder(), new HttpConnectionHandler(gateway, account));
     }
 }

@@ -34,6 +34,7 @@ final class PrometheusFormatter {
      * @param queuedRequests the number of requests that are queued for the node's main loop
      * @param unreadResponseBytes the size of the responses that clients have not read yet
      * @param connections the number of open connections by protocol
+     * @param maxConnections the limit on the client connections of all protocols
      * @param heapBytes the Java heap in use
      * @param memory the use of each share of the memory budget
      */
@@ -44,6 +45,7 @@ final class PrometheusFormatter {
             int queuedRequests,
             long unreadResponseBytes,
             Map<String, Integer> connections,
+            int maxConnections,
             long heapBytes,
             List<MemoryUsage> memory,
             PeerInfo peerInfo,
@@ -127,6 +129,11 @@ final class PrometheusFormatter {
         snapshot.connections()
                 .forEach((protocol, count) -> writeSampleNameAndLabels("kvctl_connections", "protocol", protocol)
                         .writeSampleValue(count));
+        writeMetric(
+                "kvctl_connections_limit",
+                GAUGE,
+                "Limit on client connections, from the heap and the limit on open files.",
+                snapshot.maxConnections());
     }
 
     private void writeMemoryMetrics(List<MemoryUsage> shares) {

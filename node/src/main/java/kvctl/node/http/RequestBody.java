@@ -14,13 +14,10 @@ import kvctl.protocol.Limits;
 public final class RequestBody {
     static final int MAX_BYTES = Limits.MAX_VALUE_BYTES + Limits.MAX_KEY_BYTES;
 
-    /** Bodies up to this size need no memory reservation. */
-    private static final int MAX_UNRESERVED_BYTES = 16 << 10;
-
     private final GatewayMemoryLimiter memory;
     private final long declaredLength;
     private final int reservationBytes;
-    private byte[] bytes;
+    private byte[] bytes = new byte[0];
     private int size;
     private boolean tooLarge;
     private boolean hasReservation;
@@ -31,12 +28,12 @@ public final class RequestBody {
      * Creates an empty body.
      *
      * @param length the declared content length, at most {@link #MAX_BYTES}, or -1 if it is not known in advance
+     * @param maxUnreservedBytes the length up to which the body needs no reservation
      */
-    RequestBody(GatewayMemoryLimiter memory, long length) {
+    RequestBody(GatewayMemoryLimiter memory, long length, int maxUnreservedBytes) {
         this.memory = memory;
         this.declaredLength = length;
-        this.reservationBytes = length < 0 ? MAX_BYTES : length <= MAX_UNRESERVED_BYTES ? 0 : (int) length;
-        this.bytes = new byte[(int) Math.min(MAX_UNRESERVED_BYTES, Math.max(0, length))];
+        this.reservationBytes = length < 0 ? MAX_BYTES : length <= maxUnreservedBytes ? 0 : (int) length;
     }
 
     /**

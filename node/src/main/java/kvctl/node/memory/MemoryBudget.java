@@ -6,12 +6,16 @@ import java.util.Locale;
 import java.util.Map;
 import kvctl.protocol.Limits;
 import kvctl.protocol.MemoryUsage;
+import kvctl.storage.StorageConfig;
 
 /**
  * Divides a node's memory into shares, and derives the limits of all its queues and caches from them (HAZARDS A1). The
- * rest of the heap is a reserve for connections and for the copies that decoding, applying and flushing make.
+ * rest of the heap is a reserve for small requests and for the copies that decoding, applying and flushing make.
  *
  * <p>Each share has a minimum, which fits the largest request. From there it grows in proportion to the heap.
+ *
+ * <p>Most nodes have few connections and watches, so these two shares overlap with the memtables and the row cache,
+ * which shrink by {@link #borrowedBytes}.
  */
 public final class MemoryBudget {
     public static final long DEFAULT_HEAP_BYTES = 256L << 20;
@@ -43,6 +47,8 @@ public final class MemoryBudget {
 
     private static final int LOOKUPS_PER_REPORT = 512;
 
+    private static final long BORROW_STEP_BYTES = 1 << 20;
+
     /** The uses of a node's memory. Their names, in lower case, are labels of metrics. */
     public enum Share {
         /** Applied changes that have not been flushed to the tables yet. */
@@ -52,7 +58,7 @@ public final class MemoryBudget {
         CACHES(9, 32),
 
         /** The log entries of all groups. */
-        RAFT_LOGS(18, 34),
+        RAFT_LOGS(16, 30),
 
         /** Requests in the native protocol, from the first byte of their body until their response. */
         REQUESTS(8, 16),
@@ -64,7 +70,7 @@ public final class MemoryBudget {
         RESPONSES(14, 30),
 
         /** Messages from other nodes that the event loop has not processed yet. */
-        PEER_INPUT(12, 14),
+        PEER_INPUT(11, 12),
 
         /** Unsent messages for other nodes. This share is in direct memory, outside the heap. */
         PEER_OUTPUT(24, 36),
@@ -76,7 +82,13 @@ public final class MemoryBudget {
         SUBSCRIPTIONS(1, 8),
 
         /** The watches that are registered with this node as a group's leader. */
-        WATCHES(2, 20);
+        WATCHES(1, 20),
+
+        /** The state of client connections, including TLS sessions and HTTP watches. */
+        CONNECTIONS(18, 42),
+
+        /** Input that client connections have read but cannot process yet. This share is in direct memory. */
+        READ_BUFFERS(48, 84);
 
         private final long minBytes;
         private final long defaultBytes;
@@ -95,11 +107,17 @@ public final class MemoryBudget {
 
     private final Map<Share, MemoryShare> shares = new EnumMap<>(Share.class);
 
+    /** The memory that connections and watches use before they borrow from the storage. */
+    private final long unborrowedBytes;
+
     /** Creates the budget of a node with the given heap setting. */
     public MemoryBudget(long heapBytes) {
         for (Share share : Share.values()) {
             shares.put(share, new MemoryShare(share.bytesFor(heapBytes)));
         }
+        unborrowedBytes = limitBytes(Share.CONNECTIONS)
+                + limitBytes(Share.WATCHES)
+                - storageConfig().lendableBytes();
     }
 
     /** Returns the size to which the JVM must be allowed to grow the heap of a node with this setting. */
@@ -134,6 +152,19 @@ public final class MemoryBudget {
     /** Returns the part of {@link Share#CACHES} for the storage's rows, tree nodes and pages. */
     public long storageCacheBytes() {
         return limitBytes(Share.CACHES) * 4 / 5;
+    }
+
+    public StorageConfig storageConfig() {
+        return StorageConfig.DEFAULT.withMemory(storageCacheBytes(), limitBytes(Share.MEMTABLES));
+    }
+
+    /**
+     * Returns the memory that connections and watches have borrowed from the storage. It is rounded up, so that the
+     * storage is not resized for every connection. Any thread may call this.
+     */
+    public long borrowedBytes() {
+        long bytes = share(Share.CONNECTIONS).usedBytes() + share(Share.WATCHES).usedBytes() - unborrowedBytes;
+        return bytes <= 0 ? 0 : (bytes + BORROW_STEP_BYTES - 1) / BORROW_STEP_BYTES * BORROW_STEP_BYTES;
     }
 
     /** Returns the limits for the node's core. */

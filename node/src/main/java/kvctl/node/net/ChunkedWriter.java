@@ -22,7 +22,7 @@ final class ChunkedWriter extends ChannelOutboundHandlerAdapter {
 
     private record PendingWrite(Object message, ChannelPromise promise) {}
 
-    private final ArrayDeque<PendingWrite> queue = new ArrayDeque<>();
+    private final ArrayDeque<PendingWrite> queue = new ArrayDeque<>(0);
     private boolean isWriting;
 
     @Override

@@ -2,14 +2,15 @@ package kvctl.node.net;
 
 import io.netty.channel.Channel;
 import io.netty.channel.EventLoop;
-import io.netty.channel.group.ChannelGroup;
-import io.netty.channel.group.DefaultChannelGroup;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import kvctl.node.memory.MemoryBudget;
 
 /**
- * Tracks the open HTTP and RESP connections. It limits the number of connections and watchers, and drains the
- * connections when the node stops.
+ * Tracks the open HTTP and RESP connections. It limits the number of status streams, and drains the connections when the
+ * node stops.
  *
  * <p>All state is confined to the gateway's event loop. {@link #drain} and {@link #close} block, so they must be called
  * from another thread.
@@ -24,46 +25,55 @@ public final class ConnectionRegistry {
     /** How long a stopping node waits for HTTP and RESP clients to read their final responses. */
     private static final long FINAL_DRAIN_TIMEOUT_MS = 500;
 
-    private static final int MAX_CONNECTIONS = 1024;
+    /** Status streams have a fixed limit, because each one queries the node's main loop ten times per second. */
+    public static final int MAX_STATUS_STREAMS = 32;
 
-    private static final int MAX_WATCHERS = 32;
+    private static final int MIN_UNRESERVED_REQUEST_BYTES = 1 << 10;
 
     private final EventLoop eventLoop;
     private final UnauthenticatedConnections unauthenticated;
-    private final ChannelGroup channels;
-    private int watcherCount;
+    private final long totalUnreservedBytes;
+    private final Set<GatewayConnection> connections = ConcurrentHashMap.newKeySet();
+    private int statusStreamCount;
     private boolean draining;
 
-    ConnectionRegistry(EventLoop eventLoop, UnauthenticatedConnections unauthenticated) {
+    /**
+     * Creates an empty registry.
+     *
+     * @param totalUnreservedBytes the memory that the requests of all connections may use without a reservation
+     */
+    ConnectionRegistry(EventLoop eventLoop, UnauthenticatedConnections unauthenticated, long totalUnreservedBytes) {
         this.eventLoop = eventLoop;
         this.unauthenticated = unauthenticated;
-        this.channels = new DefaultChannelGroup(eventLoop, true);
+        this.totalUnreservedBytes = totalUnreservedBytes;
     }
 
-    ChannelGroup channels() {
-        return channels;
+    /** Returns the open connections, each of which adds and removes itself. */
+    Set<GatewayConnection> connections() {
+        return connections;
     }
 
     /** Returns the number of open HTTP and RESP connections. */
     public int count() {
-        return channels.size();
-    }
-
-    /** Returns whether the number of HTTP and RESP connections exceeds the limit. */
-    public boolean isOverConnectionLimit() {
-        return channels.size() > MAX_CONNECTIONS;
+        return connections.size();
     }
 
     /**
-     * Reserves a watcher slot for the connection until it closes, or returns false if none is free. Watchers are
-     * limited because each one puts a constant load on the node's main loop.
+     * Returns the size up to which a request needs no reservation of memory. It falls when there are many connections,
+     * because all of them may send a request at the same time (HAZARDS A1).
      */
-    public boolean tryAcquireWatcherSlot(Channel channel) {
-        if (watcherCount == MAX_WATCHERS) {
+    public int maxUnreservedRequestBytes() {
+        long bytes = Math.min(MemoryBudget.MAX_SMALL_BYTES, totalUnreservedBytes / Math.max(1, count()));
+        return (int) Math.max(MIN_UNRESERVED_REQUEST_BYTES, bytes);
+    }
+
+    /** Counts the connection as a status stream until it closes, or returns false if there are too many. */
+    public boolean tryAddStatusStream(Channel channel) {
+        if (statusStreamCount == MAX_STATUS_STREAMS) {
             return false;
         }
-        watcherCount++;
-        channel.closeFuture().addListener(closed -> watcherCount--);
+        statusStreamCount++;
+        channel.closeFuture().addListener(closed -> statusStreamCount--);
         return true;
     }
 
@@ -85,9 +95,7 @@ public final class ConnectionRegistry {
 
     private CompletableFuture<?>[] drainAllConnections() {
         draining = true;
-        return channels.stream()
-                .map(each -> each.pipeline().get(GatewayConnection.class).drain())
-                .toArray(CompletableFuture<?>[]::new);
+        return connections.stream().map(GatewayConnection::drain).toArray(CompletableFuture<?>[]::new);
     }
 
     boolean isDraining() {
@@ -97,6 +105,6 @@ public final class ConnectionRegistry {
     /** Closes all connections, after giving their clients a short time to read the final responses. */
     void close() {
         drain(FINAL_DRAIN_TIMEOUT_MS);
-        channels.close();
+        connections.forEach(each -> each.channel().close());
     }
 }

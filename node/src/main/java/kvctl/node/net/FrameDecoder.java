@@ -40,6 +40,8 @@ public final class FrameDecoder extends ChannelInboundHandlerAdapter {
 
     private final long helloTimeoutMs;
     private ChannelHandlerContext ctx;
+    private ConnectionAccount account;
+    private int chargedInputBytes;
     private int maxFrameBytes = Limits.MAX_HELLO_FRAME_BYTES;
     private boolean failed;
     private @Nullable ScheduledFuture<?> helloTimer;
@@ -145,6 +147,7 @@ public final class FrameDecoder extends ChannelInboundHandlerAdapter {
     @Override
     public void handlerAdded(ChannelHandlerContext added) {
         ctx = added;
+        account = ConnectionAccount.of(ctx.channel());
         if (ctx.channel().isActive()) {
             startHelloTimer();
         }
@@ -195,6 +198,7 @@ public final class FrameDecoder extends ChannelInboundHandlerAdapter {
         } else if (in != null && in.refCnt() == 1 && !in.isReadOnly()) {
             in.discardSomeReadBytes();
         }
+        chargedInputBytes = account.updateReadBuffer(chargedInputBytes, ConnectionAccount.allocatedBytes(in));
         if (pools != null) {
             updateAutoRead();
         }
@@ -338,7 +342,7 @@ public final class FrameDecoder extends ChannelInboundHandlerAdapter {
     }
 
     private void startHelloTimer() {
-        if (helloTimer == null && maxFrameBytes == Limits.MAX_HELLO_FRAME_BYTES) {
+        if (helloTimer == null && !failed && maxFrameBytes == Limits.MAX_HELLO_FRAME_BYTES) {
             helloTimer = ctx.executor()
                     .schedule(
                             () -> fail("no hello within " + helloTimeoutMs + " ms"),
@@ -350,6 +354,7 @@ public final class FrameDecoder extends ChannelInboundHandlerAdapter {
     private void cancelHelloTimer() {
         if (helloTimer != null) {
             helloTimer.cancel(false);
+            helloTimer = null;
         }
     }
 }

@@ -6,6 +6,7 @@ import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelOutboundHandlerAdapter;
 import io.netty.channel.ChannelPromise;
 import io.netty.handler.codec.EncoderException;
+import io.netty.util.concurrent.FastThreadLocal;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Frame;
 import kvctl.protocol.FrameCodec;
@@ -18,7 +19,13 @@ import kvctl.protocol.FrameCodec;
 public final class FrameEncoder extends ChannelOutboundHandlerAdapter {
     private static final int MAX_RETAINED_SCRATCH_BYTES = 16 << 10;
 
-    private BytesWriter scratch = new BytesWriter();
+    /** The connections of an event loop share one buffer, so that an idle connection holds none. */
+    private static final FastThreadLocal<BytesWriter> SCRATCH = new FastThreadLocal<>() {
+        @Override
+        protected BytesWriter initialValue() {
+            return new BytesWriter();
+        }
+    };
 
     @Override
     public void write(ChannelHandlerContext ctx, Object message, ChannelPromise promise) throws Exception {
@@ -31,7 +38,8 @@ public final class FrameEncoder extends ChannelOutboundHandlerAdapter {
         }
     }
 
-    private ByteBuf encode(ChannelHandlerContext ctx, Frame frame) {
+    private static ByteBuf encode(ChannelHandlerContext ctx, Frame frame) {
+        BytesWriter scratch = SCRATCH.get();
         scratch.truncate(0);
         try {
             FrameCodec.write(scratch, frame);
@@ -41,7 +49,7 @@ public final class FrameEncoder extends ChannelOutboundHandlerAdapter {
         ByteBuf bytes = ctx.alloc().buffer(scratch.size());
         bytes.writeBytes(scratch.array(), 0, scratch.size());
         if (scratch.array().length > MAX_RETAINED_SCRATCH_BYTES) {
-            scratch = new BytesWriter();
+            SCRATCH.remove();
         }
         return bytes;
     }

@@ -5,6 +5,7 @@ import java.util.concurrent.Executor;
 import java.util.function.IntPredicate;
 import kvctl.node.auth.NodeIdentity;
 import kvctl.node.core.NodeCore;
+import kvctl.node.memory.MemoryBudget.Share;
 
 /**
  * The components that a node's HTTP and RESP connections share. All of these connections run on one Netty event loop,
@@ -39,7 +40,10 @@ public record Gateway(
                 clients,
                 new LeaderLocator(cluster, clients),
                 new GatewayMemoryLimiter(eventLoop, server.memoryBudget(), responseTimeoutMs, server.idleTimeoutMs()),
-                new ConnectionRegistry(eventLoop, server.unauthenticatedConnections()),
+                new ConnectionRegistry(
+                        eventLoop,
+                        server.unauthenticatedConnections(),
+                        server.memoryBudget().limitBytes(Share.GATEWAY_REQUESTS)),
                 new NodeStatusProvider(server, eventLoop));
     }
 

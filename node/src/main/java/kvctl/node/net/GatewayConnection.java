@@ -1,6 +1,8 @@
 package kvctl.node.net;
 
 import io.netty.buffer.ByteBuf;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelDuplexHandler;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.ChannelOutboundBuffer;
@@ -8,23 +10,20 @@ import io.netty.channel.ChannelPromise;
 import io.netty.channel.socket.ChannelInputShutdownEvent;
 import io.netty.channel.socket.SocketChannel;
 import io.netty.handler.ssl.SslHandler;
-import io.netty.handler.timeout.IdleState;
 import io.netty.handler.timeout.IdleStateEvent;
-import io.netty.handler.timeout.IdleStateHandler;
 import io.netty.util.ReferenceCountUtil;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import kvctl.node.loop.MonotonicClock;
 
 /**
- * The Netty handler that does the accounting for one HTTP or RESP connection. It counts the connection towards the
- * connection limit and its unsent bytes towards the response memory budget, and disconnects a client that does not read
- * its responses (HAZARDS A1, A2).
+ * The Netty handler that does the accounting for one HTTP or RESP connection. It counts the connection's unsent
+ * bytes towards the response memory budget, and disconnects a client that does not read its responses (HAZARDS A1, A2).
  *
  * <p>When no input has arrived for a long time, it fires an {@link IdleStateEvent} and leaves the decision to the
- * protocol handler.
+ * protocol handler. An idle connection has no timer: the server calls {@link #checkTimeouts} for all of them.
  */
-final class GatewayConnection extends IdleStateHandler {
+final class GatewayConnection extends ChannelDuplexHandler {
     /**
      * The delay between a client's last request and its end of input that still counts as a half-close, after which
      * the client still expects responses. A client that closes later, without having received a response, is assumed to
@@ -59,6 +58,7 @@ final class GatewayConnection extends IdleStateHandler {
     /** True once the node is shutting down and accepts no more requests from this connection. */
     private boolean draining;
 
+    private long lastReadMs;
     private int pendingWrites;
 
     /** When a write last made progress, or when the first of the pending writes began. */
@@ -67,29 +67,30 @@ final class GatewayConnection extends IdleStateHandler {
     /** The bytes that the socket had not accepted at the last call of {@link #writeStallMs}. */
     private long unsentBytes;
 
-    /**
-     * Creates the handler for one connection.
-     *
-     * @param idleTimeoutMs how long the client may send nothing before the protocol handler is notified
-     * @param writeStallTimeoutMs the longest time that writes may make no progress before the connection is closed
-     */
-    GatewayConnection(
-            ConnectionRegistry registry, GatewayMemoryLimiter memory, long idleTimeoutMs, long writeStallTimeoutMs) {
-        super(true, idleTimeoutMs, writeStallTimeoutMs / 2, 0, TimeUnit.MILLISECONDS);
+    GatewayConnection(ConnectionRegistry registry, GatewayMemoryLimiter memory) {
         this.registry = registry;
         this.memory = memory;
     }
 
     @Override
-    public void handlerAdded(ChannelHandlerContext ctx) throws Exception {
-        super.handlerAdded(ctx);
+    public void handlerAdded(ChannelHandlerContext ctx) {
         this.ctx = ctx;
+        lastReadMs = MonotonicClock.nowMs();
         ctx.channel().config().setOption(ChannelOption.ALLOW_HALF_CLOSURE, true);
-        registry.channels().add(ctx.channel());
+        registry.connections().add(this);
         if (registry.isDraining()) {
             draining = true;
             ctx.close(); // During shutdown, the port stays open only for clients of kvctl's native protocol.
         }
+    }
+
+    @Override
+    public void handlerRemoved(ChannelHandlerContext ctx) {
+        registry.connections().remove(this);
+    }
+
+    Channel channel() {
+        return ctx.channel();
     }
 
     boolean isAbandonedByClient() {
@@ -162,6 +163,7 @@ final class GatewayConnection extends IdleStateHandler {
 
     @Override
     public void channelReadComplete(ChannelHandlerContext ctx) throws Exception {
+        lastReadMs = MonotonicClock.nowMs();
         super.channelReadComplete(ctx);
         isFollowUpRead = ctx.channel().config().isAutoRead();
     }
@@ -214,8 +216,9 @@ final class GatewayConnection extends IdleStateHandler {
 
     /** Returns for how long writes have been pending without progress. Call it periodically to detect partial writes. */
     long writeStallMs(long nowMs) {
-        ChannelOutboundBuffer buffer = ctx.channel().unsafe().outboundBuffer();
-        if (pendingWrites == 0 || buffer == null) {
+        ChannelOutboundBuffer buffer =
+                pendingWrites == 0 ? null : ctx.channel().unsafe().outboundBuffer();
+        if (buffer == null) {
             return 0;
         }
         long unsent = buffer.totalPendingWriteBytes() - buffer.currentProgress();
@@ -226,16 +229,20 @@ final class GatewayConnection extends IdleStateHandler {
         return nowMs - lastProgressMs;
     }
 
-    @Override
-    protected void channelIdle(ChannelHandlerContext ctx, IdleStateEvent event) throws Exception {
-        ChannelOutboundBuffer outbound = ctx.channel().unsafe().outboundBuffer();
-        boolean isClientReading = outbound == null || outbound.totalPendingWriteBytes() == 0 && outbound.isWritable();
-        if (event.state() == IdleState.READER_IDLE && isClientReading) {
-            super.channelIdle(ctx, event);
-        } else if (event.state() == IdleState.WRITER_IDLE && !isClientReading && !event.isFirst()) {
-            // Netty's first write-idle event always fires and records the write progress; later ones fire only if there
-            // has been no progress since.
-            ctx.close();
+    /**
+     * Closes the connection if its client does not read, or notifies the protocol handler if the client sends nothing.
+     *
+     * @param idleTimeoutMs how long the client may send nothing before the protocol handler is notified
+     * @param writeStallTimeoutMs the longest time that writes may make no progress before the connection is closed
+     */
+    void checkTimeouts(long nowMs, long idleTimeoutMs, long writeStallTimeoutMs) {
+        if (writeStallMs(nowMs) > writeStallTimeoutMs) {
+            TlsEnforcer.closeImmediately(ctx.channel());
+        } else if (nowMs - lastReadMs >= idleTimeoutMs) {
+            lastReadMs = nowMs;
+            if (pendingWrites == 0 && ctx.channel().isWritable()) {
+                ctx.fireUserEventTriggered(IdleStateEvent.READER_IDLE_STATE_EVENT);
+            }
         }
     }
 }

@@ -73,6 +73,11 @@ public final class NodeStatusProvider {
         return server.nativeConnectionCount();
     }
 
+    /** Returns the limit on the client connections of all protocols. */
+    public int maxConnections() {
+        return server.maxConnections();
+    }
+
     /** Returns the number of requests that are queued for the node's main loop. */
     public int queuedRequestCount() {
         return server.inbox().queuedRequestCount();

@@ -52,6 +52,7 @@ final class ProtocolDetector extends ByteToMessageDecoder {
 
     @Override
     protected void decode(ChannelHandlerContext ctx, ByteBuf in, List<Object> out) {
+        server.unauthenticatedConnections().markStarted(ctx.channel());
         byte first = in.getByte(in.readerIndex());
         if (first == '\r' || first == '\n') {
             in.skipBytes(1); // Both HTTP and RESP ignore empty lines before the first request.

@@ -12,24 +12,21 @@ import io.netty.channel.ChannelOption;
 import io.netty.channel.ChannelPipeline;
 import io.netty.channel.EventLoop;
 import io.netty.channel.EventLoopGroup;
-import io.netty.channel.RecvByteBufAllocator;
+import io.netty.channel.MaxMessagesRecvByteBufAllocator;
 import io.netty.channel.WriteBufferWaterMark;
 import io.netty.channel.socket.nio.NioServerSocketChannel;
-import io.netty.util.concurrent.DefaultThreadFactory;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.IntConsumer;
 import java.util.function.Supplier;
+import java.util.regex.Pattern;
 import javax.net.ssl.SSLException;
 import kvctl.node.auth.AccessPolicy;
 import kvctl.node.auth.ConnectionRejectionLogLimiter;
@@ -45,10 +42,12 @@ import kvctl.node.loop.NodeMetrics;
 import kvctl.node.memory.MemoryBudget;
 import kvctl.node.memory.MemoryBudget.Share;
 import kvctl.node.memory.MemoryShare;
+import kvctl.node.memory.OpenFileBudget;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
 import kvctl.protocol.ShardMap;
+import kvctl.storage.OpenFileLimit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -76,6 +75,8 @@ public final class Server {
 
     private static final int CONTROL_MESSAGE_BYTES = 32;
 
+    private static final int MIN_BACKLOG = 256;
+
     /**
      * The buffer allocator for all connections. It is deliberately the pooled allocator, because Netty's default, the
      * adaptive allocator, has been reported to keep growing. It uses small chunks and few arenas, because only three
@@ -83,7 +84,8 @@ public final class Server {
      */
     public static final ByteBufAllocator ALLOCATOR = new PooledByteBufAllocator(true, 1, 2, 8192, 7, 64, 32, false);
 
-    private static final int MAX_CONNECTIONS = 1024;
+    /** The names with which the {@code kvctl} command introduces itself in a hello. */
+    private static final Pattern CLI_NAME = Pattern.compile("kvctl( .*)?");
 
     /** The number of reads from one connection before its event loop serves the others. */
     private static final int READS_PER_POLL = 16;
@@ -98,14 +100,15 @@ public final class Server {
     private final long frameTimeoutMs;
     private final Set<InboundConnection> connections = ConcurrentHashMap.newKeySet();
     private final Map<Integer, InboundConnection> peerConnections = new ConcurrentHashMap<>();
-    private final ExecutorService handshakeExecutor;
+    private final TlsHandshakeQueue handshakes;
     private final ConnectionRejectionLogLimiter rejectionLogLimiter = new ConnectionRejectionLogLimiter();
-    private final UnauthenticatedConnections unauthenticatedConnections = new UnauthenticatedConnections();
+    private ConnectionLimiter limiter;
 
     /** The size of the response that an embedded client is passing to its HTTP or RESP connection. */
     private volatile int handedOverBytes;
 
     private final List<Runnable> pendingFlushes = new ArrayList<>();
+    private final ResponseBufferPool responseBuffers = new ResponseBufferPool();
     private final NodeMetrics metrics = new NodeMetrics();
     private long bufferedResponseBytes; // Accessed only by the main loop.
     private volatile boolean stopping;
@@ -146,13 +149,27 @@ public final class Server {
 
         this.frameTimeoutMs = frameTimeoutMs;
         this.fatalErrorHandler = fatalErrorHandler;
-        // This executor runs TLS handshakes. Its thread is not started until the first one (HAZARDS A3).
-        this.handshakeExecutor = Executors.newSingleThreadExecutor(new DefaultThreadFactory(nodeName() + "-tls", true));
+        this.handshakes = new TlsHandshakeQueue(nodeName());
         this.memory = memory;
         this.unreadResponses = memory.share(Share.RESPONSES);
         this.fullResponseBytes = memory.fullResponseBytes();
         this.requestPools = FramePools.of(memory, Share.REQUESTS);
         this.peerPools = FramePools.of(memory, Share.PEER_INPUT);
+        this.limiter = createLimiter(OpenFileLimit.ofProcess());
+    }
+
+    private ConnectionLimiter createLimiter(long openFileLimit) {
+        OpenFileBudget files = new OpenFileBudget(openFileLimit);
+        return new ConnectionLimiter(nodeName(), memory, files, self.tls() != null, this::logConnectionRejection);
+    }
+
+    /**
+     * Sets the limit on open files from which the limit on connections is derived; by default it is that of the
+     * process. It must be called before the gateway is created.
+     */
+    public Server withOpenFileLimit(long openFileLimit) {
+        limiter = createLimiter(openFileLimit);
+        return this;
     }
 
     /**
@@ -213,7 +230,8 @@ public final class Server {
                 .group(eventLoops)
                 .channelFactory(channelFactory)
                 .option(ChannelOption.SO_REUSEADDR, true)
-                .option(ChannelOption.SO_BACKLOG, 256)
+                // All clients may connect at once, for example after a restart. The operating system caps this value.
+                .option(ChannelOption.SO_BACKLOG, Math.max(MIN_BACKLOG, limiter.maxConnections()))
                 .option(ChannelOption.ALLOCATOR, ALLOCATOR)
                 .childOption(ChannelOption.ALLOCATOR, ALLOCATOR)
                 .childOption(ChannelOption.TCP_NODELAY, true)
@@ -221,21 +239,7 @@ public final class Server {
                 .childHandler(new ChannelInitializer<Channel>() {
                     @Override
                     protected void initChannel(Channel accepted) {
-                        TcpKeepAlive.enable(accepted);
-                        accepted.config().setRecvByteBufAllocator(createReadBufferAllocator());
-                        if (faults.isEnabled()) {
-                            accepted.pipeline().addLast(PartitionFilter.forInboundConnection(faults));
-                        }
-                        unauthenticatedConnections.register(accepted);
-                        if (self.tls() != null) {
-                            accepted.pipeline()
-                                    .addLast(new TlsEnforcer(
-                                            self.tls(),
-                                            handshakeExecutor,
-                                            nodeName(),
-                                            Server.this::logConnectionRejection));
-                        }
-                        accepted.pipeline().addLast(new ProtocolDetector(Server.this, frameTimeoutMs));
+                        initConnection(accepted);
                     }
                 })
                 .bind(node.host(), node.port())
@@ -250,20 +254,45 @@ public final class Server {
         }
         serverChannel = bound.channel();
         timeoutCheck = eventLoops.scheduleWithFixedDelay(
-                () -> connections.forEach(c -> c.closeIfStalled(
-                        MonotonicClock.nowMs(), frameTimeoutMs, WRITE_STALL_TIMEOUT_FACTOR * frameTimeoutMs)),
-                frameTimeoutMs / 2,
-                frameTimeoutMs / 2,
-                TimeUnit.MILLISECONDS);
+                this::checkTimeouts, frameTimeoutMs / 2, frameTimeoutMs / 2, TimeUnit.MILLISECONDS);
         long maxStallMs = frameTimeoutMs / OVER_BUDGET_TIMEOUT_DIVISOR;
         stallCheck = eventLoops.scheduleWithFixedDelay(
                 () -> disconnectStalledClient(maxStallMs), maxStallMs, maxStallMs / 10 + 1, TimeUnit.MILLISECONDS);
     }
 
-    /** Reads are small, because a connection that waits for memory keeps what it has already read. */
-    private static RecvByteBufAllocator createReadBufferAllocator() {
-        return new AdaptiveRecvByteBufAllocator(64, 2048, MemoryBudget.MAX_SMALL_BYTES)
-                .maxMessagesPerRead(READS_PER_POLL);
+    private void initConnection(Channel accepted) {
+        TcpKeepAlive.enable(accepted);
+        if (faults.isEnabled()) {
+            accepted.pipeline().addLast(PartitionFilter.forInboundConnection(faults));
+        }
+        limiter.register(accepted);
+        // Reads are small, because a connection that waits for memory keeps what it has already read.
+        MaxMessagesRecvByteBufAllocator reads = self.tls() == null
+                ? new AdaptiveRecvByteBufAllocator(64, 2048, MemoryBudget.MAX_SMALL_BYTES)
+                : new RecordAlignedSslHandler.ReadBufferAllocator(accepted);
+        accepted.config().setRecvByteBufAllocator(reads.maxMessagesPerRead(READS_PER_POLL));
+        if (self.tls() != null) {
+            accepted.pipeline()
+                    .addLast(new TlsEnforcer(
+                            self.tls(),
+                            handshakes,
+                            unauthenticatedConnections(),
+                            nodeName(),
+                            this::logConnectionRejection));
+        }
+        accepted.pipeline().addLast(new ProtocolDetector(this, frameTimeoutMs));
+    }
+
+    /** Checks the timeouts of all connections in one pass, which for an idle connection only reads a few fields. */
+    private void checkTimeouts() {
+        long nowMs = MonotonicClock.nowMs();
+        long writeStallTimeoutMs = WRITE_STALL_TIMEOUT_FACTOR * frameTimeoutMs;
+        connections.forEach(each -> each.closeIfStalled(nowMs, frameTimeoutMs, writeStallTimeoutMs));
+        gatewayConnections().forEach(each -> each.checkTimeouts(nowMs, idleTimeoutMs(), writeStallTimeoutMs));
+    }
+
+    private Set<GatewayConnection> gatewayConnections() {
+        return gateway == null ? Set.of() : gateway.connections().connections();
     }
 
     /**
@@ -275,16 +304,23 @@ public final class Server {
             return;
         }
         long nowMs = MonotonicClock.nowMs();
-        TreeMap<Long, Channel> byStallMs = new TreeMap<>();
-        connections.forEach(each -> byStallMs.put(each.writeStallMs(nowMs), each.channel()));
-        if (gateway != null) {
-            gateway.connections()
-                    .channels()
-                    .forEach(each -> byStallMs.put(
-                            each.pipeline().get(GatewayConnection.class).writeStallMs(nowMs), each));
+        long longestStallMs = maxStallMs;
+        Channel slowest = null;
+        for (InboundConnection each : connections) {
+            long stallMs = each.writeStallMs(nowMs);
+            if (stallMs > longestStallMs) {
+                longestStallMs = stallMs;
+                slowest = each.channel();
+            }
         }
-        if (byStallMs.higherKey(maxStallMs) != null) {
-            Channel slowest = byStallMs.lastEntry().getValue();
+        for (GatewayConnection each : gatewayConnections()) {
+            long stallMs = each.writeStallMs(nowMs);
+            if (stallMs > longestStallMs) {
+                longestStallMs = stallMs;
+                slowest = each.channel();
+            }
+        }
+        if (slowest != null) {
             LOG.warn("disconnected {}, which does not read its responses", slowest.remoteAddress());
             TlsEnforcer.closeImmediately(slowest);
         }
@@ -310,13 +346,7 @@ public final class Server {
             pipeline.close();
             return;
         }
-        pipeline.addLast(
-                new GatewayConnection(
-                        gateway.connections(),
-                        gateway.memory(),
-                        idleTimeoutMs(),
-                        WRITE_STALL_TIMEOUT_FACTOR * frameTimeoutMs),
-                new ChunkedWriter());
+        pipeline.addLast(new GatewayConnection(gateway.connections(), gateway.memory()), new ChunkedWriter());
         initializer.accept(pipeline);
     }
 
@@ -339,6 +369,11 @@ public final class Server {
     /** Returns the number of inbound connections that use kvctl's native protocol. */
     int nativeConnectionCount() {
         return connections.size();
+    }
+
+    /** Returns the limit on the client connections of all protocols. */
+    int maxConnections() {
+        return limiter.maxConnections();
     }
 
     /** Returns the access policy that maps tokens to roles. */
@@ -364,16 +399,15 @@ public final class Server {
      *
      * @param hasNodeCertificate whether the sender presented a node certificate, or TLS is disabled
      */
-    HelloReply.@Nullable Refused validateHello(Hello hello, boolean hasNodeCertificate) {
+    HelloReply.@Nullable Refused validateHello(Hello hello, boolean hasNodeCertificate, Channel channel) {
         HelloReply.Refused rejection = self.validateHello(hello, hasNodeCertificate);
         if (rejection == null && stopping) {
             rejection = new HelloReply.Refused(HelloReply.Code.STOPPING, nodeName() + " is stopping.");
         }
-        // The connection limit does not apply to peers, whose number is bounded by the topology (HAZARDS A3).
-        boolean isClient = hello.role() == Hello.Role.CLIENT;
-        if (rejection == null && isClient && connections.size() > MAX_CONNECTIONS) {
-            rejection = new HelloReply.Refused(HelloReply.Code.BUSY, nodeName() + " has too many connections.");
+        if (rejection == null) {
+            rejection = admit(hello, channel);
         }
+        boolean isClient = hello.role() == Hello.Role.CLIENT;
         if (rejection != null) {
             logConnectionRejection(
                     isClient
@@ -388,6 +422,29 @@ public final class Server {
         return rejection;
     }
 
+    /**
+     * Applies the limit on connections to an authenticated one, and returns the rejection to send, if any. A full node
+     * uses its reserve for the {@code kvctl} command, and for the gateways of other nodes.
+     */
+    private HelloReply.@Nullable Refused admit(Hello hello, Channel channel) {
+        ConnectionAccount account = ConnectionAccount.of(channel);
+        if (hello.role() == Hello.Role.PEER) {
+            account.close(); // The number of peers is bounded by the topology (HAZARDS A3).
+            return null;
+        }
+        String reason = account.tryAdmit();
+        if (reason == null) {
+            return null;
+        }
+        boolean isGateway =
+                hello.at() != 0 && hello.name().equals(shardMap.get().nodeName(hello.at()));
+        if (isGateway || CLI_NAME.matcher(hello.name()).matches()) {
+            limiter.addToReserve(channel);
+            return null;
+        }
+        return new HelloReply.Refused(HelloReply.Code.BUSY, reason);
+    }
+
     private void logConnectionRejection(String reason) {
         String line = rejectionLogLimiter.recordRejection(reason, MonotonicClock.nowMs());
         if (line != null) {
@@ -397,7 +454,7 @@ public final class Server {
 
     /** Returns the connections that have not authenticated yet. */
     public UnauthenticatedConnections unauthenticatedConnections() {
-        return unauthenticatedConnections;
+        return limiter.unauthenticated();
     }
 
     public MemoryBudget memoryBudget() {
@@ -504,6 +561,10 @@ public final class Server {
         return unreadResponses.usedBytes() + bufferedResponseBytes > memory.exhaustedResponseBytes();
     }
 
+    ResponseBufferPool responseBuffers() {
+        return responseBuffers;
+    }
+
     /** Registers {@code flush} to run at the end of the current iteration. Only the main loop may call this. */
     void scheduleFlush(Runnable flush) {
         pendingFlushes.add(flush);
@@ -550,6 +611,6 @@ public final class Server {
         if (gateway != null) {
             gateway.close();
         }
-        handshakeExecutor.shutdown();
+        handshakes.close();
     }
 }

@@ -10,7 +10,6 @@ import io.netty.channel.ChannelHandlerContext;
 import io.netty.handler.codec.ByteToMessageDecoder;
 import io.netty.handler.ssl.SslHandler;
 import java.util.List;
-import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.FrameCodec;
@@ -25,36 +24,32 @@ import kvctl.protocol.Tls;
 final class TlsEnforcer extends ByteToMessageDecoder {
     private static final byte HANDSHAKE_RECORD_TYPE = 0x16;
 
+    /** A connection that has sent more than this starts its handshake without waiting, so that waiting stays cheap. */
+    private static final int MAX_WAITING_BYTES = 4 << 10;
+
     private final Tls tls;
-    private final Executor handshakeExecutor;
+    private final TlsHandshakeQueue handshakes;
+    private final UnauthenticatedConnections unauthenticated;
     private final String nodeName;
     private final Consumer<String> rejectionListener;
 
     /**
      * Creates the handler for one connection.
      *
-     * @param handshakeExecutor runs the handshake's cryptography, which would delay heartbeats if it ran on the event
-     *     loop
      * @param nodeName the name of this node, for error messages
      * @param rejectionListener receives the reason whenever a connection is rejected
      */
-    TlsEnforcer(Tls tls, Executor handshakeExecutor, String nodeName, Consumer<String> rejectionListener) {
+    TlsEnforcer(
+            Tls tls,
+            TlsHandshakeQueue handshakes,
+            UnauthenticatedConnections unauthenticated,
+            String nodeName,
+            Consumer<String> rejectionListener) {
         this.tls = tls;
-        this.handshakeExecutor = handshakeExecutor;
+        this.handshakes = handshakes;
+        this.unauthenticated = unauthenticated;
         this.nodeName = nodeName;
         this.rejectionListener = rejectionListener;
-    }
-
-    /**
-     * Submits a TLS handshake task. The task is skipped if its connection has closed in the meantime, because other
-     * handshakes are queued behind it.
-     */
-    private void submitHandshakeTask(Channel channel, Runnable task) {
-        handshakeExecutor.execute(() -> {
-            if (channel.isOpen()) {
-                task.run();
-            }
-        });
     }
 
     /**
@@ -71,13 +66,11 @@ final class TlsEnforcer extends ByteToMessageDecoder {
     protected void decode(ChannelHandlerContext ctx, ByteBuf in, List<Object> out) {
         byte firstByte = in.getByte(in.readerIndex());
         if (firstByte == HANDSHAKE_RECORD_TYPE) {
-            SslHandler ssl = new SslHandler(tls.accepting(), false, task -> submitHandshakeTask(ctx.channel(), task));
-            ssl.handshakeFuture().addListener(done -> {
-                if (!done.isSuccess()) {
-                    rejectionListener.accept("a client " + Tls.problem(done.cause()));
-                }
-            });
-            ctx.pipeline().replace(this, null, ssl);
+            if (handshakes.isBusy() && in.readableBytes() <= MAX_WAITING_BYTES) {
+                handshakes.enqueue(ctx.channel(), () -> startHandshake(ctx));
+            } else {
+                startHandshake(ctx);
+            }
             return;
         }
         in.skipBytes(in.readableBytes());
@@ -85,6 +78,27 @@ final class TlsEnforcer extends ByteToMessageDecoder {
         rejectionListener.accept(message);
         ctx.writeAndFlush(Unpooled.wrappedBuffer(encodeRejectionMessage(firstByte, message)))
                 .addListener(ChannelFutureListener.CLOSE);
+    }
+
+    private void startHandshake(ChannelHandlerContext ctx) {
+        Channel channel = ctx.channel();
+        if (!channel.isActive()) {
+            return;
+        }
+        unauthenticated.markStarted(channel);
+        SslHandler ssl = new RecordAlignedSslHandler(
+                tls.accepting(), handshakes.executorFor(channel), ConnectionAccount.of(channel));
+        ssl.handshakeFuture().addListener(done -> {
+            if (!done.isSuccess()) {
+                rejectionListener.accept("a client " + Tls.problem(done.cause()));
+            }
+        });
+        ctx.pipeline().replace(this, null, ssl);
+    }
+
+    @Override
+    protected void handlerRemoved0(ChannelHandlerContext ctx) {
+        handshakes.remove(ctx.channel());
     }
 
     private static byte[] encodeRejectionMessage(byte firstByte, String message) {

@@ -2,41 +2,74 @@ package kvctl.node.net;
 
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFutureListener;
-import java.util.Iterator;
 import java.util.LinkedHashSet;
 import java.util.Set;
 
 /**
- * Tracks the connections that have not authenticated yet and limits their number. At the limit, each new connection
- * evicts the oldest one. A connection flood therefore uses a bounded amount of memory, and a client that sends its
- * hello promptly still gets through (HAZARDS A1). This class is confined to the event loop.
+ * Tracks the connections that have not authenticated yet and limits their number by evicting the oldest. A connection
+ * flood therefore uses a bounded amount of memory, and a client that sends its hello promptly still gets through
+ * (HAZARDS A1).
+ *
+ * <p>The limit always applies to the connections whose handshake or first request has started, because these hold
+ * buffers. The others are cheap, and may exceed it until the {@link ConnectionLimiter} needs their place. This class is
+ * confined to the event loop.
  */
 public final class UnauthenticatedConnections {
-    /** The limit on unauthenticated connections. An unfinished TLS handshake holds about 50 KB. */
-    public static final int MAX_CONNECTIONS = 256;
+    private final int maxConnections;
+    private final Set<Channel> all = new LinkedHashSet<>();
+    private final Set<Channel> started = new LinkedHashSet<>();
+    private final ChannelFutureListener removeOnClose = closed -> remove(closed.channel());
 
-    private final Set<Channel> channels = new LinkedHashSet<>();
-    private final ChannelFutureListener removeOnClose = closed -> channels.remove(closed.channel());
+    UnauthenticatedConnections(int maxConnections) {
+        this.maxConnections = maxConnections;
+    }
 
-    void register(Channel channel) {
-        if (channels.size() >= MAX_CONNECTIONS) {
-            Iterator<Channel> oldest = channels.iterator();
-            Channel evicted = oldest.next();
-            oldest.remove();
-            TlsEnforcer.closeImmediately(evicted);
-        }
-        channels.add(channel);
+    void add(Channel channel) {
+        all.add(channel);
         channel.closeFuture().addListener(removeOnClose);
+    }
+
+    /** Records that the node has started to process a connection's handshake or first request. */
+    void markStarted(Channel channel) {
+        if (all.contains(channel) && started.add(channel) && started.size() > maxConnections) {
+            evict(started.iterator().next());
+        }
+    }
+
+    /** Makes a place for a new connection that the {@link ConnectionLimiter} cannot admit. */
+    void evictOldestIfFull() {
+        if (all.size() >= maxConnections) {
+            evict(all.iterator().next());
+        }
+    }
+
+    /** Evicts the oldest connection other than {@code spared} if the limit is exceeded, and returns whether it was. */
+    boolean evictSurplus(Channel spared) {
+        if (all.size() <= maxConnections) {
+            return false;
+        }
+        evict(all.stream().filter(each -> each != spared).findFirst().orElseThrow());
+        return true;
+    }
+
+    private void evict(Channel channel) {
+        remove(channel);
+        TlsEnforcer.closeImmediately(channel);
+    }
+
+    private boolean remove(Channel channel) {
+        started.remove(channel);
+        return all.remove(channel);
     }
 
     /** Stops tracking a connection that has authenticated as a client or peer. Other limits apply to it from now on. */
     void markAuthenticated(Channel channel) {
-        if (channels.remove(channel)) {
+        if (remove(channel)) {
             channel.closeFuture().removeListener(removeOnClose); // A peer's channel is closed on another event loop.
         }
     }
 
     public int count() {
-        return channels.size();
+        return all.size();
     }
 }

@@ -21,6 +21,7 @@ import kvctl.client.KvClient;
 import kvctl.node.auth.AccessPolicy;
 import kvctl.node.loop.MonotonicClock;
 import kvctl.node.net.ChunkedContent;
+import kvctl.node.net.ConnectionAccount;
 import kvctl.node.net.ConnectionRegistry;
 import kvctl.node.net.Gateway;
 import kvctl.node.resp.command.RedisCommand;
@@ -48,12 +49,14 @@ final class CommandPipeline extends ChannelInboundHandlerAdapter {
 
     private final Gateway gateway;
     private final RespDispatcher dispatcher;
-    private final RespReader reader = new RespReader();
+    private final RespReader reader;
 
     /** The commands that have been parsed but not yet started. */
-    private final ArrayDeque<QueuedCommand> waiting = new ArrayDeque<>();
+    private final ArrayDeque<QueuedCommand> waiting = new ArrayDeque<>(INITIAL_BATCH_LIMIT);
 
     private ChannelHandlerContext ctx;
+    private ConnectionAccount account;
+    private int chargedInputBytes;
     private RespSession session;
     private RedisTransaction transaction;
     private @Nullable ByteBuf in;
@@ -132,6 +135,7 @@ final class CommandPipeline extends ChannelInboundHandlerAdapter {
     CommandPipeline(Gateway gateway, RespDispatcher dispatcher) {
         this.gateway = gateway;
         this.dispatcher = dispatcher;
+        this.reader = new RespReader(gateway.connections()::maxUnreservedRequestBytes);
     }
 
     @Override
@@ -142,8 +146,11 @@ final class CommandPipeline extends ChannelInboundHandlerAdapter {
                 gateway.cluster().accessPolicy().roleOf(""),
                 gateway.cluster().routingChangeCount());
         transaction = new RedisTransaction(gateway, ctx::close);
-        if (gateway.connections().isOverConnectionLimit()) {
-            replyAndClose(Reply.error("ERR max number of clients reached"));
+        account = ConnectionAccount.of(ctx.channel());
+        String limitReason = account.tryAdmit();
+        if (limitReason != null) {
+            account.reportRejection(limitReason);
+            replyAndClose(Reply.error("ERR max number of clients reached: " + limitReason));
         }
     }
 
@@ -177,7 +184,10 @@ final class CommandPipeline extends ChannelInboundHandlerAdapter {
         if (in != null && (!in.isReadable() || closing)) {
             in.release();
             in = null;
+        } else if (in != null && in.refCnt() == 1) {
+            in.discardSomeReadBytes();
         }
+        chargedInputBytes = account.updateReadBuffer(chargedInputBytes, ConnectionAccount.allocatedBytes(in));
         ctx.channel()
                 .config()
                 .setAutoRead(

@@ -190,7 +190,8 @@ final class RedisTransaction {
         if (bytes + addedBytes > RespReader.MAX_COMMAND_BYTES) {
             return abortWithError("ERR", "the commands of a transaction can have 8 MiB at most");
         }
-        int needed = Math.max(0, bytes + addedBytes - RespReader.INITIAL_GRANT_BYTES) - reservedBytes;
+        int unreservedBytes = gateway.connections().maxUnreservedRequestBytes();
+        int needed = Math.max(0, bytes + addedBytes - unreservedBytes - reservedBytes);
         if (needed > 0 && !gateway.memory().tryReserve(needed)) {
             abortError = PREVIOUS_ERRORS_ABORT;
             return Reply.error(Reply.REQUEST_BUDGET_ERROR);

@@ -6,6 +6,7 @@ import io.netty.buffer.ByteBuf;
 import java.io.ByteArrayOutputStream;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.IntSupplier;
 import kvctl.protocol.Limits;
 import org.jspecify.annotations.Nullable;
 
@@ -15,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * skipped without being buffered (HAZARDS A1).
  */
 final class RespReader {
-    /** The number of bytes that a command may buffer without reserving memory. */
+    /** The number of bytes that a command may buffer without reserving memory, unless there are many connections. */
     static final int INITIAL_GRANT_BYTES = 16 << 10;
 
     /**
@@ -37,7 +38,8 @@ final class RespReader {
      */
     private static final long MAX_BULK_BYTES = 512L << 20;
 
-    private final List<byte[]> args = new ArrayList<>();
+    private final IntSupplier initialGrantBytes;
+    private List<byte[]> args = new ArrayList<>();
     private int remainingArgs;
 
     /** The declared length of the argument being read, or -1 between arguments. */
@@ -49,6 +51,15 @@ final class RespReader {
     private int commandBytes;
     private int grantedBytes = INITIAL_GRANT_BYTES;
     private @Nullable String skipReason;
+
+    RespReader() {
+        this(() -> INITIAL_GRANT_BYTES);
+    }
+
+    /** Creates a reader that asks at the start of each command how much of it may be buffered without a grant. */
+    RespReader(IntSupplier initialGrantBytes) {
+        this.initialGrantBytes = initialGrantBytes;
+    }
 
     /** Returns the memory charged for a command with these arguments, including the overhead per argument. */
     static int commandMemoryBytes(byte[][] command) {
@@ -70,7 +81,7 @@ final class RespReader {
             }
             if (remainingArgs == 0 && !args.isEmpty()) {
                 byte[][] command = args.toArray(new byte[0][]);
-                args.clear();
+                args = new ArrayList<>(); // Clearing the list would keep the array of the longest command.
                 return command;
             }
             String line = readLine(in);
@@ -92,7 +103,7 @@ final class RespReader {
 
     private void startCommand() {
         commandBytes = 0;
-        grantedBytes = INITIAL_GRANT_BYTES;
+        grantedBytes = initialGrantBytes.getAsInt();
         skipReason = null;
     }
 

@@ -82,6 +82,7 @@ final class PrometheusFormatterTest {
                 3,
                 1000,
                 new TreeMap<>(Map.of("kvctl", 5, "other", 2)),
+                10_000,
                 30_000_000,
                 List.of(new MemoryUsage("memtables", 1000, 2000, 3000)),
                 new PrometheusFormatter.PeerInfo(map, List.of(peerStatuses), links),
@@ -129,7 +130,7 @@ final class PrometheusFormatterTest {
         NodeStatus leader = nodeStatus(2, "leader", 2, List.of(new NodeStatus.Peer(1, matchIndex, true)));
         PrometheusFormatter.PeerInfo peerInfo = new PrometheusFormatter.PeerInfo(null, List.of(leader), List.of());
         return new PrometheusFormatter.MetricsSnapshot(
-                        local, List.of(), null, 0, 0, Map.of(), 0, List.of(), peerInfo, null)
+                        local, List.of(), null, 0, 0, Map.of(), 0, 0, List.of(), peerInfo, null)
                 .needsDataCopy(local.replicas().get(0));
     }
 

@@ -4,19 +4,25 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.Arrays;
 import java.util.stream.LongStream;
+import java.util.stream.Stream;
 import kvctl.node.memory.MemoryBudget.Share;
 import kvctl.protocol.Limits;
+import kvctl.storage.OpenFileLimit;
 import kvctl.storage.StorageConfig;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests that the shares fit into every heap that a topology may name, and that the largest request fits into them. */
 class MemoryBudgetTest {
     private static final long MIN_RESERVE_BYTES = 28 << 20;
 
-    /** The read buffers of 2,048 waiting connections. */
-    private static final long READ_BUFFER_BYTES = 2048L * MemoryBudget.MAX_SMALL_BYTES;
+    /** The part of the reserve that is left when connections and watches fill their shares too. */
+    private static final long MIN_RESERVE_WITH_CLIENTS_BYTES = 17 << 20;
+
+    /** Direct memory for the reads in progress, for handshakes, and for the unused parts of the allocator's chunks. */
+    private static final long MIN_DIRECT_RESERVE_BYTES = 10 << 20;
 
     static LongStream heapSizes() {
         return LongStream.of(32, 33, 64, 96, 128, 129, 192, 256, 512, 1024, 8192, 1 << 20)
@@ -28,14 +34,50 @@ class MemoryBudgetTest {
     void A1_sharesLeaveAReserveInEveryHeap(long heapBytes) {
         MemoryBudget budget = new MemoryBudget(heapBytes);
         long onHeap = Arrays.stream(Share.values())
-                .filter(share -> share != Share.PEER_OUTPUT)
+                .filter(share -> share != Share.PEER_OUTPUT && share != Share.READ_BUFFERS)
+                .mapToLong(budget::limitBytes)
+                .sum();
+        long direct = Stream.of(Share.PEER_OUTPUT, Share.RESPONSES, Share.READ_BUFFERS)
                 .mapToLong(budget::limitBytes)
                 .sum();
         long withoutSurvivorSpace = MemoryBudget.maxHeapBytes(heapBytes) * 14 / 15;
 
-        assertThat(onHeap + MIN_RESERVE_BYTES).isLessThanOrEqualTo(withoutSurvivorSpace);
-        assertThat(budget.limitBytes(Share.PEER_OUTPUT) + budget.limitBytes(Share.RESPONSES) + READ_BUFFER_BYTES)
-                .isLessThan(MemoryBudget.maxDirectBytes(heapBytes));
+        long clients = budget.limitBytes(Share.CONNECTIONS) + budget.limitBytes(Share.WATCHES);
+        assertThat(onHeap - clients + MIN_RESERVE_BYTES).isLessThanOrEqualTo(withoutSurvivorSpace);
+        assertThat(onHeap - budget.storageConfig().lendableBytes() + MIN_RESERVE_WITH_CLIENTS_BYTES)
+                .isLessThanOrEqualTo(withoutSurvivorSpace);
+        assertThat(direct + MIN_DIRECT_RESERVE_BYTES).isLessThanOrEqualTo(MemoryBudget.maxDirectBytes(heapBytes));
+    }
+
+    @ParameterizedTest
+    @MethodSource("heapSizes")
+    void A1_fullConnectionsAndWatchesBorrowAllThatTheStorageCanLend(long heapBytes) {
+        MemoryBudget budget = new MemoryBudget(heapBytes);
+        Stream.of(Share.CONNECTIONS, Share.WATCHES)
+                .forEach(share -> budget.share(share).add(budget.limitBytes(share)));
+
+        assertThat(budget.borrowedBytes())
+                .isGreaterThanOrEqualTo(budget.storageConfig().lendableBytes());
+    }
+
+    @Test
+    void defaultHeapHoldsThousandsOfConnectionsWithoutBorrowing() {
+        MemoryBudget budget = new MemoryBudget(MemoryBudget.DEFAULT_HEAP_BYTES);
+        budget.share(Share.CONNECTIONS).add(10 << 20);
+
+        assertThat(budget.borrowedBytes()).isZero();
+        assertThat(budget.limitBytes(Share.WATCHES)).isEqualTo(20 << 20);
+    }
+
+    @ParameterizedTest
+    @ValueSource(longs = {100, 256, 1024, 4096, 65_536, Long.MAX_VALUE})
+    void D23_connectionsLeaveDescriptorsForTablesAndPeers(long openFileLimit) {
+        OpenFileBudget files = new OpenFileBudget(openFileLimit);
+        long sockets = (long) files.maxConnections() + files.maxUnauthenticated() + files.maxReserved();
+
+        assertThat(openFileLimit - sockets - OpenFileLimit.maxTableFiles(openFileLimit))
+                .isGreaterThan(40);
+        assertThat(files.maxConnections()).isGreaterThan(10);
     }
 
     @ParameterizedTest

@@ -4,10 +4,15 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.netty.buffer.Unpooled;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.ChannelOutboundBuffer;
 import io.netty.channel.embedded.EmbeddedChannel;
 import io.netty.channel.socket.ChannelInputShutdownEvent;
+import io.netty.handler.timeout.IdleStateEvent;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import kvctl.node.auth.AccessPolicy;
 import kvctl.node.auth.KnownPeers;
 import kvctl.node.auth.NodeIdentity;
@@ -38,7 +43,7 @@ class GatewayConnectionTest {
                 1000,
                 failure -> {});
         Gateway gateway = Gateway.create(self, server, null, nodeId -> true, channel.eventLoop(), Runnable::run);
-        connection = new GatewayConnection(gateway.connections(), gateway.memory(), 60_000, 60_000);
+        connection = new GatewayConnection(gateway.connections(), gateway.memory());
         channel.pipeline().addLast(connection);
     }
 
@@ -76,6 +81,27 @@ class GatewayConnectionTest {
         }
         channel.pipeline().fireUserEventTriggered(ChannelInputShutdownEvent.INSTANCE);
         assertThat(connection.isAbandonedByClient()).isTrue();
+    }
+
+    @Test
+    void idleConnectionHasNoTimerAndIsNotifiedByThePeriodicCheck() {
+        List<Object> events = new ArrayList<>();
+        channel.pipeline().addLast(new ChannelInboundHandlerAdapter() {
+            @Override
+            public void userEventTriggered(ChannelHandlerContext ctx, Object event) {
+                events.add(event);
+            }
+        });
+        assertThat(channel.runScheduledPendingTasks())
+                .as("delay of the next timer")
+                .isNegative();
+
+        long nowMs = MonotonicClock.nowMs();
+        connection.checkTimeouts(nowMs, 600_000, 1_000);
+        assertThat(events).isEmpty();
+        connection.checkTimeouts(nowMs + 600_000, 600_000, 1_000);
+        assertThat(events).containsExactly(IdleStateEvent.READER_IDLE_STATE_EVENT);
+        assertThat(channel.isOpen()).isTrue();
     }
 
     /** Lets time pass in which the event loop does nothing, and then runs the timers that are due. */

@@ -1,0 +1,150 @@
+package kvctl.node.net;
+
+import io.netty.channel.Channel;
+import java.util.LinkedHashSet;
+import java.util.Set;
+import java.util.function.Consumer;
+import kvctl.node.memory.MemoryBudget;
+import kvctl.node.memory.MemoryBudget.Share;
+import kvctl.node.memory.MemoryShare;
+import kvctl.node.memory.OpenFileBudget;
+import kvctl.protocol.ByteSizeFormat;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Limits the client connections of all protocols by {@link Share#CONNECTIONS} and by the limit on open files (HAZARDS
+ * A1). An admitted connection is charged to its {@link ConnectionAccount}. A full node keeps a small reserve of
+ * connections for administration, in which a new one evicts the oldest. This class is confined to the event loop.
+ */
+final class ConnectionLimiter {
+    /** The heap that an idle connection of any protocol holds. {@code ManyConnectionsTest} checks these estimates. */
+    private static final int PLAIN_CONNECTION_BYTES = 3_200;
+
+    private static final int TLS_CONNECTION_BYTES = 9_200;
+
+    /** The buffer of one decrypted record, which every TLS connection may hold while it waits for memory. */
+    private static final int TLS_READ_BUFFER_BYTES = 20 << 10;
+
+    private final String nodeName;
+    private final MemoryShare heap;
+    private final MemoryShare readBuffers;
+    private final OpenFileBudget files;
+    private final int connectionBytes;
+    private final int maxConnections;
+    private final Consumer<String> rejectionListener;
+    private final UnauthenticatedConnections unauthenticated;
+    private final Set<Channel> reserved = new LinkedHashSet<>();
+    private int admittedCount;
+
+    /**
+     * Creates a limiter without connections.
+     *
+     * @param rejectionListener receives the reason whenever a connection is rejected or closed because of a limit
+     */
+    ConnectionLimiter(
+            String nodeName,
+            MemoryBudget memory,
+            OpenFileBudget files,
+            boolean usesTls,
+            Consumer<String> rejectionListener) {
+        this.nodeName = nodeName;
+        this.heap = memory.share(Share.CONNECTIONS);
+        this.readBuffers = memory.share(Share.READ_BUFFERS);
+        this.files = files;
+        this.connectionBytes = usesTls ? TLS_CONNECTION_BYTES : PLAIN_CONNECTION_BYTES;
+        long maxByHeap = heap.limitBytes() / connectionBytes;
+        long maxByReadBuffers = usesTls ? readBuffers.limitBytes() / TLS_READ_BUFFER_BYTES : Long.MAX_VALUE;
+        this.maxConnections = (int) Math.min(files.maxConnections(), Math.min(maxByHeap, maxByReadBuffers));
+        this.rejectionListener = rejectionListener;
+        this.unauthenticated = new UnauthenticatedConnections(files.maxUnauthenticated());
+    }
+
+    UnauthenticatedConnections unauthenticated() {
+        return unauthenticated;
+    }
+
+    /** Returns the limit on connections. HTTP watches and long request heads use memory too, and then lower it. */
+    int maxConnections() {
+        return maxConnections;
+    }
+
+    /**
+     * Opens the account of a new connection, and admits the connection at once if the node is not full. A burst of
+     * clients may therefore connect first and authenticate later.
+     */
+    void register(Channel channel) {
+        ConnectionAccount account = ConnectionAccount.open(channel, this);
+        if (!fits(1, connectionBytes)) {
+            unauthenticated.evictOldestIfFull();
+        }
+        if (fits(1, connectionBytes)) {
+            account.tryAdmit();
+        }
+        unauthenticated.add(channel);
+    }
+
+    int connectionBytes() {
+        return connectionBytes;
+    }
+
+    private boolean fits(int connections, int bytes) {
+        return admittedCount + connections <= maxConnections && heap.usedBytes() + bytes <= heap.limitBytes();
+    }
+
+    /**
+     * Charges for connections and memory, if necessary at the expense of a flood of unauthenticated connections.
+     * Returns null on success, or else a message that names the limit and the setting that raises it.
+     */
+    @Nullable
+    String tryCharge(Channel channel, int connections, int bytes) {
+        while (!fits(connections, bytes)) {
+            if (!unauthenticated.evictSurplus(channel)) {
+                return describeLimit(admittedCount + connections > files.maxConnections());
+            }
+        }
+        admittedCount += connections;
+        heap.add(bytes);
+        return null;
+    }
+
+    private String describeLimit(boolean isOpenFileLimit) {
+        if (isOpenFileLimit) {
+            return ("%s has reached its limit of %d connections, because it may open only %d files:"
+                            + " raise 'ulimit -n', or LimitNOFILE for systemd.")
+                    .formatted(nodeName, files.maxConnections(), files.openFileLimit());
+        }
+        return "%s has reached its limit of %d connections, or fewer with HTTP watches: raise 'heap' in the topology."
+                .formatted(nodeName, maxConnections);
+    }
+
+    void reportRejection(String reason) {
+        rejectionListener.accept(reason);
+    }
+
+    void release(int bytes) {
+        admittedCount--;
+        heap.add(-bytes);
+    }
+
+    /** Keeps a connection that was not admitted open until the reserve is needed for a newer one. */
+    void addToReserve(Channel channel) {
+        if (reserved.size() >= files.maxReserved()) {
+            Channel oldest = reserved.iterator().next();
+            reserved.remove(oldest);
+            TlsEnforcer.closeImmediately(oldest);
+        }
+        reserved.add(channel);
+        channel.closeFuture().addListener(closed -> reserved.remove(channel));
+    }
+
+    /** Changes the use of {@link Share#READ_BUFFERS}, or returns false if an increase does not fit. */
+    boolean tryAdjustReadBuffers(int deltaBytes) {
+        if (deltaBytes > 0 && readBuffers.usedBytes() + deltaBytes > readBuffers.limitBytes()) {
+            reportRejection("%s has reached its limit of %s for requests that wait: raise 'heap' in the topology."
+                    .formatted(nodeName, ByteSizeFormat.format(readBuffers.limitBytes())));
+            return false;
+        }
+        readBuffers.add(deltaBytes);
+        return true;
+    }
+}
