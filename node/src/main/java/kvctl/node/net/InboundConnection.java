@@ -126,7 +126,7 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
                 return;
             }
         }
-        HelloReply.Refused rejection = server.validateHello(remoteHello, hasNodeCertificate(ctx));
+        HelloReply.Refused rejection = server.validateHello(remoteHello, hasNodeCertificate(ctx), channel);
         if (rejection != null) {
             ctx.writeAndFlush(rejection).addListener(ChannelFutureListener.CLOSE);
             return;
