@@ -383,17 +383,15 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
      * called periodically, from any thread.
      */
     void closeIfStalled(long nowMs, long frameTimeoutMs, long writeStallTimeoutMs) {
-        channel.eventLoop().execute(() -> {
-            if (out.writeStallMs(nowMs) > writeStallTimeoutMs) {
-                TlsEnforcer.closeImmediately(channel);
-            } else if (channel.config().isAutoRead()
-                    && decoder.hasPartialFrame()
-                    && nowMs - lastReadMs > frameTimeoutMs) {
-                closeWithIncompleteFrame(frameTimeoutMs);
-            } else if (decoder.reservedSinceMs() < nowMs - server.idleTimeoutMs()) {
-                closeWithIncompleteFrame(server.idleTimeoutMs());
-            }
-        });
+        if (!channel.eventLoop().inEventLoop()) {
+            channel.eventLoop().execute(() -> closeIfStalled(nowMs, frameTimeoutMs, writeStallTimeoutMs));
+        } else if (out.writeStallMs(nowMs) > writeStallTimeoutMs) {
+            TlsEnforcer.closeImmediately(channel);
+        } else if (decoder.hasPartialFrame() && channel.config().isAutoRead() && nowMs - lastReadMs > frameTimeoutMs) {
+            closeWithIncompleteFrame(frameTimeoutMs);
+        } else if (decoder.reservedSinceMs() < nowMs - server.idleTimeoutMs()) {
+            closeWithIncompleteFrame(server.idleTimeoutMs());
+        }
     }
 
     private void closeWithIncompleteFrame(long timeoutMs) {
