@@ -39,7 +39,6 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
     private static final String TOO_MANY_REQUESTS_MESSAGE =
             "More than " + MAX_IN_FLIGHT + " requests are waiting on this connection.";
 
-    private static final int MAX_RETAINED_BUFFER_BYTES = 64 << 10;
     private static final long MAX_REQUEST_TIMEOUT_MS = 3_600_000;
 
     private final Server server;
@@ -63,8 +62,8 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
      */
     private @Nullable ClientFaultFilter faultFilter;
 
-    // Accessed only by the main loop.
-    private BytesWriter responseBuffer = new BytesWriter(1 << 10);
+    /** The responses of the current iteration, or null if there are none. Accessed only by the main loop. */
+    private @Nullable BytesWriter responseBuffer;
 
     InboundConnection(Server server) {
         this.server = server;
@@ -307,7 +306,7 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
     @Override
     public boolean isFull() {
         long pendingBytes = out.pendingBytes()
-                + responseBuffer.size()
+                + (responseBuffer == null ? 0 : responseBuffer.size())
                 + (faultFilter == null ? 0 : faultFilter.pendingResponseBytes());
         return pendingBytes > server.memoryBudget().connectionResponseBytes()
                 || server.isResponseBudgetExceededWithUnflushed();
@@ -333,7 +332,8 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
         if (channel.isActive() && faultFilter != null) {
             faultFilter.sendResponse(encodeFrame(new Frame.Answer(pending.correlationId(), response)));
         } else if (channel.isActive()) {
-            if (responseBuffer.size() == 0) {
+            if (responseBuffer == null) {
+                responseBuffer = server.responseBuffers().take();
                 server.scheduleFlush(this::flush);
             }
             int before = responseBuffer.size();
@@ -359,10 +359,8 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
     /** Writes the responses that were buffered during this iteration of the main loop. */
     private void flush() {
         out.writeDirectlyIfPossible(channel, responseBuffer);
-        responseBuffer.truncate(0);
-        if (responseBuffer.array().length > MAX_RETAINED_BUFFER_BYTES) {
-            responseBuffer = new BytesWriter(1 << 10);
-        }
+        server.responseBuffers().release(responseBuffer);
+        responseBuffer = null;
     }
 
     @Override
