@@ -17,6 +17,7 @@ import kvctl.cli.core.syntax.CliText;
 import kvctl.cluster.view.ClusterView;
 import kvctl.cluster.view.QuorumLoss;
 import kvctl.cluster.view.WipedNodeDetector;
+import kvctl.node.memory.OpenFileBudget;
 import kvctl.protocol.ByteSizeFormat;
 import kvctl.protocol.FileFlaw;
 import kvctl.protocol.MemoryUsage;
@@ -35,11 +36,13 @@ final class DoctorChecks {
     private static final long MAX_CLOCK_SKEW_MS = 2_000;
     private static final double MIB = 1 << 20;
 
-    /**
-     * The lowest open file limit that causes no warning. A node serves up to 1024 native protocol clients and as many
-     * HTTP or RESP clients, and also needs descriptors for its files.
-     */
+    /** The lowest open file limit that causes no warning. It allows about 2,500 connections. */
     private static final long MIN_OPEN_FILE_LIMIT = 4096;
+
+    private static final int NEAR_LIMIT_PERCENT = 80;
+
+    private static final String RAISE_OPEN_FILE_LIMIT_ADVICE =
+            "Raise the limit and restart the node: 'ulimit -n 65536' in its shell, or LimitNOFILE for systemd.";
 
     private static final long URGENT_EXPIRY_THRESHOLD_MS = 7 * DAY_MS;
     private static final long MAX_BACKUP_AGE_MS = 2 * DAY_MS;
@@ -97,21 +100,22 @@ final class DoctorChecks {
      *
      * @param builds the build that each node runs, by node id
      * @param samples the health reports by node name; nodes of older releases provide none
-     * @param memory the shares of the memory budgets of all nodes that report them
+     * @param memory the shares of the memory budget by node name, for the nodes that report them
      */
     static List<DoctorFinding> runAll(
             LocalDiagnostics local,
             ClusterView view,
             Map<Integer, String> builds,
             Map<String, HealthSample> samples,
-            List<MemoryUsage> memory) {
+            Map<String, List<MemoryUsage>> memory) {
         DoctorChecks checks = new DoctorChecks(local, samples);
         checks.checkNodes(view);
         checks.checkGroups(view);
         checks.checkPeerConnections(view);
         checks.checkFilePermissions();
         checks.checkDiskSpace(view);
-        checks.reportMemoryUsage(memory);
+        checks.reportMemoryUsage(memory.values().stream().flatMap(List::stream).toList());
+        checks.checkClientLimits(memory);
         checks.checkOpenFileLimits();
         checks.checkClockSkew();
         checks.checkCertificates();
@@ -391,10 +395,44 @@ final class DoctorChecks {
         }
     }
 
+    /** Reports how near the nodes are to their limits on connections and watches, beyond which they refuse clients. */
+    private void checkClientLimits(Map<String, List<MemoryUsage>> memory) {
+        currentCheck = "clients";
+        Map<String, Long> highestPercent = new TreeMap<>();
+        memory.forEach((node, shares) -> {
+            for (MemoryUsage each : shares) {
+                if (each.share().equals("connections") || each.share().equals("watches")) {
+                    long percent = 100 * each.usedBytes() / each.limitBytes();
+                    highestPercent.merge(each.share(), percent, Math::max);
+                    warnIfNearLimit(node, percent, "memory for " + each.share(), "Raise 'heap' in the topology.");
+                }
+            }
+        });
+        if (highestPercent.isEmpty()) {
+            return; // Nodes of older releases have fixed limits.
+        }
+        forEachHealthReport((node, vitals) -> {
+            if (vitals.mostFiles() > 0) {
+                // Table files count as connections here, so the result errs on the high side.
+                long percent = Math.min(
+                        100, 100 * vitals.openFiles() / new OpenFileBudget(vitals.mostFiles()).maxConnections());
+                highestPercent.merge("connections", percent, Math::max);
+                warnIfNearLimit(node, percent, "file descriptors for connections", RAISE_OPEN_FILE_LIMIT_ADVICE);
+            }
+        });
+        addOkResultIfNoFindings(highestPercent.entrySet().stream()
+                .map(each -> each.getValue() + "% of its limit on " + each.getKey())
+                .collect(Collectors.joining(" or ", "No node uses more than ", ".")));
+    }
+
+    private void warnIfNearLimit(String node, long percent, String resource, String advice) {
+        if (percent >= NEAR_LIMIT_PERCENT) {
+            addFinding(WARNING, node, node + " uses " + percent + "% of its " + resource + ".", advice);
+        }
+    }
+
     private void checkOpenFileLimits() {
         currentCheck = "files";
-        String advice =
-                "Raise the limit and restart the node: 'ulimit -n 65536' in its shell, or LimitNOFILE for systemd.";
         forEachHealthReport((node, vitals) -> {
             if (vitals.mostFiles() > 0 && vitals.openFiles() > vitals.mostFiles() * 0.8) {
                 addFinding(
@@ -402,14 +440,14 @@ final class DoctorChecks {
                         node,
                         node + " has " + vitals.openFiles() + " files and sockets open; its limit is "
                                 + vitals.mostFiles() + ".",
-                        advice);
+                        RAISE_OPEN_FILE_LIMIT_ADVICE);
             } else if (vitals.mostFiles() > 0 && vitals.mostFiles() < MIN_OPEN_FILE_LIMIT) {
                 addFinding(
                         WARNING,
                         node,
                         node + " may open only " + vitals.mostFiles()
                                 + " files and sockets; with many clients it needs " + MIN_OPEN_FILE_LIMIT + ".",
-                        advice);
+                        RAISE_OPEN_FILE_LIMIT_ADVICE);
             }
         });
         if (samples.values().stream().anyMatch(sample -> sample.vitals().mostFiles() > 0)) {

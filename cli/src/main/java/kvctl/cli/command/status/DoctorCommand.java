@@ -116,11 +116,11 @@ public final class DoctorCommand implements Callable<Integer> {
     }
 
     /** Fetches the shares of all nodes. It must be the last request, because older nodes close the connection. */
-    private List<MemoryUsage> fetchMemoryUsage(ClusterConnection connection, ClusterView view) {
+    private Map<String, List<MemoryUsage>> fetchMemoryUsage(ClusterConnection connection, ClusterView view) {
         Duration timeout = Duration.ofMillis(shell.settings().requestTimeoutMs());
         Map<Integer, List<MemoryUsage>> byNode = connection.sendAndAwait(
                 client -> view.queryEachNode(id -> client.admin().memoryUsageAsync(id, timeout)));
-        return byNode.values().stream().flatMap(List::stream).toList();
+        return view.keyByNodeName(byNode);
     }
 
     /** Fetches the host health of each node that responds, keyed by node name in shard map order. */

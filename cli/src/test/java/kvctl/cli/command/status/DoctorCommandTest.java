@@ -33,11 +33,8 @@ final class DoctorCommandTest {
     private static final NodeStatus.Store STORE_WITH_FREE_SPACE =
             new NodeStatus.Store(true, 1L << 30, 90, 0, 9L << 30, 64 << 20);
 
-    private static final List<MemoryUsage> MEMORY = List.of(
-            new MemoryUsage("memtables", 3 << 20, 30 << 20, 38 << 20),
-            new MemoryUsage("requests", 0, 0, 16 << 20),
-            new MemoryUsage("memtables", 2 << 20, 2 << 20, 14 << 20));
-
+    private long connectionBytes = 9 << 20;
+    private long watchBytes = 2 << 20;
     private String role = "follower";
     private NodeStatus.Store store = STORE_WITH_FREE_SPACE;
     private List<String> faults = List.of();
@@ -78,8 +75,16 @@ final class DoctorCommandTest {
         ShardMap map = new ShardMap(1, 1, "id", new int[] {1}, new int[1], groups, mapNodes, ShardMap.Steering.FREE);
         DoctorChecks.LocalDiagnostics local = new DoctorChecks.LocalDiagnostics(
                 "db1:7101", "kvctl", BUILD, NOW_MS, false, Map.of(), List.of(), List.of(), DISTANT_EXPIRY);
+        Map<String, List<MemoryUsage>> memory = new TreeMap<>();
+        memory.put(
+                "n1",
+                List.of(
+                        new MemoryUsage("memtables", 3 << 20, 30 << 20, 38 << 20),
+                        new MemoryUsage("watches", watchBytes, watchBytes, 20 << 20),
+                        new MemoryUsage("connections", connectionBytes, connectionBytes, 36 << 20)));
+        memory.put("n2", List.of(new MemoryUsage("memtables", 2 << 20, 2 << 20, 14 << 20)));
         return DoctorChecks.runAll(
-                local, new ClusterView(map, nodes), Map.of(1, build, 2, BUILD, 3, BUILD), samples, MEMORY);
+                local, new ClusterView(map, nodes), Map.of(1, build, 2, BUILD, 3, BUILD), samples, memory);
     }
 
     /** Returns the warnings and problems as text, and asserts that each of them comes with advice. */
@@ -113,6 +118,7 @@ final class DoctorCommandTest {
                         "folders",
                         "disk",
                         "memory",
+                        "clients",
                         "files",
                         "clocks",
                         "certificates",
@@ -126,7 +132,24 @@ final class DoctorCommandTest {
         assertThat(runChecks())
                 .filteredOn(finding -> finding.check().equals("memory"))
                 .extracting(DoctorFinding::text)
-                .containsExactly("MiB in use, on the node where a share is fullest: memtables 2/14, requests 0/16.");
+                .containsExactly("MiB in use, on the node where a share is fullest: memtables 2/14, watches 2/20,"
+                        + " connections 9/36.");
+    }
+
+    @Test
+    void reportsHowNearTheLimitsOnConnectionsAndWatchesAre() {
+        assertThat(runChecks())
+                .extracting(DoctorFinding::text)
+                .contains("No node uses more than 25% of its limit on connections or 10% of its limit on watches.");
+        connectionBytes = 36 << 20;
+        watchBytes = 17 << 20;
+        maxOpenFiles = 4096;
+        openFiles = 2400;
+        assertThat(warningsAndProblemsAsText())
+                .containsExactly(
+                        "warning clients: n1 uses 85% of its memory for watches.",
+                        "warning clients: n1 uses 100% of its memory for connections.",
+                        "warning clients: n1 uses 94% of its file descriptors for connections.");
     }
 
     @Test
@@ -151,6 +174,7 @@ final class DoctorCommandTest {
         assertThat(warningsAndProblemsAsText())
                 .satisfiesExactly(
                         disk -> assertThat(disk).startsWith("problem disk: n1 is full"),
+                        clients -> assertThat(clients).startsWith("warning clients: n1 uses 100%"),
                         files -> assertThat(files).startsWith("problem files: n1 has 1000 files"));
     }
 
@@ -232,7 +256,7 @@ final class DoctorCommandTest {
                 .anyMatch(line -> line.startsWith("problem  folders       /var/lib/kvctl/my "))
                 .anyMatch(line -> line.strip().startsWith("sudo chown -R kvctl "));
         assertThat(renderFindings(new TestConsole(), OutputFormat.TSV).lines())
-                .hasSize(13)
+                .hasSize(14)
                 .startsWith("level\tcheck\tnode\tfinding\tadvice", "ok\tnodes\t\tAll 3 nodes respond.\t");
         assertThat(renderFindings(new TestConsole(), OutputFormat.JSON))
                 .startsWith("{\"schema\":\"kvctl/doctor/1\",\"rows\":[")
