@@ -21,9 +21,6 @@ import org.jspecify.annotations.Nullable;
 final class WatchStreams {
     private static final AttributeKey<WatchStreams> KEY = AttributeKey.valueOf(WatchStreams.class.getName());
 
-    /** The memory of a fan-out and its watch, without the target and the positions. */
-    private static final int FANOUT_BYTES = 1400;
-
     /** The number of writes after which the event loop serves other connections. */
     private static final int WRITES_PER_TURN = 128;
 
@@ -76,11 +73,12 @@ final class WatchStreams {
                 gateway.memory().watchEventBudget());
     }
 
+    /** Returns the memory of a watch's target and positions. The rest is part of the charge for its connection. */
     private long memoryBytes(WatchTarget target) {
         int shards = target.scope() == KeyEvent.Scope.KEY
                 ? 1
                 : gateway.cluster().shardMap().shardGroups().length;
-        return FANOUT_BYTES + 2L * target.bytes().length + (long) Long.BYTES * shards;
+        return 2L * target.bytes().length + (long) Long.BYTES * shards;
     }
 
     void onClosed(WatchTarget target, WatchFanout fanout) {
