@@ -4,12 +4,13 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import kvctl.protocol.Hello;
+import kvctl.watch.WatchBufferLimit;
 
 /**
  * A decorator that adds a {@link TaskScheduler} to a {@link Transport} that has none, such as a simulated one. The
  * scheduler shares the transport's single timer with the client's requests.
  */
-final class SchedulingTransport implements Transport {
+final class SchedulingTransport implements Transport, WatchBufferLimit {
     private final Transport delegate;
     private final TaskScheduler scheduler;
 
@@ -71,6 +72,11 @@ final class SchedulingTransport implements Transport {
     public void stop() {
         delegate.stop();
         scheduler.stop();
+    }
+
+    @Override
+    public int maxWatchBufferBytes() {
+        return delegate instanceof WatchBufferLimit limit ? limit.maxWatchBufferBytes() : DEFAULT_BYTES;
     }
 
     @Override
