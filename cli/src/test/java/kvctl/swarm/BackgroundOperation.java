@@ -13,18 +13,36 @@ enum BackgroundOperation {
     JOIN,
     LEAVE,
     REPLACE,
-    KILL;
+    KILL,
+    PARTITION,
+    SLOW_DISK,
+    RESTART_ALL;
+
+    /** The nodes remove a fault themselves, so that it does not last longer if commands start slowly. */
+    private static final String FAULT_DURATION = "2s";
 
     boolean isPossibleIn(Scenario.Layout layout) {
-        return restartsNode() ? layout.nodes() >= 3 : this != LEAVE || layout.groups() > 1;
+        return switch (this) {
+            case REPLACE, KILL, PARTITION -> layout.nodes() >= 3;
+            case SLOW_DISK, RESTART_ALL -> !layout.isInMemory();
+            case LEAVE -> layout.groups() > 1;
+            default -> true;
+        };
     }
 
-    boolean restartsNode() {
-        return this == REPLACE || this == KILL;
+    /** Returns the nodes that are down for part of the operation. */
+    List<String> restartedNodes(List<String> nodes, String target) {
+        return this == RESTART_ALL ? nodes : this == REPLACE || this == KILL ? List.of(target) : List.of();
     }
 
-    boolean mayCauseElections() {
-        return restartsNode() || this == JOIN || this == LEAVE;
+    /** Returns whether the operation is a fault or a membership change, either of which may cause elections. */
+    boolean isDisruptive() {
+        return this != NONE && !isReadOnly();
+    }
+
+    /** Returns whether the fault remains active for some time after its command has returned. */
+    boolean outlastsCommand() {
+        return this == PARTITION || this == SLOW_DISK;
     }
 
     /** Returns whether the operation only reads, in which case it is repeated until the load ends. */
@@ -50,6 +68,9 @@ enum BackgroundOperation {
             case LEAVE -> List.of(List.of("leave", "--wait", "--yes", "g1"));
             case REPLACE -> List.of(List.of("node", "replace", target, "--yes", "--wait", "60s"));
             case KILL -> List.of(List.of("kill", target), List.of("start", target, "--wait", "60s"));
+            case PARTITION -> List.of(List.of("isolate", "leader:g1", "--for", FAULT_DURATION));
+            case SLOW_DISK -> List.of(List.of("disk", "all", "slow", "50ms", "--for", FAULT_DURATION));
+            case RESTART_ALL -> List.of(List.of("kill", "all"), List.of("start", "all", "--wait", "60s"));
         };
     }
 }

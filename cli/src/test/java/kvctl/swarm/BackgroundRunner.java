@@ -25,17 +25,25 @@ final class BackgroundRunner {
         String target = cluster.nodes()
                 .get(Math.floorMod(context.scenario().seed(), cluster.nodes().size()));
         List<List<String>> commands = operation.commands(cluster.nodes(), target, cluster.outputFile());
+        if (operation.isDisruptive()) {
+            context.faults().recordFault();
+        }
         workers.start("background", () -> {
-            cluster.setRestartingNode(operation.restartsNode() ? target : null);
+            cluster.setRestartingNodes(operation.restartedNodes(cluster.nodes(), target));
+            if (operation == BackgroundOperation.RESTART_ALL) {
+                context.faults().beginOutage();
+            }
             boolean succeeded;
             do {
-                succeeded = commands.stream().allMatch(this::run);
+                succeeded = commands.stream().allMatch(command -> run(context, command, Property.BACKGROUND));
             } while (succeeded && operation.isReadOnly() && !isLoadFinished);
-            cluster.setRestartingNode(null);
+            context.faults().endOutage();
+            cluster.setRestartingNodes(List.of());
         });
     }
 
-    private boolean run(List<String> arguments) {
+    /** Runs a command and returns whether it succeeded. A failure violates the given property. */
+    static boolean run(RunContext context, List<String> arguments, Property property) {
         try {
             KvctlRunner.RunningCommand command = context.cluster().startCommand(arguments);
             Process process = command.process();
@@ -47,7 +55,7 @@ final class BackgroundRunner {
                 String output = (result.err() + result.out()).strip().replace('\n', ' ');
                 context.violations()
                         .add(
-                                Property.BACKGROUND,
+                                property,
                                 arguments + problem + ": " + output.substring(0, Math.min(output.length(), 400)));
             }
             return result.code() == 0;
@@ -57,9 +65,12 @@ final class BackgroundRunner {
         }
     }
 
-    /** Stops repeating the operation, and waits for the command that is running. */
+    /** Stops repeating the operation, waits for the command that is running, and removes any remaining fault. */
     void finish() {
         isLoadFinished = true;
         Workers.awaitCondition(COMMAND_TIMEOUT.multipliedBy(2), () -> workers.runningCount() == 0);
+        if (operation.outlastsCommand() && !context.isAborted()) {
+            run(context, List.of("mend"), Property.BACKGROUND);
+        }
     }
 }

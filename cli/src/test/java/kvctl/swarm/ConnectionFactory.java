@@ -37,8 +37,8 @@ final class ConnectionFactory implements AutoCloseable {
                 readsSlowly
                         ? new NativeConnection(newClient(), model, null)
                         : new NativeConnection(sharedClient(index), model, nativeMemory);
-            case HTTP -> new HttpConnection(cluster.ports(), index, readsSlowly);
-            case RESP -> new RespConnection(cluster.ports(), index, readsSlowly);
+            case HTTP -> new HttpConnection(cluster, index, readsSlowly);
+            case RESP -> new RespConnection(cluster, index, readsSlowly);
         };
         connections.add(connection);
         return connection;

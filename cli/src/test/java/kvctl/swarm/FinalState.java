@@ -51,7 +51,9 @@ final class FinalState {
             for (Response.Row row : client.scan("")) {
                 String key = row.keyAsString();
                 absentKeys.remove(key);
-                model.checkValue(key, startNs, Values.parse(row.value()));
+                if (Model.covers(key)) {
+                    model.checkValue(key, startNs, Values.parse(row.value()));
+                }
                 if (row.ttlMs() == 0 || row.ttlMs() > MAX_SHORT_TTL_MS) {
                     rowBytes.put(key, row.key().length + row.value().length);
                     hasKeysWithTtl |= row.ttlMs() > 0;
@@ -68,6 +70,7 @@ final class FinalState {
     /** Deletes a random share of the keys that {@link #verify} found. Returns false if the deletes did not complete. */
     boolean deleteKeys(SplittableRandom random) {
         Deque<String> pending = rowBytes.keySet().stream()
+                .filter(Model::covers)
                 .filter(key -> random.nextInt(100) < context.scenario().deletedPercent())
                 .collect(Collectors.toCollection(ArrayDeque::new));
         long deadlineNs = System.nanoTime() + 2 * Connection.CLIENT_TIMEOUT.toNanos();
@@ -79,6 +82,7 @@ final class FinalState {
                     batch.add(Request.delete(model, pending.poll()));
                 }
                 connection.execute(batch);
+                batch.forEach(request -> context.checkOutcome(request, false));
                 batch.stream()
                         .filter(request -> request.outcome() != Outcome.OK)
                         .forEach(request -> pending.add(request.key));

@@ -70,12 +70,7 @@ final class KeyHistory {
      * @param ids the writes that make up the value, or null if the key was absent
      */
     synchronized @Nullable String checkRead(long startNs, int @Nullable [] ids) {
-        List<Write> candidates = new ArrayList<>(current);
-        for (int i = retired.size() - 1; i >= 0 && retired.get(i).retiredNs >= startNs; i--) {
-            if (!retired.get(i).isRefused) {
-                candidates.add(retired.get(i));
-            }
-        }
+        List<Write> candidates = candidatesSince(startNs);
         if (isExplainedBy(candidates, startNs, ids)) {
             return null;
         }
@@ -86,6 +81,42 @@ final class KeyHistory {
                 .toList();
         return "returned " + (ids == null ? "no value" : ids.length + " writes " + writes) + ", but "
                 + candidates.size() + " writes were current " + candidates.subList(0, Math.min(4, candidates.size()));
+    }
+
+    /** Returns whether the key may have been absent when the write was executed. */
+    synchronized boolean mayHaveBeenAbsent(Write write) {
+        return isExplainedBy(candidatesSince(write.startNs), write.startNs, null);
+    }
+
+    /** Returns whether the key may have existed when the write was executed. */
+    synchronized boolean mayHaveBeenPresent(Write write) {
+        return candidatesSince(write.startNs).stream()
+                .anyMatch(other -> other != write && other.kind != Write.Kind.DELETE);
+    }
+
+    /** Returns an upper bound on the length of the value that the write found when it was executed. */
+    synchronized long maxLengthFoundBy(Write write) {
+        long longestPut = 0;
+        long appended = 0;
+        for (Write other : candidatesSince(write.startNs)) {
+            if (other != write && other.kind == Write.Kind.APPEND) {
+                appended += other.length;
+            } else if (other != write) {
+                longestPut = Math.max(longestPut, other.length);
+            }
+        }
+        return Math.min(Limits.MAX_VALUE_BYTES, longestPut + appended);
+    }
+
+    /** Returns the writes that may have been part of the value at some time since {@code startNs}. */
+    private List<Write> candidatesSince(long startNs) {
+        List<Write> candidates = new ArrayList<>(current);
+        for (int i = retired.size() - 1; i >= 0 && retired.get(i).retiredNs >= startNs; i--) {
+            if (!retired.get(i).isRefused) {
+                candidates.add(retired.get(i));
+            }
+        }
+        return candidates;
     }
 
     private static boolean isExplainedBy(List<Write> candidates, long readStartNs, int @Nullable [] ids) {

@@ -1,10 +1,12 @@
 package kvctl.swarm;
 
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import kvctl.protocol.Limits;
 import org.jspecify.annotations.Nullable;
 
 /** The expected contents of the store, against which every read is checked. This class is thread-safe. */
@@ -65,6 +67,43 @@ final class Model {
 
     void checkAbsent(String key, long startNs) {
         report(key, history(key).checkRead(startNs, null));
+    }
+
+    /** Checks that the condition of a put or transaction may have had the result that the node reported. */
+    void checkCondition(List<Write> writes, Condition condition, boolean wasMet) {
+        boolean requiresPresence = condition == Condition.PRESENT;
+        boolean isPossible = wasMet
+                ? writes.stream().allMatch(write -> mayHaveFound(write, requiresPresence))
+                : writes.stream().anyMatch(write -> mayHaveFound(write, !requiresPresence));
+        if (!isPossible) {
+            violations.add(
+                    Property.MODEL, "the condition " + condition + " of the " + writes.get(0) + " was " + wasMet);
+        }
+    }
+
+    private boolean mayHaveFound(Write write, boolean isPresent) {
+        KeyHistory history = history(write.key);
+        return isPresent ? history.mayHaveBeenPresent(write) : history.mayHaveBeenAbsent(write);
+    }
+
+    /** Returns whether the writes of one request and the values that they found may have exceeded a size limit. */
+    boolean mayExceedSizeLimit(List<Write> writes) {
+        long bytes = writes.stream()
+                .mapToLong(write -> history(write.key).maxLengthFoundBy(write) + write.length)
+                .sum();
+        boolean isAppend = writes.stream().anyMatch(write -> write.kind == Write.Kind.APPEND);
+        return bytes > (isAppend ? Limits.MAX_VALUE_BYTES : Limits.MAX_TXN_ACCESSED_BYTES);
+    }
+
+    /** Returns whether the model covers a key. The change feed and the short jobs check their keys themselves. */
+    static boolean covers(String key) {
+        return !key.startsWith(ChangeFeed.PREFIX) && !key.startsWith(ShortJobs.PREFIX);
+    }
+
+    /** Adds writes of small values to keys that the model does not cover to {@link #writtenBytes}. */
+    void countUncoveredWrites(int count) {
+        writtenBytes.addAndGet((long) count * ROW_OVERHEAD_BYTES);
+        acknowledgedBytes.addAndGet((long) count * ROW_OVERHEAD_BYTES);
     }
 
     private void report(String key, @Nullable String problem) {

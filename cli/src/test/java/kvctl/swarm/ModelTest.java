@@ -3,7 +3,9 @@ package kvctl.swarm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.ByteArrayOutputStream;
+import java.util.List;
 import java.util.stream.Stream;
+import kvctl.protocol.Limits;
 import org.junit.jupiter.api.Test;
 
 /** Checks that the model of the swarm test accepts possible results and detects impossible ones. */
@@ -74,6 +76,50 @@ final class ModelTest {
         byte[] value = Values.toArray(write(Write.Kind.PUT, Outcome.OK));
         value[value.length - 1]++;
         assertThat(Values.parse(value)).isNull();
+    }
+
+    @Test
+    void appendMayExceedSizeLimitOnlyIfValueMayBeLongEnough() {
+        model.complete(model.begin(KEY, Write.Kind.PUT, Limits.MAX_VALUE_BYTES - 100, 0), Outcome.OK);
+        assertThat(model.mayExceedSizeLimit(List.of(write(Write.Kind.APPEND, Outcome.INVALID))))
+                .isFalse();
+        write(Write.Kind.APPEND, Outcome.UNKNOWN);
+        assertThat(model.mayExceedSizeLimit(List.of(write(Write.Kind.APPEND, Outcome.INVALID))))
+                .isTrue();
+    }
+
+    @Test
+    void transactionMayExceedSizeLimitOnlyIfItReplacesLargeValues() {
+        List<String> keys = List.of("a", "b", "c");
+        assertThat(model.mayExceedSizeLimit(beginPuts(keys, 100))).isFalse();
+        beginPuts(keys, Limits.MAX_VALUE_BYTES).forEach(put -> model.complete(put, Outcome.OK));
+        assertThat(model.mayExceedSizeLimit(beginPuts(keys, 100))).isTrue();
+    }
+
+    @Test
+    void creationOfExistingKeyIsDetected() {
+        write(Write.Kind.PUT, Outcome.OK);
+        assertThat(acceptsCondition(Condition.ABSENT, false)).isTrue();
+        assertThat(acceptsCondition(Condition.ABSENT, true)).isFalse();
+    }
+
+    @Test
+    void failedCreationOfMissingKeyIsDetected() {
+        assertThat(acceptsCondition(Condition.PRESENT, false)).isTrue();
+        assertThat(acceptsCondition(Condition.ABSENT, false)).isFalse();
+    }
+
+    private List<Write> beginPuts(List<String> keys, int length) {
+        return keys.stream()
+                .map(key -> model.begin(key, Write.Kind.PUT, length, 0))
+                .toList();
+    }
+
+    private boolean acceptsCondition(Condition condition, boolean wasMet) {
+        nextInstantNs();
+        new Request(model, Operation.PUT, KEY, beginPuts(List.of(KEY), 100), condition)
+                .complete(wasMet ? Outcome.OK : Outcome.CONDITION_FAILED, "");
+        return !violations.contains(Property.MODEL);
     }
 
     private Write write(Write.Kind kind, Outcome outcome) {

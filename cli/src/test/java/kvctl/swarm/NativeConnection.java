@@ -73,9 +73,10 @@ final class NativeConnection implements Connection {
             return CompletableFuture.completedFuture(null);
         }
         request.markSent();
-        return start(request).handle((unused, thrown) -> {
+        return start(request).handle((response, thrown) -> {
             if (thrown == null) {
-                request.complete(Outcome.OK, "");
+                boolean isUnmet = request.condition != Condition.NONE && !((Result) response).done();
+                request.complete(isUnmet ? Outcome.CONDITION_FAILED : Outcome.OK, "");
             } else {
                 KvException failure = KvClient.failure(thrown);
                 request.complete(classify(failure), failure.code() + ": " + failure.getMessage());
@@ -88,14 +89,16 @@ final class NativeConnection implements Connection {
         byte[] key = request.key.getBytes(US_ASCII);
         Write write = request.writes.isEmpty() ? null : request.writes.get(0);
         return switch (request.operation) {
-            case PUT -> client.putAsync(key, Values.toArray(write));
+            case PUT ->
+                switch (request.condition) {
+                    case NONE -> client.putAsync(key, Values.toArray(write));
+                    case ABSENT -> client.casAsync(key, 0, Values.toArray(write));
+                    case PRESENT -> client.txnAsync(toTransaction(request));
+                };
             case TTL -> client.putAsync(key, Values.toArray(write), Duration.ofMillis(write.ttlMs));
             case APPEND -> client.appendAsync(key, Values.toArray(write));
             case DELETE -> client.deleteAsync(key);
-            case TRANSACTION ->
-                client.txnAsync(Txn.of(request.writes.stream()
-                        .map(each -> Txn.Write.put(each.key.getBytes(US_ASCII), Values.toArray(each)))
-                        .toArray(Txn.Write[]::new)));
+            case TRANSACTION -> client.txnAsync(toTransaction(request));
             case GET -> client.getAsync(key).thenAccept(result -> check(request, result));
             case SCAN ->
                 client.scan(KeySpace.PREFIX, request.key, SCAN_ROWS)
@@ -104,6 +107,19 @@ final class NativeConnection implements Connection {
                                 model.checkValue(row.keyAsString(), request.startNs, Values.parse(row.value()))));
             case WATCH -> throw new IllegalArgumentException("A watch is not a request.");
         };
+    }
+
+    private static Txn toTransaction(Request request) {
+        List<Txn.Condition> conditions = request.writes.stream()
+                .filter(write -> request.condition != Condition.NONE)
+                .map(write -> request.condition == Condition.PRESENT
+                        ? Txn.Condition.exists(write.key)
+                        : Txn.Condition.absent(write.key))
+                .toList();
+        List<Txn.Write> puts = request.writes.stream()
+                .map(write -> Txn.Write.put(write.key.getBytes(US_ASCII), Values.toArray(write)))
+                .toList();
+        return new Txn(conditions, puts);
     }
 
     private static void check(Request request, Result result) {

@@ -17,9 +17,6 @@ import java.util.stream.Stream;
 final class NodeMonitor {
     private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
     private static final String TERM_METRIC = "kvctl_raft_term{";
-    private static final String LIMIT_METRIC = "kvctl_memory_limit_bytes{";
-    private static final String USED_METRIC = "kvctl_memory_used_bytes{";
-    private static final String PEAK_METRIC = "kvctl_memory_peak_bytes{";
 
     private final SwarmCluster cluster;
     private final Violations violations;
@@ -43,12 +40,14 @@ final class NodeMonitor {
         areElectionsAllowed = false;
         workers.start("monitor", () -> {
             while (!Workers.awaitCondition(POLL_INTERVAL, () -> isStopped)) {
-                cluster.nodes().forEach(node -> check(node, cluster.fetchMetrics(node, POLL_INTERVAL)));
+                cluster.nodes()
+                        .forEach(node -> check(
+                                node, cluster.fetchMetrics(node, POLL_INTERVAL).samples()));
             }
         });
     }
 
-    /** Checks the terms for the last time, before a fault or a membership change. */
+    /** Checks the terms for the last time, before a fault, a membership change or a forced garbage collection. */
     void allowElections() {
         checkAllNodes();
         areElectionsAllowed = true;
@@ -65,7 +64,8 @@ final class NodeMonitor {
     void checkAllNodes() {
         for (String node : cluster.nodes()) {
             boolean hasResponded = Workers.awaitCondition(Connection.CLIENT_TIMEOUT, () -> {
-                Map<String, Double> metrics = cluster.fetchMetrics(node, Connection.GATEWAY_TIMEOUT);
+                Map<String, Double> metrics =
+                        cluster.fetchMetrics(node, Connection.GATEWAY_TIMEOUT).samples();
                 check(node, metrics);
                 return !metrics.isEmpty() || cluster.hasNodeExited();
             });
@@ -120,17 +120,17 @@ final class NodeMonitor {
     private void checkBudget(String node, Map<String, Double> metrics) {
         Set<String> shares = metrics.keySet().stream()
                 .filter(name ->
-                        Stream.of(LIMIT_METRIC, USED_METRIC, PEAK_METRIC).anyMatch(name::startsWith))
+                        Stream.of(Metrics.LIMIT, Metrics.USED, Metrics.PEAK).anyMatch(name::startsWith))
                 .map(name -> name.substring(name.indexOf('{') + 1))
                 .collect(Collectors.toSet());
         if (shares.isEmpty() && requiresBudgetMetrics) {
             reportOnce(Property.BUDGET, node, " reports no memory budget");
         }
         for (String labels : shares) {
-            Double limit = metrics.get(LIMIT_METRIC + labels);
-            Double peak = metrics.get(PEAK_METRIC + labels);
+            Double limit = metrics.get(Metrics.LIMIT + labels);
+            Double peak = metrics.get(Metrics.PEAK + labels);
             String share = node + " {" + labels;
-            if (limit == null || peak == null || !metrics.containsKey(USED_METRIC + labels)) {
+            if (limit == null || peak == null || !metrics.containsKey(Metrics.USED + labels)) {
                 reportOnce(Property.BUDGET, share, " does not report all of its limit, use and peak");
             } else if (peak > limit) {
                 reportOnce(

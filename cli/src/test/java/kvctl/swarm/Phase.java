@@ -11,6 +11,7 @@ import java.util.Set;
  * @param ttlMs the TTL that {@link Operation#TTL} sets
  * @param keys the keys that the phase uses
  * @param clients the clients that send the requests
+ * @param hasConditions whether half of the puts and transactions are conditional
  * @param isPreload whether the phase ends as soon as it has written each of its keys
  */
 record Phase(
@@ -19,6 +20,7 @@ record Phase(
         long ttlMs,
         KeyRange keys,
         Clients clients,
+        boolean hasConditions,
         boolean isPreload) {
     /** A range of key indexes, which the clients visit in ascending or in random order. */
     record KeyRange(int first, int count, boolean isAscending) {
@@ -49,6 +51,7 @@ record Phase(
     public String toString() {
         return (isPreload ? "preload " : "") + operations
                 + (operations.contains(Operation.TTL) ? " with a TTL of " + ttlMs + " ms" : "")
+                + (hasConditions ? " with conditions" : "")
                 + ", values of " + valueSizes + " bytes, " + (keys.isAscending() ? "ascending" : "random") + " keys "
                 + keys.first() + ".." + (keys.end() - 1) + ", " + clients.count() + " " + clients.protocol()
                 + " clients, pipeline depth " + clients.pipelineDepth() + ", " + clients.slowReaders()

@@ -83,7 +83,14 @@ final class PhaseRunner {
     }
 
     private boolean awaitUnlessAborted(BooleanSupplier condition) {
-        return Workers.awaitCondition(Connection.CLIENT_TIMEOUT, () -> context.isAborted() || condition.getAsBoolean());
+        long startNs = System.nanoTime();
+        while (!context.isAborted() && !condition.getAsBoolean()) {
+            if (context.faults().uptimeSince(startNs).compareTo(Connection.CLIENT_TIMEOUT) > 0) {
+                return false;
+            }
+            Workers.pause();
+        }
+        return true;
     }
 
     private void startClients(Workers clients, ConnectionFactory connections) {
@@ -109,42 +116,25 @@ final class PhaseRunner {
             connection.execute(batch);
             batch.forEach(generator::onCompleted);
             batch.forEach(this::record);
-            if (batch.stream().anyMatch(request -> request.outcome() == Outcome.OK)) {
+            if (batch.stream().anyMatch(request -> request.outcome().wasServed())) {
                 wasServed = true;
             } else {
                 Workers.pause();
             }
         }
+        connection.close(); // A node at its connection limit can now accept a client that is still waiting.
     }
 
     private void record(Request request) {
         Outcome outcome = request.outcome();
         outcomeCounts.merge(outcome, 1, Integer::sum);
-        // Whether an append or a transaction exceeds a limit depends on the values that it finds.
-        boolean mayExceedLimit = request.operation == Operation.APPEND || request.operation == Operation.TRANSACTION;
-        if (outcome == Outcome.OK && request.operation.storesValue() || outcome == Outcome.INVALID && mayExceedLimit) {
+        context.checkOutcome(request, phase.clients().isOversubscribed());
+        if (request.operation.storesValue() && (outcome.wasServed() || outcome == Outcome.INVALID)) {
             hasExecutedWrite = true;
         }
-        if (outcome == Outcome.OK || outcome == Outcome.CANCELLED || outcome == Outcome.UNSENT) {
-            return;
+        if (!outcome.wasServed() && outcome != Outcome.CANCELLED && outcome != Outcome.UNSENT) {
+            lastFailure = request.toString();
         }
-        lastFailure = request.toString();
-        if (outcome == Outcome.INVALID && !mayExceedLimit) {
-            context.violations().add(Property.MODEL, request.toString());
-        } else if (outcome == Outcome.UNKNOWN
-                && request.waitingTime().compareTo(Connection.GATEWAY_TIMEOUT) >= 0
-                && !mayTimeOutInDoubt()) {
-            context.violations().add(Property.PROGRESS, request.toString());
-        }
-    }
-
-    /**
-     * Returns whether a write may time out with an unknown outcome. An attempt that a stopped node or a deposed leader
-     * has received stays in doubt, and in an oversubscribed phase the retry may not reach the head of the queue in time.
-     */
-    private boolean mayTimeOutInDoubt() {
-        return phase.clients().isOversubscribed()
-                && context.scenario().background().mayCauseElections();
     }
 
     /** Starts the slow readers. A node may disconnect them, so their results are checked but their progress is not. */

@@ -2,14 +2,13 @@ package kvctl.swarm;
 
 import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /** A client that sends one small put and get at a time, over each protocol in turn, throughout the load. */
 final class Probe implements AutoCloseable {
     /** This limit detects starvation. It is far above the latency of a loaded machine, and of an election. */
-    private static final Duration MAX_WAIT = Duration.ofSeconds(10);
+    static final Duration MAX_WAIT = Duration.ofSeconds(10);
 
     private static final String KEY = "probe";
 
@@ -45,7 +44,8 @@ final class Probe implements AutoCloseable {
         do {
             request = requests.get();
             connection.execute(List.of(request));
-            waitedMs = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNs);
+            context.checkOutcome(request, false);
+            waitedMs = context.faults().uptimeSince(startNs).toMillis();
             Workers.pause();
         } while (request.outcome() != Outcome.OK && waitedMs <= MAX_WAIT.toMillis() && !isClosed);
         longestWaitMs = Math.max(longestWaitMs, waitedMs);

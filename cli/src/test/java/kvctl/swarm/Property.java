@@ -10,8 +10,18 @@ enum Property {
     PROGRESS,
     /** A client with small requests is served throughout the load. */
     PROBE,
-    /** Every result matches the model, and no valid request is rejected as invalid. */
+    /** Every result matches the model, and a request is rejected only if the model agrees that it may be too large. */
     MODEL,
+    /** Before the first fault, no write has an unknown outcome. */
+    UNKNOWN_OUTCOME,
+    /** A watch delivers each event once and in order, unless it fails explicitly where the manual allows that. */
+    WATCH,
+    /** A node accepts the guaranteed connections and watches, and any refusal names the limit and its setting. */
+    CAPACITY,
+    /** A node serves its metrics and administrative commands, however many clients it has. */
+    ADMINISTRATION,
+    /** The live heap and the direct memory are within what the shares of the budget report, plus the reserve. */
+    HEAP,
     /** The peak use of each share of the memory budget is within its limit. */
     BUDGET,
     /** The background operation succeeds. */

@@ -9,15 +9,21 @@ final class Request {
     final Operation operation;
     final String key;
     final List<Write> writes;
+    final Condition condition;
     final long startNs = System.nanoTime();
     private final Model model;
     private volatile long sentNs = startNs;
-    private volatile long waitedNs;
+    private volatile long endNs;
     private volatile @Nullable Outcome outcome;
     private volatile String error = "";
 
     Request(Model model, Operation operation, String key, List<Write> writes) {
+        this(model, operation, key, writes, Condition.NONE);
+    }
+
+    Request(Model model, Operation operation, String key, List<Write> writes, Condition condition) {
         this.model = model;
+        this.condition = condition;
         this.operation = operation;
         this.key = key;
         this.writes = writes;
@@ -55,8 +61,11 @@ final class Request {
     /** Records the outcome, unless the request already has one. */
     void complete(Outcome result, String message) {
         if (outcome == null) {
-            waitedNs = System.nanoTime() - sentNs;
+            endNs = System.nanoTime();
             error = message;
+            if (condition != Condition.NONE && result.wasServed()) {
+                model.checkCondition(writes, condition, result == Outcome.OK);
+            }
             writes.forEach(write -> model.complete(write, result));
             outcome = result;
         }
@@ -68,7 +77,11 @@ final class Request {
     }
 
     Duration waitingTime() {
-        return Duration.ofNanos(waitedNs);
+        return Duration.ofNanos(endNs - sentNs);
+    }
+
+    long endNs() {
+        return endNs;
     }
 
     @Override

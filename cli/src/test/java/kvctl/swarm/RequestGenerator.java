@@ -14,7 +14,7 @@ final class RequestGenerator {
     private static final int MAX_TRANSACTION_WRITES = 64;
 
     /** Leaves space for keys and JSON syntax within the limit on an HTTP body. */
-    private static final int MAX_TRANSACTION_BYTES = Limits.MAX_VALUE_BYTES - (128 << 10);
+    private static final int MAX_TRANSACTION_BYTES = Limits.MAX_VALUE_BYTES - (192 << 10);
 
     private final Scenario scenario;
     private final Phase phase;
@@ -77,10 +77,13 @@ final class RequestGenerator {
             return Request.delete(model, randomKey(random));
         }
         return switch (operation) {
-            case PUT -> put(key, size);
+            case PUT -> putAll(operation, List.of(key), size, random);
             case TTL -> Request.write(model, operation, model.begin(key, Write.Kind.PUT, size, phase.ttlMs()));
             case APPEND -> append(key, Math.max(size, Values.HEADER_BYTES));
-            case TRANSACTION -> size > MAX_TRANSACTION_BYTES ? put(key, size) : transaction(offset, size);
+            case TRANSACTION ->
+                size > MAX_TRANSACTION_BYTES
+                        ? put(key, size)
+                        : putAll(operation, transactionKeys(offset, size), size, random);
             case DELETE -> Request.delete(model, key);
             case GET, SCAN, WATCH -> Request.read(model, operation, key);
         };
@@ -115,16 +118,40 @@ final class RequestGenerator {
         return Request.write(model, Operation.APPEND, write);
     }
 
-    /** Returns a transaction that writes the key at {@code offset} and the following keys with the same hash tag. */
-    private Request transaction(int offset, int size) {
+    /** Returns the key at {@code offset} and the following keys with the same hash tag. */
+    private List<String> transactionKeys(int offset, int size) {
         KeySpace keySpace = scenario.keySpace();
-        List<Write> writes = IntStream.iterate(
+        return IntStream.iterate(
                         phase.keys().first() + offset,
                         index -> index < phase.keys().end(),
                         index -> index + keySpace.tags())
                 .limit(maxTransactionWrites(size))
-                .mapToObj(index -> model.begin(keySpace.key(index), Write.Kind.PUT, size, 0))
+                .mapToObj(keySpace::key)
                 .toList();
-        return new Request(model, Operation.TRANSACTION, writes.get(0).key, writes);
+    }
+
+    private Request putAll(Operation operation, List<String> keys, int size, SplittableRandom random) {
+        Condition condition = pickCondition(operation, keys, size, random);
+        List<Write> writes = keys.stream()
+                .map(key -> model.begin(key, Write.Kind.PUT, size, 0))
+                .toList();
+        return new Request(model, operation, keys.get(0), writes, condition);
+    }
+
+    /**
+     * Picks a condition that is probably true in three of four cases. A write that shortens a value gets none, because
+     * the model would underestimate the live data if the condition were false.
+     */
+    private Condition pickCondition(Operation operation, List<String> keys, int size, SplittableRandom random) {
+        if (!phase.hasConditions()
+                || random.nextBoolean()
+                || keys.stream().anyMatch(key -> model.estimatedLength(key) > size)) {
+            return Condition.NONE;
+        }
+        if (operation == Operation.TRANSACTION && phase.clients().protocol() == Protocol.RESP) {
+            return Condition.ABSENT; // MSETNX has no counterpart for keys that exist.
+        }
+        boolean isProbablyPresent = model.estimatedLength(keys.get(0)) >= 0;
+        return isProbablyPresent == (random.nextInt(4) > 0) ? Condition.PRESENT : Condition.ABSENT;
     }
 }

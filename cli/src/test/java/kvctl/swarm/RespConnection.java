@@ -5,18 +5,35 @@ import java.util.List;
 
 /** Executes requests through the Redis protocol. */
 final class RespConnection extends SocketConnection {
-    RespConnection(List<Integer> ports, int nodeIndex, boolean readsSlowly) {
-        super(ports, nodeIndex, readsSlowly);
+    RespConnection(SwarmCluster cluster, int nodeIndex, boolean readsSlowly) {
+        super(cluster, nodeIndex, readsSlowly);
+    }
+
+    @Override
+    void greet() throws IOException {
+        writeCommand("PING", List.of());
+        flush();
+        String reply = readLine();
+        if (!reply.equals("+PONG")) {
+            throw new IOException(reply);
+        }
     }
 
     @Override
     void writeRequest(Request request) throws IOException {
         List<Write> writes = request.writes;
         switch (request.operation) {
-            case PUT -> writeCommand("SET", writes);
+            case PUT -> {
+                switch (request.condition) {
+                    case NONE -> writeCommand("SET", writes);
+                    case ABSENT -> writeCommand("SET", writes, "NX");
+                    case PRESENT -> writeCommand("SET", writes, "XX");
+                }
+            }
             case TTL -> writeCommand("SET", writes, "PX", Long.toString(writes.get(0).ttlMs));
             case APPEND -> writeCommand("APPEND", writes);
-            case TRANSACTION -> writeCommand("MSET", writes); // MSET is atomic within one shard.
+            // MSET is atomic within one shard.
+            case TRANSACTION -> writeCommand(request.condition == Condition.NONE ? "MSET" : "MSETNX", writes);
             case GET -> writeCommand("GET", List.of(), request.key);
             case DELETE -> writeCommand("DEL", List.of(), request.key);
             case SCAN -> writeCommand("SCAN", List.of(), "0", "COUNT", "100");
@@ -42,11 +59,11 @@ final class RespConnection extends SocketConnection {
     }
 
     @Override
-    void readResponse(Request request) throws IOException {
+    boolean readResponse(Request request) throws IOException {
         String line = readLine();
         if (line.startsWith("-")) {
             request.complete(classifyError(line), line);
-            return;
+            return true;
         }
         if (request.operation != Operation.GET) {
             skipRestOfReply(line);
@@ -56,7 +73,9 @@ final class RespConnection extends SocketConnection {
             request.checkValue(Values.parse(in, Integer.parseInt(line.substring(1))));
             readLine();
         }
-        request.complete(Outcome.OK, "");
+        boolean isUnmet = request.condition != Condition.NONE && (line.equals("$-1") || line.equals(":0"));
+        request.complete(isUnmet ? Outcome.CONDITION_FAILED : Outcome.OK, "");
+        return true;
     }
 
     private void skipRestOfReply(String firstLine) throws IOException {
@@ -73,7 +92,7 @@ final class RespConnection extends SocketConnection {
         return switch (line.split(" ", 2)[0]) {
             case "-TRYAGAIN", "-CLUSTERDOWN", "-BUSY", "-OOM" -> Outcome.REFUSED;
             case "-UNKNOWN" -> Outcome.UNKNOWN;
-            default -> line.contains("max number of clients") ? Outcome.REFUSED : Outcome.INVALID;
+            default -> Outcome.INVALID;
         };
     }
 }

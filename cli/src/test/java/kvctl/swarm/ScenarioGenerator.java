@@ -23,6 +23,21 @@ final class ScenarioGenerator {
     /** The amount of work that a cluster on two cores completes in a few seconds. */
     private static final long MAX_OUTSTANDING_BYTES = 128L << 20;
 
+    /** A new JVM encrypts so slowly that a phase with TLS is never oversubscribed, and has less work outstanding. */
+    private static final long MAX_OUTSTANDING_TLS_BYTES = 16L << 20;
+
+    /** The number of plain connections that a node with the default heap guarantees. Half may be HTTP watches. */
+    private static final int GUARANTEED_CONNECTIONS = 10_000;
+
+    /** An allowance for the connections of the probe, the monitor, the jobs, slow readers and other nodes. */
+    private static final int OTHER_CONNECTIONS = 100;
+
+    /** More handshakes would take most of a seed's time. */
+    private static final int MAX_TLS_CONNECTIONS = 2_400;
+
+    /** Limit on prefix watches times shards. With the key watches, it stays below the guaranteed 100,000 watches. */
+    private static final int MAX_WATCHED_SHARDS = 64_000;
+
     private static final int MIN_LARGE_VALUE_BYTES = 100_000;
     private static final int SHORT_TTL_MS = 1_000;
     private static final int LONG_TTL_MS = 3_600_000;
@@ -40,7 +55,8 @@ final class ScenarioGenerator {
                 pick(1, 1, 2, 2, 5, 16),
                 pick(1, 16, 16, 64, 256),
                 pick(32, 128, defaultHeap, defaultHeap),
-                random.nextInt(6) == 0);
+                random.nextInt(6) == 0,
+                random.nextInt(4) == 0);
         KeySpace.Shape shape = pickFrom(List.of(KeySpace.Shape.values()));
         keySpace = new KeySpace(shape, shape == KeySpace.Shape.PREFIXES ? pick(1, 1, 4) : pick(1, 1024, 1024));
     }
@@ -63,13 +79,17 @@ final class ScenarioGenerator {
         }
         BackgroundOperation background = pickFrom(Stream.of(BackgroundOperation.values())
                 .filter(operation -> operation.isPossibleIn(layout))
-                .flatMap(operation -> Collections.nCopies(operation.isReadOnly() ? 2 : 1, operation).stream())
+                .flatMap(operation -> Collections.nCopies(
+                        operation.isReadOnly() || operation == BackgroundOperation.RESTART_ALL ? 2 : 1, operation)
+                        .stream())
                 .toList());
         return new Scenario(
                 seed,
                 layout,
                 keySpace,
                 List.copyOf(phases),
+                random.nextInt(4) == 0 ? Fleet.NONE : pickFleet(),
+                random.nextInt(3) == 0 ? pickJobs() : Scenario.Jobs.NONE,
                 random.nextInt(5) == 0 ? BackgroundOperation.NONE : background,
                 random.nextInt(phases.get(0).isPreload() ? 1 : 0, phases.size()),
                 pick(0, 90, 100, 100));
@@ -81,7 +101,7 @@ final class ScenarioGenerator {
         Phase.KeyRange keys = new Phase.KeyRange(0, pickKeys(sizes).count(), true);
         Operation operation = pickFrom(List.of(Operation.PUT, Operation.TTL, Operation.TTL));
         Phase.Clients clients = new Phase.Clients(pickProtocol(), 2, 1, 0, false);
-        return new Phase(EnumSet.of(operation), sizes, LONG_TTL_MS, keys, clients, true);
+        return new Phase(EnumSet.of(operation), sizes, LONG_TTL_MS, keys, clients, false, true);
     }
 
     /** Picks a phase with one kind of small write, because a mixture would soon replace the preloaded values. */
@@ -107,7 +127,9 @@ final class ScenarioGenerator {
         }
         Phase.KeyRange keys = pickKeys(sizes);
         long ttlMs = pick(SHORT_TTL_MS, LONG_TTL_MS);
-        return new Phase(operations, sizes, ttlMs, keys, pickClients(protocol, operations, sizes, keys), false);
+        Phase.Clients clients = pickClients(protocol, operations, sizes, keys);
+        boolean canHaveConditions = operations.contains(Operation.PUT) || operations.contains(Operation.TRANSACTION);
+        return new Phase(operations, sizes, ttlMs, keys, clients, canHaveConditions && random.nextBoolean(), false);
     }
 
     private Protocol pickProtocol() {
@@ -162,9 +184,14 @@ final class ScenarioGenerator {
 
     private Phase.Clients pickClients(
             Protocol protocol, Set<Operation> operations, List<Integer> sizes, Phase.KeyRange keys) {
-        int count = pick(1, 1, 4, 4, 16, 64, 256, 1000);
-        long roundBytes = count * estimateRequestBytes(operations, Collections.max(sizes), keys);
-        long maxDepth = Math.min(MAX_PIPELINED_REQUESTS / count, MAX_OUTSTANDING_BYTES / roundBytes);
+        int count = pick(1, 1, 4, 4, 16, 64, 256, layout.usesTls() ? 256 : 1000);
+        long requestBytes = estimateRequestBytes(operations, Collections.max(sizes), keys);
+        long maxOutstandingBytes = layout.usesTls() ? MAX_OUTSTANDING_TLS_BYTES : MAX_OUTSTANDING_BYTES;
+        if (layout.usesTls()) {
+            count = (int) Math.max(1, Math.min(count, maxOutstandingBytes / requestBytes));
+        }
+        long roundBytes = count * requestBytes;
+        long maxDepth = Math.min(MAX_PIPELINED_REQUESTS / count, maxOutstandingBytes / roundBytes);
         int depth = Collections.max(sizes) < MIN_LARGE_VALUE_BYTES ? pick(1, 16, 1024, 1024) : pick(1, 1, 16);
         if (protocol != Protocol.NATIVE) {
             depth = Math.min(depth, MAX_GATEWAY_PIPELINE_DEPTH);
@@ -175,7 +202,7 @@ final class ScenarioGenerator {
                 count,
                 (int) Math.max(1, Math.min(depth, maxDepth)),
                 slowReaders,
-                roundBytes > MAX_OUTSTANDING_BYTES);
+                roundBytes > maxOutstandingBytes);
     }
 
     /** Estimates the work of the most expensive request of a phase, as the size of an equally expensive put. */
@@ -201,6 +228,42 @@ final class ScenarioGenerator {
     private static int estimateStoredBytes(Set<Operation> operations, int valueBytes, Phase.KeyRange keys) {
         long appendsPerKey = operations.contains(Operation.APPEND) ? MAX_PIPELINED_REQUESTS / keys.count() : 0;
         return (int) Math.min(Limits.MAX_VALUE_BYTES, valueBytes * (1 + appendsPerKey));
+    }
+
+    /** Picks a fleet that, together with the clients of any phase, is within the guarantees for the default heap. */
+    private Fleet pickFleet() {
+        int nodes = pick(1, layout.nodes());
+        int loadClients =
+                phases.stream().mapToInt(phase -> phase.clients().count()).max().orElseThrow();
+        int maxSockets = layout.usesTls()
+                ? MAX_TLS_CONNECTIONS
+                : Math.min(GUARANTEED_CONNECTIONS, nodes * (GUARANTEED_CONNECTIONS - OTHER_CONNECTIONS - loadClients));
+        int httpWatches = Math.min(pickFleetCount(), nodes * (GUARANTEED_CONNECTIONS / 2 - OTHER_CONNECTIONS));
+        int subscribers = pickFleetCount();
+        int idleConnections = pickFleetCount();
+        int divisor = Math.max(maxSockets, httpWatches + subscribers + idleConnections);
+        Fleet.Sockets sockets = new Fleet.Sockets(
+                httpWatches * maxSockets / divisor,
+                subscribers * maxSockets / divisor,
+                idleConnections * maxSockets / divisor,
+                nodes,
+                idleConnections > 0 && random.nextBoolean());
+        return new Fleet(
+                pickFleetCount(),
+                Math.min(pickFleetCount(), MAX_WATCHED_SHARDS / layout.shards()),
+                sockets,
+                pick(1, 16, 10_000),
+                random.nextBoolean());
+    }
+
+    private int pickFleetCount() {
+        return pick(0, 0, 0, 20, 20, 1_000, 10_000);
+    }
+
+    private Scenario.Jobs pickJobs() {
+        Protocol protocol = pickProtocol();
+        int burst = protocol == Protocol.NATIVE ? pick(1, ShortJobs.LARGE_BURST, ShortJobs.LARGE_BURST) : pick(1, 16);
+        return new Scenario.Jobs(2_000, protocol, burst);
     }
 
     private int pick(int... values) {

@@ -42,20 +42,20 @@ final class SeedRun {
         this.disk = new DiskChecker(cluster, violations);
     }
 
-    /** Starts the cluster, runs all phases, compares the data with the model and deletes keys. */
+    /** Starts the cluster, runs the fleet and the phases, and checks the data and the memory of the nodes. */
     void runLoad() throws InterruptedException {
         long startNs = System.nanoTime();
-        RunContext context = new RunContext(scenario, cluster, new Model(violations), violations);
+        RunContext context = new RunContext(scenario, cluster, new Model(violations), violations, new FaultTimeline());
         SplittableRandom random = new SplittableRandom(scenario.seed()).split();
-        Probe probe = new Probe(context);
-        try (probe) {
+        try {
             cluster.start();
             results.add("startup: " + TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNs) + " ms");
             monitor.start();
-            try {
-                probe.start();
-                runPhases(context, random);
-                verifyAndDelete(context, random);
+            try (FleetRunner fleet = new FleetRunner(context, random.split())) {
+                runStages(context, fleet, random);
+                if (!scenario.fleet().equals(Fleet.NONE)) {
+                    results.add("result of the fleet: " + fleet.describe());
+                }
             } finally {
                 monitor.stop();
             }
@@ -63,8 +63,36 @@ final class SeedRun {
             violations.addException(e);
         }
         writtenBytes = context.model().writtenBytes();
-        summary.add(TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - startNs) + " s");
-        summary.add("longest probe " + probe.longestWaitMs() + " ms");
+        summary.add(0, TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - startNs) + " s");
+    }
+
+    private void runStages(RunContext context, FleetRunner fleet, SplittableRandom random) throws IOException {
+        violations.setStage("fleet before the load");
+        fleet.connectBeforeLoad();
+        if (context.isAborted() || violations.contains(Property.CAPACITY) || violations.contains(Property.WATCH)) {
+            return;
+        }
+        try (Probe probe = new Probe(context);
+                ShortJobs jobs = new ShortJobs(context)) {
+            probe.start();
+            jobs.start();
+            fleet.startChanges();
+            runPhases(context, random);
+            violations.setStage("after the phases");
+            if (scenario.jobs().count() > 0) {
+                results.add("result of the jobs: " + jobs.finish());
+            }
+            fleet.finishChanges();
+            verifyAndDelete(context, random);
+            summary.add("longest probe " + probe.longestWaitMs() + " ms");
+        }
+        if (!context.isAborted()) {
+            monitor.allowElections();
+            violations.setStage("fleet after the load");
+            fleet.connectAfterLoad();
+            violations.setStage("full collection");
+            summary.add(new HeapChecker(context).check());
+        }
     }
 
     private void runPhases(RunContext context, SplittableRandom random) {
@@ -75,7 +103,7 @@ final class SeedRun {
             for (int i = 0; i < phases.size() && !context.isAborted(); i++) {
                 disk.recordPhaseStart(context.model());
                 if (i == scenario.backgroundPhase()) {
-                    if (scenario.background().mayCauseElections()) {
+                    if (scenario.background().isDisruptive()) {
                         monitor.allowElections();
                     }
                     background.start();

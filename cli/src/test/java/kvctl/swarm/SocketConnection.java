@@ -10,7 +10,6 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;
-import java.net.InetSocketAddress;
 import java.net.Proxy;
 import java.net.Socket;
 import java.util.List;
@@ -24,25 +23,37 @@ abstract class SocketConnection implements Connection {
     /** Keeps the kernel from accepting megabytes on behalf of a node that has stopped reading. */
     private static final int SOCKET_BUFFER_BYTES = 128 << 10;
 
-    private final List<Integer> ports;
+    private final SwarmCluster cluster;
     private final boolean readsSlowly;
     private int nodeIndex;
+
+    /** The TCP socket, also with TLS, because closing a TLS socket blocks while another thread is writing to it. */
     private volatile Socket socket = new Socket(Proxy.NO_PROXY);
+
     private volatile boolean isCancelled;
     private volatile boolean isClosed;
     private OutputStream out;
     InputStream in;
 
-    SocketConnection(List<Integer> ports, int nodeIndex, boolean readsSlowly) {
-        this.ports = ports;
+    SocketConnection(SwarmCluster cluster, int nodeIndex, boolean readsSlowly) {
+        this.cluster = cluster;
         this.nodeIndex = nodeIndex;
         this.readsSlowly = readsSlowly;
     }
 
+    /**
+     * Sends a small request on a new connection and reads the response. Until then, the node may evict the connection as
+     * unauthenticated, which would leave the outcome of a write unknown.
+     */
+    abstract void greet() throws IOException;
+
     abstract void writeRequest(Request request) throws IOException;
 
-    /** Reads the response to the request, and completes the request. */
-    abstract void readResponse(Request request) throws IOException;
+    /**
+     * Reads the response to the request, and completes the request. Returns false if the node has announced that it
+     * closes the connection without executing further requests.
+     */
+    abstract boolean readResponse(Request request) throws IOException;
 
     @Override
     public final void execute(List<Request> requests) {
@@ -50,16 +61,24 @@ abstract class SocketConnection implements Connection {
         int sent = 0;
         try {
             connectIfNecessary();
-            while (sent < requests.size()) {
-                writeRequest(requests.get(sent++));
+            try {
+                while (sent < requests.size()) {
+                    writeRequest(requests.get(sent++));
+                }
+                out.flush();
+            } catch (IOException e) {
+                // The node may have refused a request before it closed the connection, so the responses are still read.
             }
-            out.flush();
             for (int i = 0; i < sent; i++) {
-                readResponse(requests.get(i));
+                if (!readResponse(requests.get(i))) {
+                    closeSocket();
+                    break;
+                }
                 if (i + 1 < sent) {
                     requests.get(i + 1).markSent(); // A node starts a pipelined request after the previous one.
                 }
             }
+            requests.forEach(request -> request.complete(Outcome.UNSENT, ""));
         } catch (IOException e) {
             closeSocket();
             nodeIndex++;
@@ -81,11 +100,10 @@ abstract class SocketConnection implements Connection {
         socket.setTcpNoDelay(true);
         socket.setSendBufferSize(SOCKET_BUFFER_BYTES);
         socket.setReceiveBufferSize(SOCKET_BUFFER_BYTES);
-        socket.setSoTimeout((int) CLIENT_TIMEOUT.toMillis());
-        socket.connect(new InetSocketAddress("127.0.0.1", ports.get(nodeIndex % ports.size())), (int)
-                CLIENT_TIMEOUT.toMillis());
-        out = new BufferedOutputStream(socket.getOutputStream());
-        in = new BufferedInputStream(readsSlowly ? throttle(socket.getInputStream()) : socket.getInputStream());
+        Socket connected = cluster.connect(socket, nodeIndex, CLIENT_TIMEOUT);
+        out = new BufferedOutputStream(connected.getOutputStream());
+        in = new BufferedInputStream(readsSlowly ? throttle(connected.getInputStream()) : connected.getInputStream());
+        greet();
     }
 
     private static InputStream throttle(InputStream source) {

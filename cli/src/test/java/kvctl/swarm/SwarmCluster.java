@@ -3,32 +3,33 @@ package kvctl.swarm;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import java.io.IOException;
-import java.io.InputStream;
 import java.io.UncheckedIOException;
-import java.net.HttpURLConnection;
+import java.net.InetSocketAddress;
 import java.net.Proxy;
-import java.net.URI;
+import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import kvctl.cli.BuildArtifacts;
+import kvctl.client.Credentials;
 import kvctl.client.KvClient;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.process.NodeLauncher;
 import kvctl.cluster.process.NodeProcessManager;
 import kvctl.e2e.KvctlRunner;
+import kvctl.protocol.Tls;
 import org.jspecify.annotations.Nullable;
 
 /** The node processes of one seed, with their files and metrics. */
 final class SwarmCluster {
+    private static final String HOST = "127.0.0.1";
     private static final String NAME = "swarm";
     private static final int MAX_LOG_LINES_PER_NODE = 8;
 
@@ -41,13 +42,15 @@ final class SwarmCluster {
     private final KvctlRunner kvctl;
     private final ClusterDir dir;
     private final Set<String> exitedNodes = ConcurrentHashMap.newKeySet();
-    private @Nullable String restartingNode;
+    private final Credentials credentials;
+    private List<String> restartingNodes = List.of();
 
     SwarmCluster(Scenario.Layout layout, Path home, Path executable) throws IOException {
         this.layout = layout;
         this.home = Files.createDirectories(home);
         this.kvctl = new KvctlRunner(home, executable, BuildArtifacts.cdsCacheDir());
         this.dir = kvctl.clusterDir(NAME);
+        this.credentials = layout.usesTls() ? new Credentials("", home.resolve("certs")) : Credentials.NONE;
     }
 
     void start() throws IOException, InterruptedException {
@@ -59,12 +62,31 @@ final class SwarmCluster {
                 "shards: " + layout.shards(),
                 "storage: " + (layout.isInMemory() ? "memory" : "xodus"),
                 "answer_within: " + Connection.GATEWAY_TIMEOUT.toSeconds() + "s",
-                layout.heapMib() == Scenario.Layout.DEFAULT_HEAP_MIB
-                        ? ""
-                        : "node: { heap: " + layout.heapMib() + "m }");
+                "node: { " + String.join(", ", nodeSettings()) + " }");
         Path file = Files.write(home.resolve("topology.yaml"), topology);
-        KvctlRunner.CommandResult result =
-                kvctl.run("cluster", "up", "-f", file.toString(), "--detach", "--wait", "60s");
+        if (layout.usesTls()) {
+            runSetupCommand(List.of("cluster", "certs", "-f", file.toString()));
+            Files.writeString(file, "tls: certs\n", StandardOpenOption.APPEND);
+        }
+        List<String> up = new ArrayList<>(List.of("cluster", "up", "-f", file.toString(), "--detach", "--wait", "60s"));
+        HeapChecker.JVM_OPTIONS.forEach(option -> up.add("--jvm-arg=" + option));
+        runSetupCommand(up);
+    }
+
+    private List<String> nodeSettings() {
+        List<String> settings = new ArrayList<>();
+        if (layout.heapMib() != Scenario.Layout.DEFAULT_HEAP_MIB) {
+            settings.add("heap: " + layout.heapMib() + "m");
+        }
+        if (layout.usesTls()) {
+            // Heartbeats are queued behind large entries, which a new JVM encrypts slowly.
+            settings.add("election: 2s");
+        }
+        return settings;
+    }
+
+    private void runSetupCommand(List<String> arguments) throws IOException, InterruptedException {
+        KvctlRunner.CommandResult result = kvctl.run(arguments.toArray(String[]::new));
         if (result.code() != 0) {
             throw new IOException("The cluster did not start: " + result.err());
         }
@@ -74,10 +96,31 @@ final class SwarmCluster {
         return IntStream.rangeClosed(1, layout.nodes()).mapToObj(id -> "n" + id).toList();
     }
 
-    List<Integer> ports() {
-        return IntStream.range(0, layout.nodes())
-                .mapToObj(index -> kvctl.basePort() + index)
-                .toList();
+    /** Returns the address of a node. An index beyond the last node wraps around. */
+    InetSocketAddress address(int nodeIndex) {
+        return new InetSocketAddress(HOST, kvctl.basePort() + nodeIndex % layout.nodes());
+    }
+
+    /** Returns the TLS context of clients, or null if the cluster does not use TLS. */
+    @Nullable
+    Tls tls() {
+        return credentials.open();
+    }
+
+    /** Connects the socket to a node, and returns either that socket or the TLS socket on top of it. */
+    Socket connect(Socket socket, int nodeIndex, Duration timeout) throws IOException {
+        socket.setSoTimeout((int) timeout.toMillis());
+        socket.connect(address(nodeIndex), (int) timeout.toMillis());
+        Tls tls = tls();
+        return tls == null ? socket : tls.over(socket, HOST, socket.getPort());
+    }
+
+    long pid(String node) {
+        return new NodeProcessManager(dir).pid(node);
+    }
+
+    Path home() {
+        return home;
     }
 
     Path dataDir(String node) {
@@ -93,9 +136,16 @@ final class SwarmCluster {
     }
 
     KvClient newClient() {
+        return newClient(Connection.CLIENT_TIMEOUT);
+    }
+
+    KvClient newClient(Duration requestTimeout) {
         return KvClient.builder()
-                .endpoints(ports().stream().map(port -> "127.0.0.1:" + port).toList())
-                .requestTimeout(Connection.CLIENT_TIMEOUT)
+                .endpoints(IntStream.range(0, layout.nodes())
+                        .mapToObj(index -> HOST + ":" + address(index).getPort())
+                        .toList())
+                .credentials(credentials)
+                .requestTimeout(requestTimeout)
                 .zeroCopy(true)
                 .build();
     }
@@ -104,16 +154,15 @@ final class SwarmCluster {
         return kvctl.startCommand(arguments.toArray(String[]::new));
     }
 
-    /** Names the node that the test is restarting and that may therefore be down, or null if there is none. */
-    synchronized void setRestartingNode(@Nullable String node) {
-        restartingNode = node;
+    /** Names the nodes that the test is restarting and that may therefore be down. */
+    synchronized void setRestartingNodes(List<String> nodes) {
+        restartingNodes = nodes;
     }
 
     /** Returns the nodes that have exited unexpectedly since the previous call. */
     synchronized List<String> pollExitedNodes() {
-        NodeProcessManager processes = new NodeProcessManager(dir);
         List<String> exited = nodes().stream()
-                .filter(node -> !node.equals(restartingNode) && !exitedNodes.contains(node) && processes.pid(node) == 0)
+                .filter(node -> !restartingNodes.contains(node) && !exitedNodes.contains(node) && pid(node) == 0)
                 .toList();
         exitedNodes.addAll(exited);
         return exited;
@@ -123,25 +172,15 @@ final class SwarmCluster {
         return !exitedNodes.isEmpty();
     }
 
-    /** Returns the node's metrics by their names with labels, or an empty map if the node does not respond. */
-    Map<String, Double> fetchMetrics(String node, Duration timeout) {
-        Map<String, Double> samples = new HashMap<>();
-        try {
-            URI uri = URI.create("http://127.0.0.1:" + ports().get(nodes().indexOf(node)) + "/metrics");
-            HttpURLConnection connection = (HttpURLConnection) uri.toURL().openConnection(Proxy.NO_PROXY);
-            connection.setConnectTimeout((int) timeout.toMillis());
-            connection.setReadTimeout((int) timeout.toMillis());
-            try (InputStream in = connection.getInputStream()) {
-                new String(in.readAllBytes(), ISO_8859_1)
-                        .lines()
-                        .filter(line -> line.startsWith("kvctl_memory_") || line.startsWith("kvctl_raft_"))
-                        .forEach(line -> samples.put(
-                                line.substring(0, line.lastIndexOf(' ')),
-                                Double.parseDouble(line.substring(line.lastIndexOf(' ') + 1))));
-            }
-            return samples;
+    /** Fetches the node's metrics over a new connection, as a monitoring system that has just started would. */
+    Metrics fetchMetrics(String node, Duration timeout) {
+        try (Socket socket = new Socket(Proxy.NO_PROXY);
+                Socket connected = connect(socket, nodes().indexOf(node), timeout)) {
+            String request = "GET /metrics HTTP/1.1\r\nHost: " + HOST + "\r\nConnection: close\r\n\r\n";
+            connected.getOutputStream().write(request.getBytes(ISO_8859_1));
+            return Metrics.parse(new String(connected.getInputStream().readAllBytes(), ISO_8859_1));
         } catch (IOException e) {
-            return Map.of();
+            return Metrics.unavailable(e.toString());
         }
     }
 

@@ -11,6 +11,7 @@ import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.client.Watch;
 import kvctl.protocol.KeyEvent;
+import kvctl.protocol.Shards;
 
 /**
  * The watchers of a phase that includes {@link Operation#WATCH}. They use server-sent events in an HTTP phase and the
@@ -40,7 +41,7 @@ final class Watchers implements AutoCloseable {
         for (int i = 0; i < COUNT && phase.operations().contains(Operation.WATCH); i++) {
             boolean isSlow = phase.clients().slowReaders() > 0 && i % 2 == 0;
             if (phase.clients().protocol() == Protocol.HTTP) {
-                HttpConnection connection = new HttpConnection(context.cluster().ports(), i, isSlow);
+                HttpConnection connection = new HttpConnection(context.cluster(), i, isSlow);
                 closeActions.add(connection::close);
                 repeatUntilClosed(connection::watchUntilClosed);
             } else {
@@ -63,21 +64,23 @@ final class Watchers implements AutoCloseable {
         });
     }
 
-    /** Checks that each key's events have increasing versions, and values that were written to that key. */
+    /** Checks that the events of each shard have increasing versions and intact values. */
     private void consume(Supplier<Watch> opener, boolean isSlow) {
-        Map<String, Long> versions = new HashMap<>();
+        Map<Integer, Long> versions = new HashMap<>();
         try (Watch watch = opener.get()) {
             while (!isClosed) {
-                for (KeyEvent event : watch.next()) {
-                    Long previous = versions.put(event.keyAsString(), event.version());
-                    if (previous != null && previous >= event.version()) {
-                        context.violations()
-                                .add(
-                                        Property.MODEL,
-                                        "a watch reported version " + event.version() + " after " + previous);
-                    }
+                List<KeyEvent> events = watch.next();
+                long version = events.get(0).version();
+                int shard = Shards.forKey(
+                        events.get(0).key(), context.scenario().layout().shards());
+                Long previous = versions.put(shard, version);
+                if (previous != null && previous >= version) {
+                    context.violations()
+                            .add(Property.WATCH, "a watch reported version " + version + " after " + previous);
+                }
+                for (KeyEvent event : events) {
                     if (event.kind() == KeyEvent.Kind.PUT && Values.parse(event.value()) == null) {
-                        context.violations().add(Property.MODEL, "a watch reported a corrupt value");
+                        context.violations().add(Property.WATCH, "a watch reported a corrupt value");
                     }
                 }
                 LockSupport.parkNanos(isSlow ? Connection.SLOW_READ_PAUSE.toNanos() : 0);
