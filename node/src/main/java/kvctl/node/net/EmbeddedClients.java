@@ -29,6 +29,12 @@ public final class EmbeddedClients {
      */
     private static final long REQUEST_TIMEOUT_MS = 5000;
 
+    /**
+     * The minimum time for which a watch may wait to start. When a fleet connects at once to nodes that have just
+     * started, the connection to the leader waits behind thousands of others for several seconds.
+     */
+    private static final long WATCH_TIMEOUT_MS = 15_000;
+
     private record EmbeddedClient(EmbeddedClientTransport transport, KvClient client) {}
 
     private final NodeIdentity self;
@@ -47,7 +53,7 @@ public final class EmbeddedClients {
 
     /** Returns the client that all connections share. It is created on first use, and recreated if it has failed. */
     public KvClient sharedClient() {
-        client = ensureRunning(client, Long.MAX_VALUE);
+        client = ensureRunning(client, Long.MAX_VALUE, REQUEST_TIMEOUT_MS);
         return client.client();
     }
 
@@ -56,15 +62,16 @@ public final class EmbeddedClients {
      * responses to other requests.
      */
     public KvClient watchClient() {
-        watchClient = ensureRunning(watchClient, server.memoryBudget().connectionResponseBytes());
+        watchClient = ensureRunning(watchClient, server.memoryBudget().connectionResponseBytes(), WATCH_TIMEOUT_MS);
         return watchClient.client();
     }
 
-    private EmbeddedClient ensureRunning(@Nullable EmbeddedClient embedded, long maxLocalResponseBytes) {
+    private EmbeddedClient ensureRunning(
+            @Nullable EmbeddedClient embedded, long maxLocalResponseBytes, long minTimeoutMs) {
         if (embedded != null && !embedded.transport().isStopped()) {
             return embedded;
         }
-        long requestTimeoutMs = Math.max(REQUEST_TIMEOUT_MS, responseTimeoutMs());
+        long requestTimeoutMs = Math.max(minTimeoutMs, responseTimeoutMs());
         EmbeddedClientTransport transport = new EmbeddedClientTransport(
                 eventLoop, blockingExecutor, server, self, maxLocalResponseBytes, requestTimeoutMs);
         return new EmbeddedClient(
