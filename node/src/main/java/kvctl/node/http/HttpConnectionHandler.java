@@ -7,7 +7,6 @@ import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.socket.ChannelInputShutdownEvent;
 import io.netty.handler.codec.http.DefaultFullHttpResponse;
-import io.netty.handler.codec.http.DefaultHttpRequest;
 import io.netty.handler.codec.http.FullHttpResponse;
 import io.netty.handler.codec.http.HttpContent;
 import io.netty.handler.codec.http.HttpHeaderNames;
@@ -272,25 +271,22 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
             new StatusEventStream(ctx, gateway).start();
             return;
         }
-        Consumer<HttpException> onRejected =
-                error -> // Close the connection on an error, because it is charged for a watch until it is closed.
-                respond(error.withHeader(HttpHeaderNames.CONNECTION, HttpHeaderValues.CLOSE)
-                        .toReply(acceptsJson()));
+        boolean acceptsJson = acceptsJson();
+        boolean isEventSource = isEventSourceRequest();
+        request = null; // A watch may last for days, and does not need its headers.
+        Consumer<HttpException> onRejected = error -> {
+            HttpReply reply = error.toReply(acceptsJson);
+            boolean shouldReconnect = isEventSource && reply.status().equals(HttpResponseStatus.SERVICE_UNAVAILABLE);
+            // Close the connection, because it is charged for a watch until then.
+            writeResponse(shouldReconnect ? ServerSentEvents.toReconnectResponse(reply) : reply, true);
+        };
         try {
             WatchStream watch = new WatchStream(ctx, gateway, head);
             streaming = true;
-            request = copyForErrorResponse(head);
             watch.start(onRejected);
         } catch (HttpException error) {
             onRejected.accept(error);
         }
-    }
-
-    /** Returns a copy of a request with only the headers that an error response depends on, to save memory. */
-    private static HttpRequest copyForErrorResponse(HttpRequest head) {
-        HttpRequest copy = new DefaultHttpRequest(head.protocolVersion(), head.method(), head.uri());
-        copy.headers().add(HttpHeaderNames.ACCEPT, head.headers().getAll(HttpHeaderNames.ACCEPT));
-        return copy;
     }
 
     private void executeTxn(@Nullable String id) {
