@@ -168,10 +168,10 @@ class ConnectionLimitTest {
         try {
             assertThat(get("/v1/watch?key=k", "").readToEnd())
                     .startsWith("HTTP/1.1 503")
-                    .contains("n1 has reached its limit of 67 connections, or fewer with HTTP watches: raise 'heap'");
+                    .contains("n1 has reached its memory limit for connections, which allows at most 67: raise 'heap'");
             assertThat(get("/v1/watch?key=k", "Accept: text/event-stream\r\n").readToEnd())
                     .startsWith("HTTP/1.1 200")
-                    .contains("content-type: text/event-stream", "\r\n\r\nretry: 1000\n: n1 has reached its limit");
+                    .contains("content-type: text/event-stream", "\r\n\r\nretry: 1000\n: n1 has reached its memory");
             assertThat(get("/v1/kv/" + "k".repeat(1000), "X: " + "x".repeat(4000) + "\r\n")
                             .readToEnd())
                     .as("a long head")

@@ -34,9 +34,15 @@ final class NodeProcess {
     }
 
     static NodeProcess start(Path topology, String name, Path data, String... launcher) throws IOException {
+        return start(List.of(), topology, name, data, launcher);
+    }
+
+    static NodeProcess start(List<String> jvmFlags, Path topology, String name, Path data, String... launcher)
+            throws IOException {
         List<String> command = new ArrayList<>();
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
         command.addAll(Topology.Settings.DEFAULT.jvmFlags());
+        command.addAll(jvmFlags);
         command.addAll(List.of("-XX:TieredStopAtLevel=1", "--add-opens", "java.base/sun.nio.ch=ALL-UNNAMED"));
         command.addAll(List.of("-cp", System.getProperty("java.class.path"), NodeProcess.class.getName()));
         command.addAll(List.of(topology.toString(), name, data.toString()));

@@ -3,6 +3,7 @@ package kvctl.node.net;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
 import io.netty.util.AttributeKey;
+import javax.net.ssl.SSLSession;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -23,6 +24,7 @@ public final class ConnectionAccount {
     /** Zero until the connection has been admitted. */
     private int heapBytes;
 
+    private int certificateBytes;
     private int readBufferBytes;
 
     private ConnectionAccount(@Nullable Channel channel, @Nullable ConnectionLimiter limiter) {
@@ -42,7 +44,12 @@ public final class ConnectionAccount {
         return channel.hasAttr(KEY) ? channel.attr(KEY).get() : UNLIMITED;
     }
 
-    /** Admits the connection unless it has been admitted already. Returns null on success, or else the reason. */
+    /** Records the connection's TLS session, whose certificates the next {@link #tryAdmit} charges for. */
+    void onHandshakeCompleted(SSLSession session) {
+        certificateBytes = limiter == null ? 0 : limiter.certificateBytes(session);
+    }
+
+    /** Charges for the connection unless that has been done already. Returns null on success, or else the reason. */
     public @Nullable String tryAdmit() {
         return tryAdmit(0);
     }
@@ -52,7 +59,7 @@ public final class ConnectionAccount {
      * idle connection. The charge does not fall until the connection is closed.
      */
     public @Nullable String tryAdmit(int extraBytes) {
-        int addedBytes = limiter == null ? 0 : limiter.connectionBytes() + extraBytes - heapBytes;
+        int addedBytes = limiter == null ? 0 : limiter.connectionBytes() + certificateBytes + extraBytes - heapBytes;
         if (addedBytes <= 0) {
             return null;
         }

@@ -1,9 +1,13 @@
 package kvctl.node.net;
 
 import io.netty.channel.Channel;
+import java.security.cert.Certificate;
+import java.security.cert.CertificateEncodingException;
 import java.util.LinkedHashSet;
 import java.util.Set;
 import java.util.function.Consumer;
+import javax.net.ssl.SSLPeerUnverifiedException;
+import javax.net.ssl.SSLSession;
 import kvctl.node.memory.MemoryBudget;
 import kvctl.node.memory.MemoryBudget.Share;
 import kvctl.node.memory.MemoryShare;
@@ -18,12 +22,15 @@ import org.jspecify.annotations.Nullable;
  */
 final class ConnectionLimiter {
     /** The heap that an idle connection of any protocol holds. {@code ManyConnectionsTest} checks these estimates. */
-    private static final int PLAIN_CONNECTION_BYTES = 3_200;
+    private static final int PLAIN_CONNECTION_BYTES = 3_250;
 
     private static final int TLS_CONNECTION_BYTES = 9_200;
 
     /** The buffer of one decrypted record, which every TLS connection may hold while it waits for memory. */
     private static final int TLS_READ_BUFFER_BYTES = 20 << 10;
+
+    /** The heap that a parsed certificate holds, beside three copies of its encoding. */
+    private static final int CERTIFICATE_BYTES = 3_600;
 
     private final String nodeName;
     private final MemoryShare heap;
@@ -35,6 +42,9 @@ final class ConnectionLimiter {
     private final UnauthenticatedConnections unauthenticated;
     private final Set<Channel> reserved = new LinkedHashSet<>();
     private int admittedCount;
+
+    /** The node's own instance of its certificate. The first handshake reveals it, as it cannot resume a session. */
+    private @Nullable Certificate sharedCertificate;
 
     /**
      * Creates a limiter without connections.
@@ -63,7 +73,7 @@ final class ConnectionLimiter {
         return unauthenticated;
     }
 
-    /** Returns the limit on connections. HTTP watches and long request heads use memory too, and then lower it. */
+    /** Returns the limit on connections. HTTP watches, certificates and long request heads lower it. */
     int maxConnections() {
         return maxConnections;
     }
@@ -85,6 +95,35 @@ final class ConnectionLimiter {
 
     int connectionBytes() {
         return connectionBytes;
+    }
+
+    /**
+     * Returns the heap that the certificates of a TLS session hold. These are the client's, and in a resumed session also
+     * the node's, which the JDK parses again from the session ticket.
+     */
+    int certificateBytes(SSLSession session) {
+        Certificate[] own = session.getLocalCertificates();
+        if (sharedCertificate == null && own != null) {
+            sharedCertificate = own[0];
+        }
+        int bytes = own == null || own[0] == sharedCertificate ? 0 : heapBytesOf(own);
+        try {
+            return bytes + heapBytesOf(session.getPeerCertificates());
+        } catch (SSLPeerUnverifiedException noClientCertificate) {
+            return bytes;
+        }
+    }
+
+    private static int heapBytesOf(Certificate[] chain) {
+        int bytes = 0;
+        for (Certificate each : chain) {
+            try {
+                bytes += CERTIFICATE_BYTES + 3 * each.getEncoded().length;
+            } catch (CertificateEncodingException e) {
+                bytes += CERTIFICATE_BYTES;
+            }
+        }
+        return bytes;
     }
 
     private boolean fits(int connections, int bytes) {
@@ -113,7 +152,7 @@ final class ConnectionLimiter {
                             + " raise 'ulimit -n', or LimitNOFILE for systemd.")
                     .formatted(nodeName, files.maxConnections(), files.openFileLimit());
         }
-        return "%s has reached its limit of %d connections, or fewer with HTTP watches: raise 'heap' in the topology."
+        return "%s has reached its memory limit for connections, which allows at most %d: raise 'heap' in the topology."
                 .formatted(nodeName, maxConnections);
     }
 

@@ -89,7 +89,9 @@ final class TlsEnforcer extends ByteToMessageDecoder {
         SslHandler ssl = new RecordAlignedSslHandler(
                 tls.accepting(), handshakes.executorFor(channel), ConnectionAccount.of(channel));
         ssl.handshakeFuture().addListener(done -> {
-            if (!done.isSuccess()) {
+            if (done.isSuccess()) {
+                ConnectionAccount.of(channel).onHandshakeCompleted(ssl.engine().getSession());
+            } else {
                 rejectionListener.accept("a client " + Tls.problem(done.cause()));
             }
         });
