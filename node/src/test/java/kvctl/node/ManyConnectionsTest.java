@@ -58,7 +58,7 @@ class ManyConnectionsTest {
     private NodeProcess node;
     private KvClient client;
 
-    /** Supplies the TLS context of a connection. One that has been used before resumes its session. */
+    /** Supplies the TLS context of a connection. A context that was used before resumes its session. */
     private Callable<Tls> tls = () -> null;
 
     private void startNode(String settings, Credentials credentials) throws IOException {

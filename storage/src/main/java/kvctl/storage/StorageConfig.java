@@ -69,7 +69,7 @@ public record StorageConfig(
         return memtableBytes - entryBytes * 7 / 3;
     }
 
-    /** Returns the part of the lent memory that the memtables give up. The row cache gives up the rest. */
+    /** Returns the part of the lent memory that comes from the memtables. The rest comes from the row cache. */
     long memtablePartOf(long lentBytes) {
         return lentBytes == 0 ? 0 : lentBytes * lendableMemtableBytes() / lendableBytes();
     }

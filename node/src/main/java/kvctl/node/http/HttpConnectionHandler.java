@@ -63,7 +63,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
     /** Matches the quality value {@code q=0}, with which an Accept header marks a media type as unacceptable. */
     private static final Pattern ZERO_QUALITY = Pattern.compile(";\\s*q=0(\\.0*)?\\s*(;|$)", Pattern.CASE_INSENSITIVE);
 
-    /** The heap that a watch holds beside its connection, if no other connection watches the same key or prefix. */
+    /** The heap that a watch adds to its connection, if no other connection watches the same key or prefix. */
     private static final int WATCH_BYTES = 2_200;
 
     /** The size of a request head that the charge for every connection covers. */

@@ -39,7 +39,7 @@ public final class ConnectionAccount {
         return account;
     }
 
-    /** Returns the account of a connection. One that the server has not accepted has an account without limits. */
+    /** Returns the account of a connection, or an account without limits if the server has not accepted it. */
     public static ConnectionAccount of(Channel channel) {
         return channel.hasAttr(KEY) ? channel.attr(KEY).get() : UNLIMITED;
     }

@@ -3,6 +3,8 @@ package kvctl.node.net;
 import io.netty.channel.Channel;
 import java.security.cert.Certificate;
 import java.security.cert.CertificateEncodingException;
+import java.util.Collections;
+import java.util.IdentityHashMap;
 import java.util.LinkedHashSet;
 import java.util.Set;
 import java.util.function.Consumer;
@@ -29,7 +31,7 @@ final class ConnectionLimiter {
     /** The buffer of one decrypted record, which every TLS connection may hold while it waits for memory. */
     private static final int TLS_READ_BUFFER_BYTES = 20 << 10;
 
-    /** The heap that a parsed certificate holds, beside three copies of its encoding. */
+    /** The heap that a parsed certificate holds, in addition to three copies of its encoding. */
     private static final int CERTIFICATE_BYTES = 3_600;
 
     private final String nodeName;
@@ -43,8 +45,8 @@ final class ConnectionLimiter {
     private final Set<Channel> reserved = new LinkedHashSet<>();
     private int admittedCount;
 
-    /** The node's own instance of its certificate. The first handshake reveals it, as it cannot resume a session. */
-    private @Nullable Certificate sharedCertificate;
+    /** The node's own instances of its certificates, as seen in the first handshake, which cannot resume a session. */
+    private final Set<Certificate> sharedCertificates = Collections.newSetFromMap(new IdentityHashMap<>());
 
     /**
      * Creates a limiter without connections.
@@ -103,10 +105,10 @@ final class ConnectionLimiter {
      */
     int certificateBytes(SSLSession session) {
         Certificate[] own = session.getLocalCertificates();
-        if (sharedCertificate == null && own != null) {
-            sharedCertificate = own[0];
+        if (sharedCertificates.isEmpty() && own != null) {
+            Collections.addAll(sharedCertificates, own);
         }
-        int bytes = own == null || own[0] == sharedCertificate ? 0 : heapBytesOf(own);
+        int bytes = own == null || sharedCertificates.contains(own[0]) ? 0 : heapBytesOf(own);
         try {
             return bytes + heapBytesOf(session.getPeerCertificates());
         } catch (SSLPeerUnverifiedException noClientCertificate) {
