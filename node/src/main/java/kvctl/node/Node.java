@@ -185,7 +185,7 @@ public final class Node {
                 Gateway.create(self, server, core, peers::isConnected, networkThreads.clients(), backgroundExecutor);
         server.setGateway(
                 gateway,
-                http -> HttpInitializer.addHandlers(http, gateway),
+                new HttpInitializer(gateway, networkThreads.clients())::addHandlers,
                 new RespDispatcher(gateway)::addHandlerToPipeline);
         NodeLoop.OutputSinks links = new NodeLoop.OutputSinks(peers::flush, server::flush, server.metrics());
         NodeLoop loop = new NodeLoop(inbox, core, storage, links, faults, onFatalError);

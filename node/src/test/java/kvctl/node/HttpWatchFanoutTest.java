@@ -52,7 +52,7 @@ class HttpWatchFanoutTest {
         assertThat(cluster.fatalErrors).isEmpty();
     }
 
-    /** Each stream resumes from the same position while writes go on, so each joins the others at a different point. */
+    /** Each stream resumes from the same position during a burst of writes, so each joins the others at a different point. */
     @Test
     void T5_streamsThatResumeReceiveEveryEventOnceAndThenShareOneWatch() throws IOException, ProtocolException {
         String position = openStream("");

@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Validates the requests of watches and passes them to the {@link WatchManager}. A request that learns a shard's current
- * version first has Raft confirm this node's leadership. One that only waits for further events does not need that,
+ * version first has Raft confirm this node's leadership. A request that only waits for further events does not need that,
  * since all events are committed and an isolated leader soon steps down. Only the node's event loop thread uses this
  * class.
  */

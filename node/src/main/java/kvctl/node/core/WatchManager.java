@@ -68,7 +68,7 @@ final class WatchManager {
      * Handles a poll of a stream. Unless the poll {@linkplain PollStream#mayWait may wait}, this node must have confirmed
      * that it leads the group.
      *
-     * @param timeLeftMs the time until the client gives up
+     * @param timeLeftMs the time until the request's deadline
      */
     void poll(PendingRequest pending, PollStream poll, long timeLeftMs) {
         boolean isNew = poll.token() == PollStream.NO_TOKEN;

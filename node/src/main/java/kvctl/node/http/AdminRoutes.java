@@ -69,7 +69,8 @@ final class AdminRoutes {
     }
 
     private static String pathOf(HttpRequest request) {
-        return request.uri().replaceFirst("\\?.*", "");
+        int query = request.uri().indexOf('?');
+        return query < 0 ? request.uri() : request.uri().substring(0, query);
     }
 
     /**

@@ -70,6 +70,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
     private static final int USUAL_HEAD_BYTES = 512;
 
     private final Gateway gateway;
+    private final WatchStreams watches;
     private final ConnectionAccount account;
     private final ArrayDeque<HttpObject> queuedParts = new ArrayDeque<>(2);
     private ChannelHandlerContext ctx;
@@ -96,8 +97,9 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
     private boolean requestComplete;
     private boolean responded;
 
-    HttpConnectionHandler(Gateway gateway, ConnectionAccount account) {
+    HttpConnectionHandler(Gateway gateway, WatchStreams watches, ConnectionAccount account) {
         this.gateway = gateway;
+        this.watches = watches;
         this.account = account;
     }
 
@@ -281,7 +283,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
             writeResponse(shouldReconnect ? ServerSentEvents.toReconnectResponse(reply) : reply, true);
         };
         try {
-            WatchStream watch = new WatchStream(ctx, gateway, head);
+            WatchStream watch = new WatchStream(ctx, watches, head);
             streaming = true;
             watch.start(onRejected);
         } catch (HttpException error) {

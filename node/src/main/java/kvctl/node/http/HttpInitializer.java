@@ -5,6 +5,7 @@ import io.netty.channel.ChannelPipeline;
 import io.netty.handler.codec.http.HttpDecoderConfig;
 import io.netty.handler.codec.http.HttpRequestDecoder;
 import io.netty.handler.codec.http.HttpResponseEncoder;
+import io.netty.util.concurrent.EventExecutor;
 import kvctl.node.net.ConnectionAccount;
 import kvctl.node.net.Gateway;
 
@@ -17,7 +18,14 @@ public final class HttpInitializer {
 
     private static final int MAX_CHUNK_BYTES = 64 << 10;
 
-    private HttpInitializer() {}
+    private final Gateway gateway;
+    private final WatchStreams watches;
+
+    /** Creates the initializer for all HTTP connections of a node, which run on {@code eventLoop}. */
+    public HttpInitializer(Gateway gateway, EventExecutor eventLoop) {
+        this.gateway = gateway;
+        this.watches = new WatchStreams(gateway, eventLoop);
+    }
 
     /** A request decoder that charges the connection for the incomplete line that it holds between reads. */
     private static final class RequestDecoder extends HttpRequestDecoder {
@@ -40,9 +48,11 @@ public final class HttpInitializer {
     }
 
     /** Appends the HTTP codec and the request handler to a connection's pipeline. */
-    public static void addHandlers(ChannelPipeline pipeline, Gateway gateway) {
+    public void addHandlers(ChannelPipeline pipeline) {
         ConnectionAccount account = ConnectionAccount.of(pipeline.channel());
         pipeline.addLast(
-                new RequestDecoder(account), new HttpResponseEncoder(), new HttpConnectionHandler(gateway, account));
+                new RequestDecoder(account),
+                new HttpResponseEncoder(),
+                new HttpConnectionHandler(gateway, watches, account));
     }
 }

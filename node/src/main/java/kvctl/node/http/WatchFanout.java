@@ -228,7 +228,7 @@ final class WatchFanout {
             String position = watch.position();
             sentPositionHash = position.hashCode();
             for (int i = 0; i < events.size(); i++) {
-                // Of the events with the same version, only the last has the position as its id.
+                // Only the last event of a version has the position as its id.
                 StreamedJsonDocument large = encode(events.get(i), i == events.size() - 1 ? position : null, text);
                 eventCount++;
                 if (large != null || text.size() >= CHUNK_BYTES) {

@@ -10,7 +10,6 @@ import java.util.Map;
 import java.util.function.Consumer;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
-import kvctl.node.net.Gateway;
 import kvctl.protocol.KeyEvent;
 import kvctl.protocol.WatchTarget;
 
@@ -33,7 +32,7 @@ final class WatchStream {
     /** Whether the next chunk is being written, or is waiting for its turn. */
     boolean isWriting;
 
-    WatchStream(ChannelHandlerContext ctx, Gateway gateway, HttpRequest request) throws HttpException {
+    WatchStream(ChannelHandlerContext ctx, WatchStreams watches, HttpRequest request) throws HttpException {
         Map<String, String> parameters = KeyRequest.parseParameters(request, PARAMETERS);
         if (parameters.containsKey("key") == parameters.containsKey("prefix")) {
             throw HttpException.badRequest("A watch needs either a key or a prefix. Try /v1/watch?key=city");
@@ -43,9 +42,7 @@ final class WatchStream {
                 parameters.getOrDefault("key", parameters.get("prefix")).getBytes(ISO_8859_1);
         String position = request.headers().get("Last-Event-ID", parameters.get("after"));
         this.ctx = ctx;
-        WatchStreams.of(ctx, gateway)
-                .open(new WatchTarget(scope, watched), position)
-                .add(this);
+        watches.open(new WatchTarget(scope, watched), position).add(this);
         ctx.channel().closeFuture().addListener(done -> fanout.remove(this));
     }
 

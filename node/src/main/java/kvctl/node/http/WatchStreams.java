@@ -1,8 +1,5 @@
 package kvctl.node.http;
 
-import io.netty.channel.ChannelHandlerContext;
-import io.netty.util.Attribute;
-import io.netty.util.AttributeKey;
 import io.netty.util.concurrent.EventExecutor;
 import java.util.ArrayDeque;
 import java.util.HashMap;
@@ -19,8 +16,6 @@ import org.jspecify.annotations.Nullable;
  * queue in which streams take turns to write. It is confined to the gateway's event loop.
  */
 final class WatchStreams {
-    private static final AttributeKey<WatchStreams> KEY = AttributeKey.valueOf(WatchStreams.class.getName());
-
     /** The number of writes after which the event loop serves other connections. */
     private static final int WRITES_PER_TURN = 128;
 
@@ -39,14 +34,6 @@ final class WatchStreams {
     WatchStreams(Gateway gateway, EventExecutor executor) {
         this.gateway = gateway;
         this.executor = executor;
-    }
-
-    static WatchStreams of(ChannelHandlerContext ctx, Gateway gateway) {
-        Attribute<WatchStreams> attribute = ctx.channel().parent().attr(KEY);
-        if (attribute.get() == null) {
-            attribute.set(new WatchStreams(gateway, ctx.executor()));
-        }
-        return attribute.get();
     }
 
     EventExecutor executor() {

@@ -78,7 +78,7 @@ public final class MemoryBudget {
         /** Recent changes, from which watches are served. */
         WATCH_HISTORY(5, 16),
 
-        /** The subscriptions of RESP clients. */
+        /** The subscriptions of RESP clients, and the targets and positions of HTTP watches. */
         SUBSCRIPTIONS(1, 8),
 
         /** The watches that are registered with this node as a group's leader. */

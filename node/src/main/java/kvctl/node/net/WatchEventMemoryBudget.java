@@ -138,7 +138,7 @@ public final class WatchEventMemoryBudget {
             this.onFurthestBehind = onFurthestBehind;
         }
 
-        /** Adjusts the size of the encoded events, which the caller must bring back to 0. It disconnects nobody. */
+        /** Adjusts the size of the encoded events, which the caller must bring back to 0. No client is disconnected. */
         public void adjustEncodedBytes(int deltaBytes) {
             adjustSharedEventBytes(deltaBytes);
         }
