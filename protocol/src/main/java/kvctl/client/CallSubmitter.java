@@ -42,6 +42,7 @@ final class CallSubmitter {
     /** Whether this view has been closed. The view's watches share the flag, so that they end with it. */
     private final AtomicBoolean isViewClosed;
 
+    private volatile boolean hasHadWatches;
     private boolean isCleanerRegistered;
 
     /** Creates the submitter of a new client and starts its transport. */
@@ -86,6 +87,7 @@ final class CallSubmitter {
 
     /** Returns the submitter of a watch, which has no shared deadline and is closed together with this one. */
     CallSubmitter forWatch() {
+        hasHadWatches = true;
         return new CallSubmitter(this, null, null, SharedDeadline.NONE, isViewClosed);
     }
 
@@ -210,7 +212,9 @@ final class CallSubmitter {
             return;
         }
         isViewClosed.set(true);
-        transport.execute(dispatcher::failWatchesOfClosedViews);
+        if (hasHadWatches) {
+            transport.execute(dispatcher::failWatchesOfClosedViews);
+        }
         if (transport instanceof SocketTransport) {
             original.closeWhenUnreachable();
         }
