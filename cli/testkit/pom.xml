@@ -110,6 +110,7 @@
                 <includes>
                   <include>kvctl:cli</include>
                   <include>kvctl:node</include>
+                  <include>kvctl:storage</include>
                   <include>com.fasterxml.jackson.core:jackson-core</include>
                   <include>com.fasterxml.jackson.dataformat:jackson-dataformat-yaml</include>
                   <include>org.yaml:snakeyaml</include>
@@ -133,6 +134,15 @@
                     <include>kvctl/node/memory/**</include>
                     <include>kvctl/node/BootstrapRecord*</include>
                     <include>kvctl/node/NodeException*</include>
+                  </includes>
+                  <excludes>
+                    <exclude>kvctl/node/memory/OpenFileBudget*</exclude>
+                  </excludes>
+                </filter>
+                <filter>
+                  <artifact>kvctl:storage</artifact>
+                  <includes>
+                    <include>kvctl/storage/StorageConfig*</include>
                   </includes>
                 </filter>
                 <filter>
