@@ -227,6 +227,7 @@ public sealed interface Request {
     /**
      * Changes a watch stream, which a group's leader keeps for all watches of one client, and requests its next
      * {@link Response.StreamUpdate}. The stream delivers the events of its shards that match any of its targets.
+     * This type is internal to the client and the node.
      *
      * @param streamId a random number that identifies the stream
      * @param token the token of the previous update, or {@link #NO_TOKEN} to replace the stream with a new one; a new
@@ -275,7 +276,7 @@ public sealed interface Request {
     /**
      * Makes the leader respond at once to the {@link PollStream} with the given token, so that the client can change the
      * stream. The response is {@link Response.Ok}, or a {@link Response.StreamUpdate} without a token if the leader does
-     * not have the stream.
+     * not have the stream. This type is internal to the client and the node.
      */
     record InterruptPoll(int groupId, long streamId, long token) implements Request {
         @Override

@@ -74,7 +74,7 @@ public sealed interface Response {
     record Events(List<KeyEvent> events, long shardVersion, int groupId, long index) implements Response {}
 
     /**
-     * The response to a {@link Request.PollStream}.
+     * The response to a {@link Request.PollStream}. This type is internal to the client and the node.
      *
      * @param token the token for the next poll, or {@link Request.PollStream#NO_TOKEN} if the leader does not have the
      *     stream any more

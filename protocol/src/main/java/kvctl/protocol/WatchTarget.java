@@ -4,7 +4,7 @@ import java.util.Arrays;
 
 /**
  * The key, key prefix or channel prefix that a watch covers. Targets are compared by content, and the array must not be
- * modified.
+ * modified. This type is internal to the client and the node.
  *
  * @param scope how {@code bytes} is matched against events
  * @param bytes the key or the prefix
