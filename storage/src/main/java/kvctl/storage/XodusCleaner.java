@@ -60,17 +60,19 @@ final class XodusCleaner {
     }
 
     /**
-     * The end of the log, the live bytes and the free space after a pass that gained too little. No pass starts until
-     * one of them has changed significantly.
+     * The end of the log, the live bytes and the free space that a pass with too little gain had to work with. No pass
+     * starts until one of them has changed significantly. Writes during that pass count as changes.
      */
     private record Stall(Policy policy, long logEnd, long liveBytes, long freeBytes) {}
 
     /** The state of the current pass. */
-    private static final class Pass {
+    private final class Pass {
         final Policy policy;
         final boolean rewritesAllFiles;
         final CleaningPlan plan;
         final long initialFreeBytes;
+        final long initialLogEnd = log.getHighAddress();
+        final long initialLiveBytes = utilization.liveBytes();
 
         @Nullable
         CleaningPass mover;
@@ -84,6 +86,10 @@ final class XodusCleaner {
             this.rewritesAllFiles = rewritesAllFiles;
             this.plan = plan;
             this.initialFreeBytes = initialFreeBytes;
+        }
+
+        Stall toStall(long freeBytes) {
+            return new Stall(policy, initialLogEnd + appendedBytes, initialLiveBytes, freeBytes);
         }
     }
 
@@ -252,7 +258,7 @@ final class XodusCleaner {
             pass = null;
             // Another node may have taken the space. The pass has emptied files, which a new plan can delete first.
             if (hasRunOutOfSpace) {
-                stall = new Stall(current.policy, log.getHighAddress(), utilization.liveBytes(), files.freeBytes());
+                stall = current.toStall(files.freeBytes());
             }
             hasRunOutOfSpace = true;
         }
@@ -282,8 +288,7 @@ final class XodusCleaner {
     }
 
     private void stallAfter(Pass last) {
-        long freeBytes = Math.max(last.initialFreeBytes, files.freeBytes());
-        stall = new Stall(last.policy, log.getHighAddress(), utilization.liveBytes(), freeBytes);
+        stall = last.toStall(Math.max(last.initialFreeBytes, files.freeBytes()));
     }
 
     /** Returns true until the logs of an old format are dropped. They are B+trees, and too large to rewrite. */

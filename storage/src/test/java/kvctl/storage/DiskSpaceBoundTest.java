@@ -135,6 +135,21 @@ class DiskSpaceBoundTest extends DiskFixture {
         assertThat(tables.engine().logEndAddress()).isLessThan(end + FILE_BYTES);
     }
 
+    /** The chain makes the first pass gain too little, so a second one rewrites all files. */
+    @Test
+    void D22_spaceOfRowsThatAreDeletedDuringAnyStepOfCleaningReturns() {
+        boolean isCleaningDone = false;
+        for (int steps = 1; !isCleaningDone; steps += 2) {
+            tables.write(TABLE, rows(16, i -> "a".repeat(i + 1), i -> i % 2 == 0 ? MAX_VALUE_BYTES : 600_000));
+            for (int second = 0; second < 4; second++) {
+                tables.engine().runMaintenance(true);
+            }
+            isCleaningDone = tables.runTasks(steps);
+            tables.write(TABLE, rows(16, i -> "a".repeat(i + 1), i -> DELETE));
+            tables.assertSettlesWithinBound();
+        }
+    }
+
     @Test
     void D22_spaceReturnsWhileWritesLeaveNoTimeForBackgroundTasks() {
         tables.write(TABLE, rows(4, i -> "key" + i, i -> MAX_VALUE_BYTES));
