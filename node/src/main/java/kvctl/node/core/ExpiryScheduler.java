@@ -17,8 +17,8 @@ import org.jspecify.annotations.Nullable;
 final class ExpiryScheduler {
     /**
      * The maximum number of expired rows that one round of expiry entries deletes in a group. Each round is followed by
-     * a pause as long as the round took, between {@link #MIN_PAUSE_MS} and {@link #MAX_PAUSE_MS}, so that expiry does
-     * not starve clients (HAZARDS T3).
+     * a pause of {@link #MIN_PAUSE_MS}. If expired rows remain, the pause is as long as the round took, up to
+     * {@link #MAX_PAUSE_MS}, so that expiry does not starve clients (HAZARDS T3).
      */
     private static final int MAX_ROWS_PER_ROUND = 64;
 
@@ -37,25 +37,26 @@ final class ExpiryScheduler {
      */
     private boolean hasProposed;
 
-    /**
-     * Tracks a group's in-flight proposals of key expiry entries, and the earliest time for the next round of such
-     * proposals.
-     */
+    /** Tracks a group's in-flight proposals of key expiry entries, and the duration of the last round of them. */
     private final class ExpiryRound implements CompletionCallback {
         int inFlight;
         long startMs;
-        long earliestStartMs = Long.MIN_VALUE;
+        long endMs = Long.MIN_VALUE;
 
         @Override
         public void onSuccess(long index, @Nullable Object reply) {
             inFlight--;
-            earliestStartMs = replicaManager.nowMs()
-                    + Math.max(MIN_PAUSE_MS, Math.min(MAX_PAUSE_MS, replicaManager.nowMs() - startMs));
+            endMs = replicaManager.nowMs();
         }
 
         @Override
         public void onFailure(Failure reason) {
             onSuccess(0, null);
+        }
+
+        long earliestNextStartMs(boolean hasBacklog) {
+            long pauseMs = hasBacklog && endMs > startMs ? Math.min(MAX_PAUSE_MS, endMs - startMs) : 0;
+            return endMs + Math.max(MIN_PAUSE_MS, pauseMs);
         }
     }
 
@@ -98,7 +99,7 @@ final class ExpiryScheduler {
         if (round.inFlight > 0) {
             return Long.MAX_VALUE;
         }
-        long atMs = Math.max(dueMs, round.earliestStartMs);
+        long atMs = dueMs > nowMs ? dueMs : round.earliestNextStartMs(clocks.hasExpiredRows());
         if (atMs > nowMs) {
             return atMs;
         }

@@ -76,6 +76,11 @@ public final class ShardClocks {
         return KvRowCodec.expiryMs(keys.read(shard, ShardMetadata.rowKey(shardId, key))) - shard.timeMs;
     }
 
+    /** Returns whether any shard has rows that had expired by its last timestamp and await deletion. */
+    public boolean hasExpiredRows() {
+        return shards.shardsWithExpiringKeys().stream().anyMatch(shard -> shard.nextExpiryMs <= shard.timeMs);
+    }
+
     /** Returns the ids of the shards whose clock must be advanced now by a tick command. */
     public List<Integer> shardsDueForClockTick() {
         List<Integer> due = new ArrayList<>();

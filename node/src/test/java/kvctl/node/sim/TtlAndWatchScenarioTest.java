@@ -90,6 +90,24 @@ class TtlAndWatchScenarioTest {
     }
 
     @Test
+    void T1_slowCommitOfOneExpiryDoesNotDelayTheNext() {
+        startCluster(1);
+        SimServer leader = cluster.server(cluster.leaderId(1));
+        List<SimServer> followers =
+                cluster.servers().stream().filter(server -> server != leader).toList();
+        commitTxn(
+                Txn.Write.put(toUtf8Bytes("{lock}first"), LOCK, 500),
+                Txn.Write.put(toUtf8Bytes("{lock}second"), LOCK, 520));
+        cluster.runFor(480);
+        followers.forEach(SimServer::pause);
+        cluster.runFor(80);
+        followers.forEach(SimServer::resume);
+        cluster.runFor(25);
+        assertThat(leader.core().stateMachine(1).keyCount(Shards.forKey(LOCK, SHARDS)))
+                .isZero();
+    }
+
+    @Test
     void T3_scanSkipsExpiredKeysAndWatchDeliversLargeValuesOfAllShards() {
         startCluster(1);
         Watch watch = client.watch(KeyEvent.Scope.PREFIX, toUtf8Bytes("k"), null);
