@@ -433,4 +433,9 @@ final class ClientErrors {
         }
         return text.length() > MAX_DISPLAYED_KEY_LENGTH ? out + "..." : out.toString();
     }
+
+    /** Returns whether a watch or a wait for a lock can continue after this failure. */
+    static boolean isTransient(KvException failure) {
+        return failure.code().retryable() && failure.code() != KvException.Code.CONFLICT;
+    }
 }

@@ -177,8 +177,7 @@ final class LockAcquisition {
     }
 
     private void retryOrAbort(KvException error) {
-        boolean isTransient = error.code().retryable() && error.code() != KvException.Code.CONFLICT;
-        if (isTransient && hasReachedCluster && scheduler.nowMs() < deadlineMs) {
+        if (ClientErrors.isTransient(error) && hasReachedCluster && scheduler.nowMs() < deadlineMs) {
             retryLater();
         } else if (error.outcome() == KvException.Outcome.UNKNOWN) {
             // Replace the error, because the caller cannot use the request id that it offers.

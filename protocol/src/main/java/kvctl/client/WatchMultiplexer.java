@@ -251,7 +251,7 @@ final class WatchMultiplexer {
         call(builder, (result, failure) -> {
             if (failure == null) {
                 assign(feed, result.groupId());
-            } else if (WatchPoller.isTransient(failure)) {
+            } else if (ClientErrors.isTransient(failure)) {
                 onOutage(feed, failure);
             } else {
                 failWatches(feed, failure);
@@ -265,7 +265,7 @@ final class WatchMultiplexer {
         if (dispatcher.shardMap().group(groupId) == null) {
             dispatcher.refreshShardMap(); // The group has left, or is newer than the cached map.
             streamFeeds.forEach(this::locate);
-        } else if (WatchPoller.isTransient(failure)) {
+        } else if (ClientErrors.isTransient(failure)) {
             streamFeeds.forEach(feed -> onOutage(feed, failure));
         } else {
             // If the cause is not an older release, the polls fail too, and each watch gets the node's error.

@@ -28,11 +28,6 @@ final class WatchPoller {
         this.waitMs = waitMs;
     }
 
-    /** Returns whether a watch can continue after this failure. */
-    static boolean isTransient(KvException failure) {
-        return failure.code().retryable() && failure.code() != KvException.Code.CONFLICT;
-    }
-
     /** Requests the watch's next events, and lets the node hold the request for a while if there are none. */
     void longPoll(WatchCursor cursor, ShardFeed feed) {
         poll(cursor, feed, cursor.isEstablished() ? waitMs : 0, () -> {});
@@ -70,7 +65,9 @@ final class WatchPoller {
                 onPage(cursor, feed, page.events(), page.shardVersion());
             } else if (failure.code() == KvException.Code.CONFLICT && cursor.startsAtMissingKey()) {
                 startIfKeyIsMissing(cursor, feed, failure);
-            } else if (isTransient(failure) && cursor.isEstablished() && transport.nowMs() - sentMs >= waitMs) {
+            } else if (ClientErrors.isTransient(failure)
+                    && cursor.isEstablished()
+                    && transport.nowMs() - sentMs >= waitMs) {
                 cursor.onOutage(feed, failure);
                 multiplexer.advance(cursor, feed);
             } else {
