@@ -7,6 +7,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.CommandRunner;
@@ -18,7 +19,6 @@ import kvctl.cluster.local.StoredTopology;
 import kvctl.cluster.view.Survey;
 import kvctl.node.topology.Topology;
 import kvctl.node.topology.TopologyException;
-import kvctl.protocol.QuorumHealth;
 import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
@@ -26,8 +26,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The difference between a running cluster and its edited topology file, expressed as the kvctl commands that make the
- * cluster match the file. Groups gain their new replicas before they lose old ones, and nodes are removed last.
- * {@link SettingsDiff} covers the settings that need a restart.
+ * cluster match the file. {@link MembershipPlan} covers the nodes and groups, and {@link SettingsDiff} covers
+ * the settings that need a restart.
  */
 record TopologyDiff(ClusterDir dir, Path file, Topology desired) {
     /**
@@ -38,8 +38,7 @@ record TopologyDiff(ClusterDir dir, Path file, Topology desired) {
 
     /**
      * The maximum number of rounds of comparing the cluster with the topology file and applying the differences. One
-     * round may not suffice, because removing a node rebalances the replicas across the remaining nodes, and the result
-     * may differ from the file.
+     * round does not suffice if another command changes the cluster at the same time.
      */
     private static final int MAX_APPLY_ROUNDS = 3;
 
@@ -99,7 +98,7 @@ record TopologyDiff(ClusterDir dir, Path file, Topology desired) {
         Predicate<String> wasStarted =
                 node -> current.nodes().stream().anyMatch(each -> each.name().equals(node))
                         && (isDown.test(node) || dir.state(node).alive());
-        return planCommands(current, desired, wasStarted, isDown);
+        return new MembershipPlan(current, desired, wasStarted, isDown).commands();
     }
 
     private List<List<String>> planCommands() {
@@ -154,101 +153,6 @@ record TopologyDiff(ClusterDir dir, Path file, Topology desired) {
     }
 
     /**
-     * Returns the commands that transform the current shard map into the desired topology.
-     *
-     * @param wasStarted tests whether a node has been added and started at some point
-     * @param isDown tests whether such a node is not running at present
-     */
-    static List<List<String>> planCommands(
-            ShardMap current, Topology desired, Predicate<String> wasStarted, Predicate<String> isDown) {
-        List<List<String>> commands = new ArrayList<>();
-        List<String> currentNodes = nodeNames(
-                current, current.nodes().stream().map(ShardMap.Node::nodeId).toList());
-        List<String> desiredNodes =
-                desired.present().stream().map(Topology.Node::name).toList();
-        for (Topology.Node node : desired.present()) {
-            if (!wasStarted.test(node.name())) {
-                commands.add(List.of("node", "add", node.name(), "--port", "" + node.port(), "--empty"));
-            } else if (isDown.test(node.name())) {
-                commands.add(List.of("start", node.name()));
-            }
-        }
-        if (!desired.controller().equals(Topology.firstNodes(desired.nodes().size()))) {
-            List<String> before =
-                    nodeNames(current, current.group(ShardMap.CONTROLLER).nodeIds());
-            planReplicaChanges(
-                    Topology.CONTROLLER, before, chooseControllerNodes(desired, before, desiredNodes), commands);
-        }
-        for (Topology.Group group : desired.groups()) {
-            ShardMap.Group before = current.group(group.name());
-            List<String> after = nodeNames(desired, group.nodeIds());
-            if (before == null) {
-                commands.add(concat(List.of("join", group.name()), after, List.of("--wait")));
-            } else {
-                planReplicaChanges(group.name(), nodeNames(current, before.nodeIds()), after, commands);
-            }
-        }
-        for (ShardMap.Group group : current.dataGroups()) {
-            if (desired.groups().stream().noneMatch(each -> each.name().equals(group.name()))) {
-                commands.add(List.of("leave", group.name(), "--wait"));
-            }
-        }
-        for (String node : currentNodes) {
-            if (!desiredNodes.contains(node)) {
-                commands.add(concat(
-                        List.of("node", "remove", node),
-                        desiredNodes.size() < QuorumHealth.MIN_FAULT_TOLERANT_SIZE ? List.of("--yes") : List.of()));
-            }
-        }
-        return commands;
-    }
-
-    /**
-     * Returns the nodes that should host the controller's replicas: those named in the file, with removed nodes
-     * replaced by others, preferably ones that already have a controller replica.
-     */
-    private static List<String> chooseControllerNodes(Topology desired, List<String> before, List<String> present) {
-        List<String> named = nodeNames(desired, desired.controller());
-        int size = Math.min(named.size(), present.size());
-        return concat(named, before, present).stream()
-                .filter(present::contains)
-                .distinct()
-                .limit(size)
-                .toList();
-    }
-
-    private static void planReplicaChanges(
-            String group, List<String> before, List<String> after, List<List<String>> commands) {
-        List<String> toAdd = new ArrayList<>(after);
-        toAdd.removeAll(before);
-        List<String> toRemove = new ArrayList<>(before);
-        toRemove.removeAll(after);
-        while (!toAdd.isEmpty() && !toRemove.isEmpty()) {
-            commands.add(List.of("replica", "move", group, toRemove.remove(0), toAdd.remove(0), "--wait"));
-        }
-        if (!toAdd.isEmpty()) {
-            commands.add(concat(List.of("replica", "add", group), toAdd, List.of("--wait")));
-        }
-        if (!toRemove.isEmpty()) {
-            List<String> flags = after.size() < QuorumHealth.MIN_FAULT_TOLERANT_SIZE
-                    ? List.of("--yes", "--wait")
-                    : List.of("--wait");
-            commands.add(concat(List.of("replica", "remove", group), toRemove, flags));
-        }
-    }
-
-    private static List<String> nodeNames(ShardMap map, List<Integer> nodeIds) {
-        return map.nodes().stream()
-                .filter(node -> nodeIds.contains(node.nodeId()))
-                .map(ShardMap.Node::name)
-                .toList();
-    }
-
-    private static List<String> nodeNames(Topology topology, List<Integer> nodeIds) {
-        return nodeIds.stream().map(id -> topology.node(id).name()).toList();
-    }
-
-    /**
      * Returns the correct topology line for each added node that has a different address in the file. The cluster
      * stores the address at which a node was added, and a restart does not change it.
      */
@@ -259,15 +163,6 @@ record TopologyDiff(ClusterDir dir, Path file, Topology desired) {
                         && !desired.present(existing.name()).address().equals(existing.address()))
                 .map(existing -> existing.name() + ": { host: " + existing.host() + ", port: " + existing.port() + " }")
                 .toList();
-    }
-
-    @SafeVarargs
-    private static List<String> concat(List<String>... parts) {
-        List<String> all = new ArrayList<>();
-        for (List<String> part : parts) {
-            all.addAll(part);
-        }
-        return all;
     }
 
     /** Formats a command as the user would type it in a shell. */
@@ -351,8 +246,8 @@ record TopologyDiff(ClusterDir dir, Path file, Topology desired) {
         for (int round = 0; round < MAX_APPLY_ROUNDS && next != null && !next.isEmpty(); round++) {
             for (List<String> command : next) {
                 shell.printInfo(formatCommand(command));
-                int code = runner.runNested(
-                        concat(List.of("-c", dir.name()), command).toArray(String[]::new));
+                int code = runner.runNested(Stream.concat(Stream.of("-c", dir.name()), command.stream())
+                        .toArray(String[]::new));
                 if (code != 0) {
                     return code;
                 }
