@@ -254,7 +254,12 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> acti
 
     /** Returns the groups that have no leader because too many of their replicas lost their data. */
     public QuorumLoss detectQuorumLoss() {
-        return QuorumLoss.detect(this);
+        return QuorumLoss.detect(this, false);
+    }
+
+    /** Returns the groups that would have lost their quorum for good if the unresponsive nodes never returned. */
+    public QuorumLoss detectPossibleQuorumLoss() {
+        return QuorumLoss.detect(this, true);
     }
 
     /**

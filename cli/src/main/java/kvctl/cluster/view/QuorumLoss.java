@@ -4,30 +4,35 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.stream.Stream;
+import kvctl.node.topology.Topology;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The groups that cannot elect a leader because too few of their replicas still have their data. The loss is permanent
  * unless an unresponsive node turns out to have the data.
  *
+ * @param clusterId the name of the cluster
  * @param groups the names of the affected groups
  * @param survivors for each affected data group, the node with the most recent remaining copy; empty if no copy remains
  * @param unresponsive the members of these groups that do not respond, so that it is unknown what data they have
  */
-public record QuorumLoss(List<String> groups, List<String> survivors, List<String> unresponsive) {
-    static QuorumLoss detect(ClusterView view) {
+public record QuorumLoss(String clusterId, List<String> groups, List<String> survivors, List<String> unresponsive) {
+    /**
+     * Finds the groups that have lost their quorum.
+     *
+     * @param countsUnresponsiveAsLost whether to assume that the nodes that do not respond will never return
+     */
+    static QuorumLoss detect(ClusterView view, boolean countsUnresponsiveAsLost) {
         List<ShardMap.Group> lost = view.groups().stream()
-                .filter(group -> view.leader(group.groupId()) == null
-                        && 2
-                                        * groupReplicas(view, group)
-                                                .filter(QuorumLoss::hasLostData)
-                                                .count()
-                                >= group.nodeIds().size())
+                .filter(group -> view.leader(group.groupId()) == null)
+                .filter(group -> 2 * countLostReplicas(view, group, countsUnresponsiveAsLost)
+                        >= group.nodeIds().size())
                 .toList();
         return new QuorumLoss(
+                view.map().clusterId(),
                 lost.stream().map(ShardMap.Group::name).toList(),
                 lost.stream()
                         .filter(group -> group.groupId() != ShardMap.CONTROLLER)
@@ -49,8 +54,14 @@ public record QuorumLoss(List<String> groups, List<String> survivors, List<Strin
         return replica.is(Role.FORGETFUL) || replica.is(Role.WIPED);
     }
 
-    private static Stream<NodeStatus.Replica> groupReplicas(ClusterView view, ShardMap.Group group) {
-        return view.nodes().stream().map(node -> node.replica(group.groupId())).filter(replica -> replica != null);
+    private static long countLostReplicas(ClusterView view, ShardMap.Group group, boolean countsUnresponsiveAsLost) {
+        return group.nodeIds().stream()
+                .map(view::node)
+                .filter(Objects::nonNull)
+                .filter(node -> node.isUp()
+                        ? node.replica(group.groupId()) != null && hasLostData(node.replica(group.groupId()))
+                        : countsUnresponsiveAsLost)
+                .count();
     }
 
     /**
@@ -80,6 +91,9 @@ public record QuorumLoss(List<String> groups, List<String> survivors, List<Strin
             return summary + "Start " + String.join(", ", unresponsive) + " first: "
                     + (unresponsive.size() == 1 ? "it" : "they") + " may still have the data.";
         }
+        if (affectsOnlyController()) {
+            return summary + "The keys are intact, but the cluster can no longer be reconfigured.";
+        }
         return survivors.isEmpty()
                 ? "The data of " + names + " is permanently lost: too few nodes still have a copy."
                 : summary + String.join(", ", survivors) + " still "
@@ -87,39 +101,72 @@ public record QuorumLoss(List<String> groups, List<String> survivors, List<Strin
                         + ", perhaps without the latest writes.";
     }
 
+    private boolean affectsOnlyController() {
+        return groups.equals(List.of(Topology.CONTROLLER));
+    }
+
+    /**
+     * Returns a short hint that refers to {@code doctor} for the recovery, for errors that usually have a passing cause.
+     *
+     * @param commandPrefix {@code kvctl} with the options needed to reach the cluster
+     */
+    public String referToDoctor(String commandPrefix) {
+        return (unresponsive.isEmpty() ? describe() + " This" : "If " + describeLossOfUnresponsive() + ", this")
+                + " shows how to recover:\n  " + commandPrefix + " doctor";
+    }
+
+    private String describeLossOfUnresponsive() {
+        return String.join(", ", unresponsive) + (unresponsive.size() == 1 ? " is" : " are") + " lost for good";
+    }
+
     /**
      * Returns a hint with the commands that recover from the loss, and a warning if they delete data.
      *
      * @param cluster the cluster's name, or its address if it does not run on this machine
+     * @param commandPrefix {@code kvctl} with the options needed to reach the cluster
      */
-    public String recoveryHint(String cluster) {
-        if (cluster.contains(":")) {
-            return recoveryHintForRemoteCluster(cluster);
+    public String recoveryHint(String cluster, String commandPrefix) {
+        boolean isRemote = cluster.contains(":");
+        String rebuild = isRemote ? describeRemoteRebuild(commandPrefix) : describeLocalRebuild(cluster);
+        if (unresponsive.isEmpty()) {
+            return rebuild;
         }
-        if (!unresponsive.isEmpty()) {
-            return "kvctl start " + String.join(" ", unresponsive);
+        String start = isRemote
+                ? "start " + String.join(", ", unresponsive)
+                        + (unresponsive.size() == 1 ? " on its machine." : " on their machines.")
+                : "kvctl start " + String.join(" ", unresponsive);
+        return start + "\nOnly if " + describeLossOfUnresponsive() + ": " + rebuild;
+    }
+
+    /** Returns the arguments that save the remaining data, or null if none remains. */
+    private @Nullable String backupArguments(String file) {
+        if (affectsOnlyController()) {
+            return "backup " + file;
         }
+        return survivors.isEmpty() ? null : "backup " + file + " --from " + String.join(",", survivors);
+    }
+
+    private String describeLocalRebuild(String cluster) {
         String file = cluster + ".backup";
-        return survivors.isEmpty()
+        String backup = backupArguments(file);
+        return backup == null
                 ? "kvctl cluster down " + cluster
                         + " --purge, then kvctl cluster up starts again empty; first save the other groups, because "
                         + "this deletes their data, too"
-                : "save it and load it into a new cluster (add -f FILE to cluster up if a topology describes this one):\n  kvctl backup "
-                        + file + " --from "
-                        + String.join(",", survivors) + "\n  kvctl cluster down " + cluster
-                        + " && kvctl cluster up --name "
-                        + cluster + "-2 --detach && kvctl restore " + file;
+                : "save the data and load it into a new cluster (add -f FILE to cluster up if a topology describes this"
+                        + " one):\n  kvctl " + backup + "\n  kvctl cluster down " + cluster
+                        + " && kvctl cluster up --name " + cluster + "-2 --detach && kvctl restore " + file;
     }
 
-    private String recoveryHintForRemoteCluster(String address) {
-        if (!unresponsive.isEmpty()) {
-            return "start " + String.join(", ", unresponsive) + " on "
-                    + (unresponsive.size() == 1 ? "its machine" : "their machines");
-        }
-        String rebuildStep = "start all nodes with empty data directories and a new cluster name, and restore ";
-        return survivors.isEmpty()
-                ? rebuildStep + "the last backup"
-                : "save it with 'kvctl -c " + address + " backup rest.backup --from " + String.join(",", survivors)
-                        + "', then " + rebuildStep + "that file";
+    private String describeRemoteRebuild(String commandPrefix) {
+        String backup = backupArguments("rest.backup");
+        String name = clusterId + "-2";
+        String kvctl = "\n  " + commandPrefix + " ";
+        return (backup == null ? "write" : "save the data, and write")
+                + " the files of a new cluster (the format may also be k8s or compose):"
+                + (backup == null ? "" : kvctl + backup)
+                + kvctl + "topology export -f topology.yaml --format systemd --name " + name + " --out " + name
+                + "\nStop all nodes, start them from the new files with empty data directories, and restore "
+                + (backup == null ? "your latest backup." : "the data:" + kvctl + "restore rest.backup");
     }
 }

@@ -33,9 +33,19 @@ final class QuorumLossTest {
                             : new ClusterView.Node(mapNodes.get(id - 1), status, null));
         }
         ShardMap.Group group = new ShardMap.Group(1, "g1", List.of(1, 2, 3), 0);
-        return QuorumLoss.detect(new ClusterView(
-                new ShardMap(1, 1, "id", new int[] {1}, new int[1], List.of(group), mapNodes, ShardMap.Steering.FREE),
-                nodes));
+        return QuorumLoss.detect(
+                new ClusterView(
+                        new ShardMap(
+                                1,
+                                1,
+                                "id",
+                                new int[] {1},
+                                new int[1],
+                                List.of(group),
+                                mapNodes,
+                                ShardMap.Steering.FREE),
+                        nodes),
+                false);
     }
 
     @Test
@@ -44,8 +54,21 @@ final class QuorumLossTest {
         assertThat(lost.isPermanent()).isFalse();
         assertThat(lost.describe())
                 .isEqualTo("g1 has lost most of its disks. Start n3 first: it may still have the data.");
-        assertThat(lost.recoveryHint("demo")).isEqualTo("kvctl start n3");
-        assertThat(lost.recoveryHint("db1:7101")).isEqualTo("start n3 on its machine");
+        assertThat(lost.recoveryHint("demo", "kvctl"))
+                .startsWith("kvctl start n3\nOnly if n3 is lost for good: kvctl cluster down demo --purge");
+        assertThat(lost.recoveryHint("db1:7101", "kvctl -c db1:7101"))
+                .startsWith("start n3 on its machine.\nOnly if n3 is lost for good: ")
+                .contains("\n  kvctl -c db1:7101 topology export ", "--name id-2")
+                .endsWith("restore your latest backup.");
+    }
+
+    @Test
+    void lossOfControllerAloneLeadsToAnOrdinaryBackup() {
+        QuorumLoss lost = new QuorumLoss("team", List.of("controller"), List.of(), List.of());
+        assertThat(lost.describe()).contains("The keys are intact");
+        assertThat(lost.recoveryHint("team", "kvctl"))
+                .contains("kvctl backup team.backup\n")
+                .doesNotContain("--purge");
     }
 
     @Test

@@ -125,6 +125,8 @@ public final class BackupCommand implements Callable<Integer> {
         } catch (IOException e) {
             throw new UserException(
                     ExitCode.OUTPUT, "Cannot write " + file + ": " + FileErrorMessages.reason(e) + ".", null, e);
+        } catch (KvException e) {
+            throw withRecoveryHint(e, view);
         }
         long ms = (System.nanoTime() - startNs) / 1_000_000;
         notifyNodesOfBackup(view);
@@ -142,6 +144,19 @@ public final class BackupCommand implements Callable<Integer> {
             rows.writeRow(file, connection.shardMap().shardGroups().length, savedKeys, bytes, ms);
         }
         return 0;
+    }
+
+    /** Replaces the hint of a failure with the way to save the data of groups that have lost their majority. */
+    private RuntimeException withRecoveryHint(KvException failure, ClusterView view) {
+        QuorumLoss lost = view.detectPossibleQuorumLoss();
+        if (lost.hasNoAffectedGroups() || !failure.code().retryable()) {
+            return failure;
+        }
+        String hint = from == null || !List.of(from.split(",")).containsAll(lost.survivors())
+                ? lost.recoveryHint(
+                        connection.targetCluster().name(), shell.settings().commandPrefix())
+                : "no node that responds has this shard; start one that has it, or restore your latest backup into a new cluster";
+        return new UserException(ExitCode.of(failure.code().exitCode()), failure.getMessage(), hint, failure);
     }
 
     /**
@@ -234,8 +249,9 @@ public final class BackupCommand implements Callable<Integer> {
      */
     private long saveShardWithRetries(int shard, BackupWriter out) throws IOException {
         for (int attempt = 1; ; attempt++) {
+            Result firstPage = openSnapshot(shard);
             try {
-                return saveShard(shard, out);
+                return saveShard(shard, firstPage, out);
             } catch (KvException e) {
                 if (!e.code().retryable() || attempt == MAX_SHARD_ATTEMPTS) {
                     throw e;
@@ -245,12 +261,20 @@ public final class BackupCommand implements Callable<Integer> {
         }
     }
 
-    private long saveShard(int shard, BackupWriter out) throws IOException {
+    /** Opens a snapshot of a shard and returns its first page. Without --timeout, this waits for an election. */
+    private Result openSnapshot(int shard) {
         ShardMap.Group owner = connection.shardMap().owner(shard);
         int source = owner == null ? 0 : sourceNodeByGroup.getOrDefault(owner.groupId(), 0);
         Reads reads = source == 0 ? null : Reads.STALE;
-        Result first = connection.sendAndAwait(
-                client -> client.with(reads).admin().snapshotPageAsync(shard, source, 0, FIRST_KEY));
+        return shell.retry(
+                shell.settings().timeoutOrDefault(ClusterView.ELECTION_WAIT_MS),
+                RETRY_DELAY_MS,
+                ClusterConnection::isRetryable,
+                last -> connection.sendAndAwait(
+                        client -> client.with(reads).admin().snapshotPageAsync(shard, source, 0, FIRST_KEY)));
+    }
+
+    private long saveShard(int shard, Result first, BackupWriter out) throws IOException {
         Response.ViewPage view = (Response.ViewPage) first.response();
         out.write(new BackupBlock.ShardStart(shard, view.page().shardVersion()));
         long keys = 0;

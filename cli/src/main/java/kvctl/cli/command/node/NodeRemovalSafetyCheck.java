@@ -101,7 +101,9 @@ record NodeRemovalSafetyCheck(ClusterView before, ClusterView now) {
             throw new UserException(
                     ExitCode.UNSAFE,
                     node.name() + " is still needed: " + lost.describe(),
-                    lost.recoveryHint(shell.connection().targetCluster().name()));
+                    lost.recoveryHint(
+                            shell.connection().targetCluster().name(),
+                            shell.settings().commandPrefix()));
         }
         throw new UserException(
                 ExitCode.UNSAFE,

@@ -129,7 +129,10 @@ public final class WaitCommand implements Callable<Integer> {
                                 .name());
         Target target = shell.connection().targetCluster();
         if (lost.isPermanent() && isAffected) {
-            throw new UserException(ExitCode.EXPECTATION, lost.describe(), lost.recoveryHint(target.name()));
+            throw new UserException(
+                    ExitCode.EXPECTATION,
+                    lost.describe(),
+                    lost.recoveryHint(target.name(), shell.settings().commandPrefix()));
         }
         List<String> wiped = WipedNodeDetector.findWipedNodes(view, target.dir());
         if (state.equals(HEALTHY) && !wiped.isEmpty()) {

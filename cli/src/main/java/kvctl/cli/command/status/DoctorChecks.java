@@ -22,6 +22,8 @@ import kvctl.protocol.ByteSizeFormat;
 import kvctl.protocol.FileFlaw;
 import kvctl.protocol.MemoryUsage;
 import kvctl.protocol.NodeStatus;
+import kvctl.protocol.QuorumHealth;
+import kvctl.protocol.ShardMap;
 import kvctl.protocol.Tls;
 import kvctl.protocol.Vitals;
 import kvctl.text.Durations;
@@ -217,7 +219,11 @@ final class DoctorChecks {
         currentCheck = "groups";
         QuorumLoss lost = view.detectQuorumLoss();
         if (!lost.hasNoAffectedGroups()) {
-            addFinding(PROBLEM, null, lost.describe(), hintToSentence(lost.recoveryHint(local.cluster())));
+            addFinding(
+                    PROBLEM,
+                    null,
+                    lost.describe(),
+                    hintToSentence(lost.recoveryHint(local.cluster(), local.commandPrefix())));
         }
         List<GroupFaultTolerance> all = view.groups().stream()
                 .filter(group -> !lost.groups().contains(group.name()))
@@ -226,12 +232,15 @@ final class DoctorChecks {
         List<GroupFaultTolerance> unavailable =
                 all.stream().filter(group -> !group.quorum().isServing()).toList();
         if (!unavailable.isEmpty()) {
+            QuorumLoss possible = view.detectPossibleQuorumLoss();
             addFinding(
                     PROBLEM,
                     null,
                     String.join(" ", GroupFaultTolerance.describe(unavailable, all.size())),
-                    "Bring back the nodes that are missing or cut off. " + formatSuggestedCommand("timeline")
-                            + " shows the elections.");
+                    possible.hasNoAffectedGroups() || view.map().isOfPrograms() || !lost.hasNoAffectedGroups()
+                            ? "Bring back the nodes that are missing or cut off. " + formatSuggestedCommand("timeline")
+                                    + " shows the elections."
+                            : hintToSentence(possible.recoveryHint(local.cluster(), local.commandPrefix())));
         }
         // Groups of one or two nodes can never tolerate a failure, so they cause no warning.
         List<GroupFaultTolerance> atRisk = all.stream()
@@ -258,7 +267,32 @@ final class DoctorChecks {
                     view.unhealthyReason() + ".",
                     "If this persists, " + formatSuggestedCommand("status") + " shows more.");
         }
+        checkControllerSize(view.map());
         addOkResultIfNoFindings(String.join(" ", GroupFaultTolerance.describe(all)));
+    }
+
+    /** Warns if the data survives the loss of a disk, but the controller does not. */
+    private void checkControllerSize(ShardMap map) {
+        ShardMap.Group controller = map.group(ShardMap.CONTROLLER);
+        int missing = controller == null
+                ? 0
+                : QuorumHealth.MIN_FAULT_TOLERANT_SIZE - controller.nodeIds().size();
+        if (missing > 0
+                && map.groups().stream()
+                        .anyMatch(group -> group.nodeIds().size() >= QuorumHealth.MIN_FAULT_TOLERANT_SIZE)) {
+            String nodes = map.nodes().stream()
+                    .filter(node -> !controller.nodeIds().contains(node.nodeId()))
+                    .limit(missing)
+                    .map(ShardMap.Node::name)
+                    .collect(Collectors.joining(" "));
+            addFinding(
+                    WARNING,
+                    null,
+                    "The controller has only "
+                            + CliText.formatCount(controller.nodeIds().size(), "replica")
+                            + ", so it would not survive the loss of one disk.",
+                    formatSuggestedCommand("replica add controller " + nodes) + " gives it three.");
+        }
     }
 
     private void checkPeerConnections(ClusterView view) {

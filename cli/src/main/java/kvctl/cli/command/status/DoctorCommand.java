@@ -17,10 +17,8 @@ import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.output.TextWidth;
 import kvctl.cli.core.shell.ClusterConnection;
-import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.Target;
-import kvctl.cli.core.syntax.CliText;
 import kvctl.client.KvException;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
@@ -133,18 +131,6 @@ public final class DoctorCommand implements Callable<Integer> {
         })));
     }
 
-    /** Returns {@code kvctl} followed by the options needed to reach this cluster, for use in suggested commands. */
-    private String suggestedCommandPrefix() {
-        GlobalSettings settings = shell.settings();
-        return "kvctl" + formatOption("-c", settings.cluster())
-                + formatOption("--tls", settings.auth().tls())
-                + formatOption("--token-file", settings.auth().tokenFile());
-    }
-
-    private static String formatOption(String name, @Nullable String value) {
-        return value == null ? "" : " " + name + " " + CliText.quote(value);
-    }
-
     private DoctorChecks.LocalDiagnostics collectLocalHostInfo(Target target, List<String> wiped) {
         ClusterDir dir = target.dir();
         Map<String, List<FileFlaw>> dataDirProblems = new LinkedHashMap<>();
@@ -166,7 +152,7 @@ public final class DoctorCommand implements Callable<Integer> {
         }
         return new DoctorChecks.LocalDiagnostics(
                 target.name(),
-                suggestedCommandPrefix(),
+                shell.settings().commandPrefix(),
                 BuildInfo.CURRENT.versionWithCommit(),
                 System.currentTimeMillis(),
                 dir != null,

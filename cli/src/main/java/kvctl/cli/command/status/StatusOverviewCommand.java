@@ -117,7 +117,7 @@ public final class StatusOverviewCommand implements Callable<Integer> {
         }
         WipedNodeDetector.findWipedNodes(view, target.dir())
                 .forEach(node -> shell.printInfo(WipedNodeDetector.dataLossMessageWithHint(node)));
-        printWarningsAndHints(view, target.name());
+        printWarningsAndHints(view, target);
         if (!certificateExpiries.isEmpty()) {
             shell.printInfo(CertificateExpiry.formatSummary(certificateExpiries, System.currentTimeMillis()));
         }
@@ -226,7 +226,7 @@ public final class StatusOverviewCommand implements Callable<Integer> {
         return List.of(leads, follows, notFollowing);
     }
 
-    private void printWarningsAndHints(ClusterView view, String cluster) {
+    private void printWarningsAndHints(ClusterView view, Target target) {
         List<NodeStatus.Store> stores = view.nodes().stream()
                 .filter(ClusterView.Node::isUp)
                 .map(node -> node.status().store())
@@ -237,7 +237,11 @@ public final class StatusOverviewCommand implements Callable<Integer> {
                 .ifPresent(full -> printNote(describeFullStorage(full)));
         QuorumLoss lost = view.detectQuorumLoss();
         if (!lost.hasNoAffectedGroups()) {
-            shell.printInfo(lost.describe() + "\n" + lost.recoveryHint(cluster));
+            shell.printInfo(lost.describe() + "\n"
+                    + lost.recoveryHint(target.name(), shell.settings().commandPrefix()));
+        } else if (target.dir() == null && !view.detectPossibleQuorumLoss().hasNoAffectedGroups()) {
+            shell.printInfo(view.detectPossibleQuorumLoss()
+                    .referToDoctor(shell.settings().commandPrefix()));
         } else if (stores.stream().anyMatch(store -> !store.lasts())) {
             printNote(
                     "All data is in memory. It lasts while a majority of each group's nodes keeps running; a restarted"

@@ -29,6 +29,7 @@ import kvctl.cluster.local.ProgramHostDir;
 import kvctl.cluster.view.ClusterView;
 import kvctl.cluster.view.NetworkPartitions;
 import kvctl.cluster.view.Poll;
+import kvctl.cluster.view.QuorumLoss;
 import kvctl.node.external.ExternalProgramDiagnostic;
 import kvctl.protocol.Change;
 import kvctl.protocol.FaultStatus;
@@ -501,7 +502,7 @@ public final class ClusterConnection implements AutoCloseable {
                 || code == KvException.Code.TIMED_OUT
                 || code == KvException.Code.UNKNOWN;
         String faultDescription = mayBePartitioned && !isExplaining
-                ? describeBlockingFaults(groupOf, code == KvException.Code.TIMED_OUT)
+                ? describeUnavailability(groupOf, code == KvException.Code.TIMED_OUT)
                 : "";
         KvException explainedError = faultDescription.isEmpty() ? error : error.because(faultDescription);
         String warnings = code == KvException.Code.BAD_REQUEST ? "" : recentProgramWarnings();
@@ -520,12 +521,12 @@ public final class ClusterConnection implements AutoCloseable {
     }
 
     /**
-     * Describes the active faults that keep a group from reaching a quorum, or returns an empty string if faults do not
-     * explain the failure.
+     * Describes the active faults or lost disks that keep a group from reaching a quorum, or returns an empty string if
+     * neither explains the failure.
      *
      * @param includeDelays whether to include faults that only slow the cluster down
      */
-    private String describeBlockingFaults(@Nullable Function<ShardMap, ShardMap.Group> groupOf, boolean includeDelays) {
+    private String describeUnavailability(@Nullable Function<ShardMap, ShardMap.Group> groupOf, boolean includeDelays) {
         isExplaining = true;
         try {
             ClusterView view = fetchClusterView(map);
@@ -534,7 +535,14 @@ public final class ClusterConnection implements AutoCloseable {
                     .filter(group -> requestGroup == null || group.equals(requestGroup))
                     .flatMap(group -> view.partitioningFaults(group, includeDelays).stream())
                     .toList();
-            return blockingFaults.isEmpty() ? "" : NetworkPartitions.describeActiveFaults(blockingFaults);
+            if (!blockingFaults.isEmpty()) {
+                return NetworkPartitions.describeActiveFaults(blockingFaults);
+            }
+            // A node of a local cluster that does not respond has usually been stopped on purpose.
+            QuorumLoss lost = target.dir() == null ? view.detectPossibleQuorumLoss() : view.detectQuorumLoss();
+            return lost.hasNoAffectedGroups()
+                    ? ""
+                    : lost.referToDoctor(shell.settings().commandPrefix());
         } catch (KvException | UserException | Shell.CancelledException e) {
             return ""; // A failure to build the hint must not hide the original error.
         } finally {

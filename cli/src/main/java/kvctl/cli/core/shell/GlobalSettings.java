@@ -4,6 +4,7 @@ import java.util.Locale;
 import java.util.Map;
 import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.OutputOptions;
+import kvctl.cli.core.syntax.CliText;
 import kvctl.client.Reads;
 import kvctl.protocol.Ack;
 import kvctl.text.Durations;
@@ -86,6 +87,16 @@ public record GlobalSettings(
     /** Returns the timeout that the user specified, or {@code defaultMs} if there is none. */
     public long timeoutOrDefault(long defaultMs) {
         return timeoutMs == null ? defaultMs : timeoutMs;
+    }
+
+    /** Returns {@code kvctl} followed by the options needed to reach this cluster, for use in suggested commands. */
+    public String commandPrefix() {
+        return "kvctl" + formatOption("-c", cluster) + formatOption("--tls", auth.tls())
+                + formatOption("--token-file", auth.tokenFile());
+    }
+
+    private static String formatOption(String name, @Nullable String value) {
+        return value == null ? "" : " " + name + " " + CliText.quote(value);
     }
 
     private static OutputFormat parseFormat(String text) {

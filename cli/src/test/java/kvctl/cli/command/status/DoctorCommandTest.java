@@ -48,6 +48,7 @@ final class DoctorCommandTest {
     private List<Vitals.Link> links = List.of();
     private List<FileFlaw> permissionProblems = List.of();
     private boolean sendsHealthReport = true;
+    private boolean hasSingleController;
 
     private List<DoctorFinding> runChecks() {
         List<ShardMap.Node> mapNodes = new ArrayList<>();
@@ -71,7 +72,10 @@ final class DoctorCommandTest {
                         new DoctorChecks.HealthSample(id == 1 ? faulty : healthy, NOW_MS, NOW_MS + responseTimeMs));
             }
         }
-        List<ShardMap.Group> groups = List.of(new ShardMap.Group(1, "g1", List.of(1, 2, 3), 0));
+        List<ShardMap.Group> groups = new ArrayList<>(List.of(new ShardMap.Group(1, "g1", List.of(1, 2, 3), 0)));
+        if (hasSingleController) {
+            groups.add(new ShardMap.Group(ShardMap.CONTROLLER, "controller", List.of(1), 0));
+        }
         ShardMap map = new ShardMap(1, 1, "id", new int[] {1}, new int[1], groups, mapNodes, ShardMap.Steering.FREE);
         DoctorChecks.LocalDiagnostics local = new DoctorChecks.LocalDiagnostics(
                 "db1:7101", "kvctl", BUILD, NOW_MS, false, Map.of(), List.of(), List.of(), DISTANT_EXPIRY);
@@ -159,6 +163,15 @@ final class DoctorCommandTest {
                 .containsExactly(
                         "warning groups: g1 can't lose another node: writes would wait.",
                         "warning groups: n1 is still copying g1 from the others.");
+    }
+
+    @Test
+    void warnsIfControllerHasFewerReplicasThanTheData() {
+        hasSingleController = true;
+        assertThat(runChecks())
+                .filteredOn(finding -> finding.text().startsWith("The controller has only 1 replica"))
+                .singleElement()
+                .satisfies(finding -> assertThat(finding.advice()).contains("replica add controller n2 n3"));
     }
 
     @Test
