@@ -287,24 +287,7 @@ public final class NodeAddCommand implements Callable<Integer> {
         if (!added.host().equals(host) || added.port() != nodePort) {
             throw alreadyExistsError(name);
         }
-        if (added.nodeId() > map.nodes().size()) {
-            shell.printInfo(
-                    "The topology still lists a removed node with this name. Rename that one, also in controller: and "
-                            + "groups:, to:");
-            shell.printInfo(
-                    "  " + name + ".removed-PLACE     where PLACE is its position in the list of nodes, from 1");
-        }
-        shell.printInfo("Add this line at the end of the nodes in the topology, and copy the file to the new machine:");
-        shell.printInfo("  " + name + ": { host: " + host + ", port: " + added.port() + ", added: true }");
-        if (shell.connection().targetCluster().credentials().folder() != null) {
-            shell.printInfo("Issue its certificate where ca-key.pem is, and copy ca.pem, " + name + ".pem and " + name
-                    + "-key.pem to the new machine:");
-            shell.printInfo("  kvctl cluster certs -f topology.yaml");
-        }
-        shell.printInfo("Start the node there, with the same tokens as the others:");
-        shell.printInfo("  kvctl node run --topology topology.yaml --tokens TOKENS --node " + name + " --data DATA");
-        shell.printInfo("When it runs, give it its share of the replicas:");
-        shell.printInfo("  kvctl rebalance");
+        RemoteNodeInstructions.printForAddedNode(shell, map, added);
         try (RowWriter rows = shell.openSingleRowWriter(
                 "node-add", Column.ofText("node"), Column.ofText("addr"), Column.ofInteger("pid"))) {
             rows.writeRow(name, added.host() + ":" + added.port(), null);

@@ -60,14 +60,9 @@ final class NodeRemoveCommand implements Callable<Integer> {
         if (wasRemoved) {
             shell.printInfo("Node '" + name + "' was already removed.");
         } else if (cluster == null || !cluster.hasLeftoversOfRemovedNode(name)) {
-            ShardMap.Node node = removeFromCluster();
+            removeFromCluster();
             if (cluster == null) {
-                shell.printInfo("Removed node '" + name + "' from the cluster.");
-                shell.printInfo(
-                        "Stop the node on its machine, and delete its data. Keep its line in the topology, because the"
-                                + " ids of the other nodes depend on it:");
-                shell.printInfo(
-                        "  " + name + ": { host: " + node.host() + ", port: " + node.port() + ", removed: true }");
+                RemoteNodeInstructions.printForRemovedNode(shell, name);
             }
         }
         if (cluster != null) {
@@ -100,7 +95,7 @@ final class NodeRemoveCommand implements Callable<Integer> {
     /**
      * Moves all replicas off the node and removes it from the cluster's membership. The node's process is not stopped.
      */
-    private ShardMap.Node removeFromCluster() {
+    private void removeFromCluster() {
         ShardMap.Node node = NodeSelector.requireNode(shell.connection().fetchShardMap(), name);
         int remaining = shell.connection().fetchShardMap().nodes().size() - 1;
         if (remaining == 0) {
@@ -118,6 +113,5 @@ final class NodeRemoveCommand implements Callable<Integer> {
             LocalMembershipManager.rebalanceAndWait(shell, "node remove " + name, List.of(node.nodeId()));
         }
         shell.connection().reconfigure("node remove " + name, new Change.RemoveNode(node.nodeId()), 0);
-        return node;
     }
 }

@@ -1,0 +1,57 @@
+package kvctl.cli.command.node;
+
+import java.util.ArrayList;
+import java.util.List;
+import kvctl.cli.core.shell.Shell;
+import kvctl.client.Credentials;
+import kvctl.node.auth.AccessPolicy;
+import kvctl.protocol.ShardMap;
+
+/** Prints the steps that the operator must take on other machines after a node was added or removed. */
+final class RemoteNodeInstructions {
+    private RemoteNodeInstructions() {}
+
+    static void printForAddedNode(Shell shell, ShardMap map, ShardMap.Node node) {
+        String name = node.name();
+        shell.printInfo("Add this line at the end of the nodes in topology.yaml, where it must be number "
+                + node.nodeId() + ":");
+        shell.printInfo("  " + name + ": { host: " + node.host() + ", port: " + node.port() + ", added: true }");
+        if (node.nodeId() > map.nodes().size()) {
+            shell.printInfo("If a removed node has the same name, rename that one to " + name + ".removed-NUMBER, where"
+                    + " NUMBER is its position among the nodes. Rename it in controller: and groups: too.");
+        }
+        Credentials credentials = shell.connection().targetCluster().credentials();
+        boolean hasTls = credentials.folder() != null;
+        boolean hasTokens = !credentials.token().isEmpty();
+        List<String> secrets = new ArrayList<>();
+        if (hasTls) {
+            shell.printInfo("Issue its certificate where ca-key.pem is:");
+            shell.printInfo("  kvctl cluster certs -f topology.yaml");
+            secrets.addAll(List.of("ca.pem", name + ".pem", name + "-key.pem"));
+        }
+        if (hasTokens) {
+            secrets.addAll(List.of(AccessPolicy.ADMIN_TOKEN_FILE, AccessPolicy.DATA_TOKEN_FILE));
+        }
+        shell.printInfo("Copy topology.yaml to " + node.host()
+                + (secrets.isEmpty()
+                        ? "."
+                        : ", and these files to the directory certs next to it: " + String.join(" ", secrets)));
+        shell.printInfo("Start the node in the directory of topology.yaml:");
+        shell.printInfo("  kvctl node run --topology topology.yaml --node " + name + " --data " + name
+                + (hasTls ? " --tls certs" : "") + (hasTokens ? " --tokens certs" : "")
+                + (hasTls && hasTokens ? "" : " --insecure"));
+        if (hasTls && hasTokens) {
+            shell.printInfo("With systemd, put the files and the exported unit into /etc/kvctl instead, and run:");
+            shell.printInfo("  systemctl link /etc/kvctl/kvctl@.service");
+            shell.printInfo("  systemctl enable --now kvctl@" + name);
+        }
+        shell.printInfo("When the node runs, give it its share of the replicas:");
+        shell.printInfo("  " + shell.settings().commandPrefix() + " rebalance --wait");
+    }
+
+    static void printForRemovedNode(Shell shell, String name) {
+        shell.printInfo("Removed node '" + name + "' from the cluster. Stop it on its machine, and delete its data.");
+        shell.printInfo("Keep its entry in the topology, because the ids of the other nodes depend on it. Add"
+                + " 'removed: true' to that entry, and change nothing else in it.");
+    }
+}
