@@ -123,6 +123,8 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener {
             NodeLink target =
                     routingError != null || call.groupId == Call.NO_OWNER ? null : router.chooseNode(call, nowMs);
             if (routingError != null) {
+                // The node or group may be newer than the cached map, and nothing else would refresh that map.
+                metadata.refreshShardMap(nowMs);
                 finishCall(call, null, ClientErrors.createCallError(call, KvException.Code.BAD_REQUEST, routingError));
             } else if (target != null) {
                 sendWhenConnected(call, target, nowMs);

@@ -12,6 +12,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
 import kvctl.node.net.Gateway;
 import kvctl.node.net.HostMonitor;
 import kvctl.node.net.NodeStatusProvider;
@@ -81,11 +82,14 @@ final class AdminRoutes {
     static CompletableFuture<HttpReply> route(HttpRequest request, Gateway gateway) throws HttpException {
         String path = pathOf(request);
         CompletableFuture<HttpReply> response = switch (path) {
-            case "/" -> fetchLocalNodeStatus(gateway).thenApply(status -> HomePage.render(gateway.cluster(), status));
+            case "/" -> withLocalStatus(gateway, status -> HomePage.render(gateway.cluster(), status));
             case "/healthz" -> CompletableFuture.completedFuture(HttpReply.textLine(HttpResponseStatus.OK, "ok"));
-            case "/readyz" -> fetchLocalNodeStatus(gateway).thenApply(AdminRoutes::readinessResponse);
+            case "/readyz" ->
+                withLocalStatus(
+                        gateway,
+                        status -> readinessResponse(status, gateway.cluster().shardMap()));
             case "/metrics" -> serveMetrics(gateway);
-            case "/v1/status" -> fetchLocalNodeStatus(gateway).thenApply(AdminRoutes::jsonResponse);
+            case "/v1/status" -> withLocalStatus(gateway, AdminRoutes::jsonResponse);
             case "/v1/config" ->
                 CompletableFuture.completedFuture(jsonResponse(gateway.cluster().shardMap()));
             case "/v1/events", "/v1/watch" -> throw KeyRequest.methodNotAllowed(request.method(), "GET");
@@ -112,11 +116,19 @@ final class AdminRoutes {
                         HttpReply.of(HttpResponseStatus.OK, asset.contentType() + "; charset=utf-8", asset.bytes()));
     }
 
-    private static CompletableFuture<NodeStatus> fetchLocalNodeStatus(Gateway gateway) {
-        return gateway.clients()
-                .sharedClient()
-                .admin()
-                .statusAsync(gateway.cluster().localNode().id());
+    private static CompletableFuture<HttpReply> withLocalStatus(
+            Gateway gateway, Function<NodeStatus, HttpReply> render) {
+        return gateway.monitor()
+                .queryLocalNode(new Request.GetStatus())
+                .thenApply(response -> response instanceof Response.StatusReply reply
+                        ? render.apply(reply.status())
+                        : busyResponse(gateway));
+    }
+
+    private static HttpReply busyResponse(Gateway gateway) {
+        return HttpReply.textLine(
+                HttpResponseStatus.SERVICE_UNAVAILABLE,
+                gateway.cluster().localNode().name() + " is too busy to respond.");
     }
 
     private static CompletableFuture<HttpReply> serveMetrics(Gateway gateway) {
@@ -129,9 +141,7 @@ final class AdminRoutes {
         return CompletableFuture.allOf(peerStatuses, usage, shards, status).thenApply(done -> {
             if (!(status.join() instanceof Response.StatusReply statusReply
                     && shards.join() instanceof Response.ShardsReply shardsReply)) {
-                return HttpReply.textLine(
-                        HttpResponseStatus.SERVICE_UNAVAILABLE,
-                        gateway.cluster().localNode().name() + " is too busy to respond.");
+                return busyResponse(gateway);
             }
             Runtime runtime = Runtime.getRuntime();
             PrometheusFormatter.MetricsSnapshot snapshot = new PrometheusFormatter.MetricsSnapshot(
@@ -191,11 +201,14 @@ final class AdminRoutes {
     }
 
     /**
-     * Returns the readiness response. The node is ready if each of its replicas knows its leader and has applied nearly
-     * all committed entries.
+     * Returns the readiness response. The node is ready if it is a member, and each of its replicas knows its leader
+     * and has applied nearly all committed entries.
      */
-    private static HttpReply readinessResponse(NodeStatus status) {
+    private static HttpReply readinessResponse(NodeStatus status, ShardMap map) {
         List<String> problems = new ArrayList<>();
+        if (map.nodes().stream().noneMatch(node -> node.nodeId() == status.nodeId())) {
+            problems.add(status.name() + " is not a member of the cluster");
+        }
         for (NodeStatus.Replica replica : status.replicas()) {
             if (replica.is(Role.DIVERGED)) {
                 problems.add(replica.group() + " has a log here that conflicts with its leader's");
