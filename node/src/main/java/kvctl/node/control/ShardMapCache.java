@@ -1,9 +1,8 @@
 package kvctl.node.control;
 
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import kvctl.node.controller.DesiredMembership;
+import kvctl.node.topology.Topology;
 import kvctl.protocol.BytesReader;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.ProtocolException;
@@ -44,7 +43,7 @@ public final class ShardMapCache {
     private final int nodeId;
     private final NodeMetadata metadata;
     private final ControlMessageSender sender;
-    private final List<ShardMap.Node> topologyNodes;
+    private final List<Topology.Node> topologyNodes;
     private ShardMap map;
     private DesiredMembership desiredMembership;
     private long nextPollMs;
@@ -53,19 +52,19 @@ public final class ShardMapCache {
     /**
      * Creates the cache and loads the stored shard map, if there is one.
      *
-     * @param initialMap the topology's shard map, which is used until a newer one has been stored
+     * @param topology provides the nodes' addresses, and the shard map until a newer one has been stored
      */
     public ShardMapCache(
-            int nodeId, ShardMap initialMap, NodeMetadata metadata, ControlMessageSender sender, long nowMs) {
+            int nodeId, Topology topology, NodeMetadata metadata, ControlMessageSender sender, long nowMs) {
         this.nodeId = nodeId;
         this.metadata = metadata;
         this.sender = sender;
-        this.topologyNodes = initialMap.nodes();
+        this.topologyNodes = topology.nodes();
         this.nextPollMs = nowMs;
         this.pollCount = nodeId;
         byte[] stored = metadata.get(METADATA_KEY);
         if (stored == null) {
-            map = initialMap;
+            map = topology.shardMap();
             desiredMembership = DesiredMembership.INITIAL;
         } else {
             loadStoredMap(stored);
@@ -84,11 +83,16 @@ public final class ShardMapCache {
 
     /** Returns the map with the topology's address for each node that the topology lists. */
     private ShardMap withTopologyAddresses(ShardMap newMap) {
-        Map<Integer, ShardMap.Node> configured = new HashMap<>();
-        topologyNodes.forEach(node -> configured.put(node.nodeId(), node));
-        return newMap.withNodes(newMap.nodes().stream()
-                .map(node -> configured.getOrDefault(node.nodeId(), node))
-                .toList());
+        return newMap.withNodes(
+                newMap.nodes().stream().map(this::withTopologyAddress).toList());
+    }
+
+    private ShardMap.Node withTopologyAddress(ShardMap.Node node) {
+        Topology.Node listed = node.nodeId() <= topologyNodes.size() ? topologyNodes.get(node.nodeId() - 1) : null;
+        // The controller assigns the ids of added nodes, and the file may list them in another order.
+        return listed != null && listed.firstName().equals(node.name())
+                ? new ShardMap.Node(node.nodeId(), node.name(), listed.host(), listed.port())
+                : node;
     }
 
     /** Returns the latest shard map, without leader hints. */

@@ -161,8 +161,7 @@ public final class NodeCore {
         this.raft = new MultiRaft(
                 nodeId, storage, new RaftOutbox(), dependencies.limits().fullLogBytes());
         this.replicaManager = new ReplicaManager(topology, self, raft, watermarks, dependencies);
-        this.mapCache =
-                new ShardMapCache(nodeId, topology.shardMap(), storage.nodeMetadata(), dependencies.transport(), nowMs);
+        this.mapCache = new ShardMapCache(nodeId, topology, storage.nodeMetadata(), dependencies.transport(), nowMs);
         this.migrator = new ShardMigrator(
                 nodeId, migrationLimits, raft, replicaManager, mapCache::shardMap, dependencies.transport());
         this.membership = new MembershipReconciler(
