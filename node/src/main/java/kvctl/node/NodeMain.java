@@ -111,6 +111,7 @@ public final class NodeMain {
         if (problem != null) {
             throw new NodeException(problem);
         }
+        ExistingClusterCheck.run(topology, config.node(), args.data());
         return config;
     }
 
