@@ -162,6 +162,12 @@ done
 case ${KVCTL_JAVA_OPTS:-} in *-XX:+Use*GC*) collector="" ;; esac # The JVM rejects two collectors.
 case ${KVCTL_JAVA_OPTS:-} in *-Xm[sx]*) heap="" ;; esac
 
+# A node's heap is set in its topology, which takes a short-lived JVM to read.
+if [ "${1:-} ${2:-}" = "node run" ]; then
+  # shellcheck disable=SC2086 # $quick_jit must be split into arguments.
+  heap=$("$java" $quick_jit -XX:+UseSerialGC -XX:-UsePerfData -Xlog:disable -cp "$self" kvctl.node.NodeJvmOptions "$@" </dev/null 2>/dev/null) || heap=
+fi
+
 # Use the CDS archive that `kvctl setup` created for this jar and Java version. An archive older than the jar is stale.
 case $self in
   /*) jar=$self ;;

@@ -205,7 +205,15 @@ public final class Node {
     private static MemoryBudget createMemoryBudget(Topology.Settings settings) {
         // The JVM does not report the survivor space that it keeps empty, which is a 15th of the heap.
         long jvmHeapBytes = Runtime.getRuntime().maxMemory() / 14 * 15;
-        return new MemoryBudget(jvmHeapBytes < settings.heapBytes() * 0.95 ? jvmHeapBytes : settings.heapBytes());
+        if (jvmHeapBytes >= settings.heapBytes() * 0.95) {
+            return new MemoryBudget(settings.heapBytes());
+        }
+        LOG.warn(
+                "'heap' is {} MiB in the topology, but the JVM allows only {} MiB: remove -Xmx from KVCTL_JAVA_OPTS"
+                        + " in the unit or container, and start the node with the kvctl command",
+                settings.heapBytes() >> 20,
+                jvmHeapBytes >> 20);
+        return new MemoryBudget(jvmHeapBytes);
     }
 
     /** Creates the inbox. Connections reserve memory for what they add, so only small gateway requests can fill it. */

@@ -58,8 +58,7 @@ public record NodeArguments(
      * @throws kvctl.node.topology.TopologyException if the topology is invalid or does not contain this node
      */
     Topology loadTopology() {
-        boolean isText = topology.indexOf('\n') >= 0 || topology.startsWith("{");
-        Topology loaded = isText ? Topology.parse("topology", topology) : Topology.read(Path.of(topology));
+        Topology loaded = readTopology(topology);
         if (loaded.program() != null) {
             throw new NodeException("This topology runs an external program, which only 'kvctl cluster up' can start.");
         }
@@ -76,6 +75,14 @@ public record NodeArguments(
                 loaded.groups(),
                 applySecretDirectories(loaded.service()),
                 loaded.placement());
+    }
+
+    static boolean isTopologyText(String argument) {
+        return argument.indexOf('\n') >= 0 || argument.startsWith("{");
+    }
+
+    static Topology readTopology(String argument) {
+        return isTopologyText(argument) ? Topology.parse("topology", argument) : Topology.read(Path.of(argument));
     }
 
     private Topology.Service applySecretDirectories(Topology.Service service) {
