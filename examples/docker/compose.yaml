@@ -41,7 +41,6 @@ services:
     environment:
       KVCTL_NODE: "n1"
       KVCTL_CLUSTER: localhost:7101
-      KVCTL_JAVA_OPTS: -Xmx268435456 -XX:MaxDirectMemorySize=167772160 -XX:+ExitOnOutOfMemoryError
     ports: ["127.0.0.1:7101:7101"]
     volumes: ["./topology.yaml:/etc/kvctl/topology.yaml:ro", "n1:/data"]
     secrets: ["ca.pem", "n1.pem", "n1-key.pem", "admin.token", "data.token"]
@@ -56,7 +55,6 @@ services:
     environment:
       KVCTL_NODE: "n2"
       KVCTL_CLUSTER: localhost:7102
-      KVCTL_JAVA_OPTS: -Xmx268435456 -XX:MaxDirectMemorySize=167772160 -XX:+ExitOnOutOfMemoryError
     ports: ["127.0.0.1:7102:7102"]
     volumes: ["./topology.yaml:/etc/kvctl/topology.yaml:ro", "n2:/data"]
     secrets: ["ca.pem", "n2.pem", "n2-key.pem", "admin.token", "data.token"]
@@ -67,7 +65,6 @@ services:
     environment:
       KVCTL_NODE: "n3"
       KVCTL_CLUSTER: localhost:7103
-      KVCTL_JAVA_OPTS: -Xmx268435456 -XX:MaxDirectMemorySize=167772160 -XX:+ExitOnOutOfMemoryError
     ports: ["127.0.0.1:7103:7103"]
     volumes: ["./topology.yaml:/etc/kvctl/topology.yaml:ro", "n3:/data"]
     secrets: ["ca.pem", "n3.pem", "n3-key.pem", "admin.token", "data.token"]

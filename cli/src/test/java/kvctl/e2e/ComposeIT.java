@@ -77,7 +77,7 @@ final class ComposeIT {
                                 INSPECT_COMMAND + "'{{.Name}} {{.HostConfig.Memory}} {{.HostConfig.LogConfig.Config}}'")
                         .lines())
                 .containsExactlyInAnyOrderElementsOf(NODES.stream()
-                        .map(node -> "/demo-" + node + "-1 " + (512 << 20) + " map[max-file:3 max-size:10m]")
+                        .map(node -> "/demo-" + node + "-1 " + (736 << 20) + " map[max-file:3 max-size:10m]")
                         .toList());
         assertThat(engine.runScript(temp, INSPECT_COMMAND + "'{{range .State.Health.Log}}{{.Output}}{{end}}'")
                         .lines())

@@ -55,11 +55,10 @@ final class ComposeExporter {
                 environment:
                   KVCTL_NODE: "%2$s"
                   KVCTL_CLUSTER: localhost:%3$d
-                  KVCTL_JAVA_OPTS: %4$s
                 ports: ["127.0.0.1:%3$d:%3$d"]
                 volumes: ["./topology.yaml:/etc/kvctl/topology.yaml:ro", "%1$s:/data"]
-                secrets: ["%5$s"]
-                mem_limit: %6$dm
+                secrets: ["%4$s"]
+                mem_limit: %5$dm
             """;
 
     /**
@@ -80,21 +79,25 @@ final class ComposeExporter {
                 new TreeSet<>(source.nodes().stream().map(Topology.Node::port).toList()).size()
                         == source.nodes().size();
         int firstPort = source.nodes().get(0).port();
-        Topology topology = DeploymentBundle.toDeploymentTopology(
+        return render(DeploymentBundle.toDeploymentTopology(
                 source,
                 node -> new Topology.Node(
                         node.id(),
                         node.name(),
                         DeploymentBundle.dnsLabel(node.name(), "node-" + node.id()),
                         hasDistinctPorts ? node.port() : firstPort + node.id() - 1,
-                        node.settings()));
+                        node.settings())));
+    }
+
+    /** Returns the files for a topology whose hosts are already the names of the services. */
+    static DeploymentBundle render(Topology topology) {
         return DeploymentBundle.forContainers(
                 topology,
                 Map.of("compose.yaml", renderComposeFile(topology)),
                 List.of(
                         "kvctl cluster certs -f DIR/topology.yaml",
                         "docker compose -f DIR/compose.yaml up -d --build",
-                        "kvctl -c localhost:" + firstPort
+                        "kvctl -c localhost:" + topology.present().get(0).port()
                                 + " --tls DIR/certs --token-file DIR/certs/data.token status"));
     }
 
@@ -111,21 +114,20 @@ final class ComposeExporter {
     }
 
     private static String renderComposeFile(Topology topology) {
-        Topology.Node first = topology.nodes().get(0);
+        Topology.Node first = topology.present().get(0);
         StringBuilder text = new StringBuilder(
                 HEADER_TEMPLATE.formatted(topology.cluster(), first.port(), projectName(topology.cluster())));
-        for (Topology.Node node : topology.nodes()) {
+        for (Topology.Node node : topology.present()) {
             text.append(SERVICE_TEMPLATE.formatted(
                     node.host(),
                     node.name(),
                     node.port(),
-                    DeploymentBundle.jvmOptions(node.settings()),
                     String.join("\", \"", DeploymentBundle.secretFileNames(node.name())),
                     DeploymentBundle.memoryLimitMiB(node.settings())));
             text.append(node.id() == first.id() ? BUILD_SECTION : "");
         }
         text.append("\nvolumes:\n");
-        topology.nodes().forEach(node -> text.append("  ").append(node.host()).append(":\n"));
+        topology.present().forEach(node -> text.append("  ").append(node.host()).append(":\n"));
         text.append("\nsecrets:\n");
         for (String file : DeploymentBundle.secretFileNames(topology)) {
             text.append("  \"%1$s\": { file: \"certs/%1$s\" }\n".formatted(file));

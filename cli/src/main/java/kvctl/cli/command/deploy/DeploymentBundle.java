@@ -10,7 +10,6 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.UnaryOperator;
-import java.util.stream.Collectors;
 import kvctl.node.auth.AccessPolicy;
 import kvctl.node.memory.MemoryBudget;
 import kvctl.node.topology.Topology;
@@ -76,13 +75,6 @@ record DeploymentBundle(Map<String, String> files, boolean hasImage, List<String
         return lower.matches(DNS_LABEL_PATTERN) ? lower : fallback;
     }
 
-    /** Returns the JVM options that apply a node's memory settings. */
-    static String jvmOptions(Topology.Settings settings) {
-        return settings.jvmFlags().stream()
-                .filter(flag -> flag.matches("-Xmx.*|-XX:MaxDirectMemorySize.*|.*ExitOnOutOfMemoryError"))
-                .collect(Collectors.joining(" "));
-    }
-
     /**
      * Returns the memory limit of a node's container in MiB: the heap, the direct buffers, and a
      * fixed overhead.
@@ -107,7 +99,7 @@ record DeploymentBundle(Map<String, String> files, boolean hasImage, List<String
 
     /** Returns the names of the certificate, key and token files that any node needs, without duplicates. */
     static List<String> secretFileNames(Topology topology) {
-        return topology.nodes().stream()
+        return topology.present().stream()
                 .flatMap(node -> secretFileNames(node.name()).stream())
                 .distinct()
                 .toList();

@@ -1,17 +1,24 @@
 package kvctl.cli.command.deploy;
 
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.stream.Collectors;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.BuildInfo;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
 
 /**
  * Exports a cluster as a Kubernetes StatefulSet. Its pods have ordinal names, so the exported topology uses these as
- * node names, together with the host names that the headless service assigns.
+ * node names, together with the host names that the headless Service assigns. These include the namespace, because
+ * clients in other namespaces connect to them too. They omit the cluster domain, which every pod's resolver appends.
  */
 final class KubernetesExporter {
+    static final String NAMESPACE_PATTERN = "[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?";
+
     /**
      * The image tag, derived from the release number. The tag "latest" is avoided because Kubernetes would pull it on
      * every start, which fails if the image was loaded by hand and is in no registry.
@@ -28,6 +35,16 @@ final class KubernetesExporter {
             spec:
               clusterIP: None
               publishNotReadyAddresses: true              # nodes must find each other to become ready
+              selector: { app: %2$s }
+              ports:
+                - { name: kvctl, port: %3$d, targetPort: kvctl }
+            ---
+            apiVersion: v1
+            kind: Service                                 # for clients; it leads only to ready nodes
+            metadata:
+              name: %2$s-client
+              labels: { app: %2$s }
+            spec:
               selector: { app: %2$s }
               ports:
                 - { name: kvctl, port: %3$d, targetPort: kvctl }
@@ -75,13 +92,12 @@ final class KubernetesExporter {
                               matchLabels: { app: %2$s }
                   containers:
                     - name: kvctl
-                      image: kvctl:%7$s
+                      image: kvctl:%6$s
                       imagePullPolicy: IfNotPresent
                       env:
                         - name: KVCTL_NODE
                           valueFrom: { fieldRef: { fieldPath: metadata.name } }
                         - { name: KVCTL_CLUSTER, value: "localhost:%3$d" }
-                        - { name: KVCTL_JAVA_OPTS, value: "%5$s" }
                       ports:
                         - { name: kvctl, containerPort: %3$d }
                       startupProbe:
@@ -97,8 +113,8 @@ final class KubernetesExporter {
                         periodSeconds: 5
                         timeoutSeconds: 5
                       resources:
-                        requests: { cpu: 250m, memory: %6$dMi }
-                        limits: { memory: %6$dMi }
+                        requests: { cpu: 250m, memory: %5$dMi }
+                        limits: { memory: %5$dMi }
                       securityContext:
                         allowPrivilegeEscalation: false
                         readOnlyRootFilesystem: true
@@ -116,7 +132,7 @@ final class KubernetesExporter {
                         secretName: %2$s-secrets
                         defaultMode: 288                  # 0440
                         items:                            # one directory per pod; each mounts only its own
-            %8$s
+            %7$s
               volumeClaimTemplates:
                 - metadata: { name: data }
                   spec:
@@ -129,7 +145,7 @@ final class KubernetesExporter {
             #   kubectl apply -k .
             apiVersion: kustomize.config.k8s.io/v1beta1
             kind: Kustomization
-            resources: [kvctl.yaml]
+            %3$sresources: [kvctl.yaml]
             images:
               - { name: kvctl, newName: kvctl, newTag: "%2$s" }   # built from this directory; add your registry
             configMapGenerator:
@@ -142,26 +158,77 @@ final class KubernetesExporter {
 
     private KubernetesExporter() {}
 
-    static DeploymentBundle export(Topology source) {
-        String name = DeploymentBundle.dnsLabel(source.cluster(), "kvctl");
+    static DeploymentBundle export(Topology source, String namespace) {
+        String name = resourceName(source);
         Topology.Node first = source.nodes().get(0);
-        Topology topology = DeploymentBundle.toDeploymentTopology(source, node -> {
+        Topology pods = DeploymentBundle.toDeploymentTopology(source, node -> {
             String pod = name + "-" + (node.id() - 1);
-            return new Topology.Node(node.id(), pod, pod + "." + name, first.port(), first.settings());
+            return new Topology.Node(
+                    node.id(), pod, pod + "." + name + "." + namespace + ".svc", first.port(), first.settings());
         });
+        return render(new Topology(
+                pods.cluster(),
+                pods.shards(),
+                pods.nodes(),
+                pods.controller(),
+                pods.groups(),
+                withClientServiceNames(pods.service(), name, namespace),
+                pods.placement()));
+    }
+
+    /** Adds the names of the Service for clients, so that the nodes' certificates are valid for them. */
+    private static Topology.Service withClientServiceNames(Topology.Service settings, String name, String namespace) {
+        String qualified = name + "-client." + namespace;
+        Set<String> names = new LinkedHashSet<>(settings.names());
+        names.addAll(List.of(name + "-client", qualified, qualified + ".svc", qualified + ".svc.cluster.local"));
+        return new Topology.Service(
+                settings.read(),
+                settings.ack(),
+                settings.storage(),
+                settings.redis(),
+                settings.answerMs(),
+                settings.tls(),
+                settings.tokens(),
+                List.copyOf(names),
+                settings.program());
+    }
+
+    private static String resourceName(Topology topology) {
+        return DeploymentBundle.dnsLabel(topology.cluster(), "kvctl");
+    }
+
+    /** Returns the files for a topology whose nodes already have the names of the pods. */
+    static DeploymentBundle render(Topology topology) {
+        String name = resourceName(topology);
+        List<Topology.Node> nodes = topology.present();
+        for (int ordinal = 0; ordinal < nodes.size(); ordinal++) {
+            if (topology.present(name + "-" + ordinal) == null) {
+                throw new UserException(
+                        ExitCode.CONFIG,
+                        "A StatefulSet of " + nodes.size() + " pods needs a node named " + name + "-" + ordinal + ".",
+                        "pods are numbered from 0 without gaps, so only the last one can be removed");
+            }
+        }
+        Topology.Node first = nodes.get(0);
+        String[] hostLabels = first.host().split("\\.");
+        // The host names in the exports of earlier releases have no namespace.
+        String namespace = hostLabels.length > 2 ? hostLabels[2] : null;
         Map<String, String> files = new LinkedHashMap<>();
         files.put(
                 "kvctl.yaml",
                 MANIFEST_TEMPLATE.formatted(
-                        source.cluster(),
+                        topology.cluster(),
                         name,
                         first.port(),
-                        topology.nodes().size(),
-                        DeploymentBundle.jvmOptions(first.settings()),
-                        DeploymentBundle.memoryLimitMiB(first.settings()),
+                        nodes.size(),
+                        nodes.stream()
+                                .mapToLong(node -> DeploymentBundle.memoryLimitMiB(node.settings()))
+                                .max()
+                                .orElseThrow(),
                         IMAGE_TAG,
                         renderSecretItems(topology)));
-        StringBuilder kustomization = new StringBuilder(KUSTOMIZATION_TEMPLATE.formatted(name, IMAGE_TAG));
+        StringBuilder kustomization = new StringBuilder(KUSTOMIZATION_TEMPLATE.formatted(
+                name, IMAGE_TAG, namespace == null ? "" : "namespace: \"" + namespace + "\"\n"));
         DeploymentBundle.secretFileNames(topology)
                 .forEach(file -> kustomization.append("      - certs/" + file + "\n"));
         files.put("kustomization.yaml", kustomization.toString());
@@ -173,7 +240,8 @@ final class KubernetesExporter {
                         "docker build -t kvctl:" + IMAGE_TAG + " DIR",
                         "load the image into kind or minikube, or push it and name its registry in DIR/kustomization.yaml",
                         "kubectl apply -k DIR",
-                        "kubectl exec " + name + "-0 -- kvctl status"));
+                        "kubectl exec " + (namespace == null ? "" : "-n " + namespace + " ") + name
+                                + "-0 -- kvctl status"));
     }
 
     /**
@@ -181,7 +249,7 @@ final class KubernetesExporter {
      * therefore one secret volume, so only the mounted subdirectory can depend on the pod.
      */
     private static String renderSecretItems(Topology topology) {
-        return topology.nodes().stream()
+        return topology.present().stream()
                 .flatMap(node -> DeploymentBundle.secretFileNames(node.name()).stream()
                         .map(file -> "              - { key: %2$s, path: %1$s/%2$s }".formatted(node.name(), file)))
                 .collect(Collectors.joining("\n"));

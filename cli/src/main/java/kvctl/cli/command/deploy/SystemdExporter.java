@@ -34,7 +34,6 @@ final class SystemdExporter {
             NotifyAccess=all
             ExecStart=/usr/local/bin/kvctl node run --topology /etc/kvctl/topology.yaml --node %%i \\
                 --data /var/lib/kvctl/%%i --tls ${CREDENTIALS_DIRECTORY} --tokens ${CREDENTIALS_DIRECTORY}
-            Environment="KVCTL_JAVA_OPTS=%3$s"
             LoadCredential=ca.pem:/etc/kvctl/certs/ca.pem
             LoadCredential=%%i.pem:/etc/kvctl/certs/%%i.pem
             LoadCredential=%%i-key.pem:/etc/kvctl/certs/%%i-key.pem
@@ -75,15 +74,12 @@ final class SystemdExporter {
 
     private SystemdExporter() {}
 
-    static DeploymentBundle export(Topology source) {
-        Topology topology = DeploymentBundle.toDeploymentTopology(source, node -> node);
-        Topology.Node first = topology.nodes().get(0);
+    /** Returns the files for a topology whose nodes already have their hosts. */
+    static DeploymentBundle render(Topology topology) {
+        Topology.Node first = topology.present().get(0);
         Map<String, String> files = new LinkedHashMap<>();
         files.put(DeploymentBundle.TOPOLOGY_FILE, topology.toYaml());
-        files.put(
-                UNIT_FILE,
-                UNIT_TEMPLATE.formatted(
-                        topology.cluster(), first.name(), DeploymentBundle.jvmOptions(first.settings())));
+        files.put(UNIT_FILE, UNIT_TEMPLATE.formatted(topology.cluster(), first.name()));
         return new DeploymentBundle(
                 files,
                 false,

@@ -10,19 +10,12 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.Callable;
-import java.util.function.Function;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
-import kvctl.cluster.local.ClusterDir;
-import kvctl.cluster.local.InitialTopologyFactory;
-import kvctl.cluster.local.KvctlHome;
-import kvctl.cluster.local.StoredTopology;
-import kvctl.cluster.view.Survey;
 import kvctl.node.topology.Topology;
 import kvctl.node.topology.TopologyException;
-import kvctl.protocol.ShardMap;
 import kvctl.protocol.SymbolicLinks;
 import kvctl.text.ExitCode;
 import kvctl.text.FileErrorMessages;
@@ -42,7 +35,7 @@ import picocli.CommandLine.Option;
             "%nThe directory has everything that Docker Compose, Kubernetes (kubectl apply -k) or systemd"
                     + " needs, except the",
             "secrets, which 'kvctl cluster certs' creates. The new cluster has the same nodes and groups, but no data,",
-            "and fault injection is disabled."
+            "and fault injection is disabled. With -c HOST:PORT, the nodes and groups are read from that cluster."
         },
         footer = {
             "  For Docker Compose:",
@@ -50,26 +43,21 @@ import picocli.CommandLine.Option;
             "  For Kubernetes, from a topology file:",
             "    kvctl topology export -f topology.yaml --format k8s --out k8s",
             "  For systemd, on three machines:",
-            "    kvctl topology export --format systemd --hosts n1=db1,n2=db2,n3=db3"
+            "    kvctl topology export --format systemd --hosts n1=db1,n2=db2,n3=db3",
+            "  For a deployed cluster, after its topology has changed:",
+            "    kvctl topology export -f k8s/topology.yaml --format k8s --existing --out k8s-new"
         })
 public final class TopologyExportCommand implements Callable<Integer> {
+    private static final String EXISTING_CLUSTER_STEP =
+            "compare DIR with the deployed files, which may contain your own changes, and copy what is new";
+
     private final Shell shell;
 
     /** The platform that the exported cluster will run on. The constants are the values of {@code --format}. */
     enum Platform {
-        COMPOSE(ComposeExporter::export),
-        K8S(KubernetesExporter::export),
-        SYSTEMD(SystemdExporter::export);
-
-        private final Function<Topology, DeploymentBundle> exporter;
-
-        Platform(Function<Topology, DeploymentBundle> exporter) {
-            this.exporter = exporter;
-        }
-
-        DeploymentBundle export(Topology topology) {
-            return exporter.apply(topology);
-        }
+        COMPOSE,
+        K8S,
+        SYSTEMD
     }
 
     @Option(
@@ -82,7 +70,7 @@ public final class TopologyExportCommand implements Callable<Integer> {
     @Option(
             names = {"-f", "--file"},
             paramLabel = "FILE",
-            description = "The topology file (YAML); default: the topology of your cluster on this machine.")
+            description = "The topology file (YAML); default: the topology of your cluster.")
     private @Nullable Path file;
 
     @Option(
@@ -98,6 +86,21 @@ public final class TopologyExportCommand implements Callable<Integer> {
             description = "For systemd: the machine of each node, as HOST or HOST:PORT (default: as in the topology).")
     private List<String> hosts = List.of();
 
+    @Option(
+            names = "--namespace",
+            paramLabel = "NAME",
+            description = "For k8s: the namespace, which is part of the nodes' host names (default: default).")
+    private @Nullable String namespace;
+
+    @Option(names = "--name", paramLabel = "NAME", description = "Another name for the new cluster.")
+    private @Nullable String name;
+
+    @Option(
+            names = "--existing",
+            description = "Write the files for the deployed cluster that FILE describes, instead of a new cluster."
+                    + " The nodes keep their ids, names and addresses.")
+    private boolean isExisting;
+
     TopologyExportCommand(Shell shell) {
         this.shell = shell;
     }
@@ -111,17 +114,9 @@ public final class TopologyExportCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        if (!hosts.isEmpty() && platform != Platform.SYSTEMD) {
-            throw UserException.usage("--hosts is for --format systemd: containers get their own host names.", null);
-        }
+        validateOptions();
         Topology topology = loadTopology();
-        if (topology.program() != null) {
-            throw UserException.usage(
-                    "A cluster that runs your own program works on this machine only, so it can't be" + " exported.",
-                    null);
-        }
-        DeploymentBundle bundle =
-                platform.export(platform == Platform.SYSTEMD ? HostAssigner.assignHosts(topology, hosts) : topology);
+        DeploymentBundle bundle = isExisting ? exportExisting(topology) : exportNew(topology);
         Path outputDir = out != null
                 ? out
                 : Path.of(topology.cluster() + "-" + platform.name().toLowerCase(Locale.ROOT));
@@ -146,39 +141,61 @@ public final class TopologyExportCommand implements Callable<Integer> {
                             + ".");
         }
         String prefix = "next  ";
-        for (String step : bundle.nextSteps()) {
+        for (String step : isExisting ? List.of(EXISTING_CLUSTER_STEP) : bundle.nextSteps()) {
             shell.printInfo(prefix + step.replace("DIR", CliText.quote(outputDir.toString())));
             prefix = "      ";
         }
         return 0;
     }
 
-    /**
-     * Returns the topology to export, with the current nodes as its initial members. Otherwise the new cluster would
-     * start without the nodes that were added later and would wait for those that were removed.
-     */
+    private void validateOptions() {
+        if (!hosts.isEmpty() && platform != Platform.SYSTEMD) {
+            throw UserException.usage("--hosts is for --format systemd: containers get their own host names.", null);
+        } else if (namespace != null && platform != Platform.K8S) {
+            throw UserException.usage("--namespace is for --format k8s.", null);
+        } else if (namespace != null && !namespace.matches(KubernetesExporter.NAMESPACE_PATTERN)) {
+            throw UserException.usage(
+                    "'" + namespace + "' is not a valid namespace.", "use lower-case letters, digits and '-'");
+        } else if (isExisting && file == null) {
+            throw UserException.usage("--existing needs the topology of the deployed cluster: -f FILE.", null);
+        } else if (isExisting && (name != null || namespace != null || !hosts.isEmpty())) {
+            throw UserException.usage(
+                    "--existing takes the name and the addresses from the file.",
+                    "leave out --name, --namespace and --hosts");
+        }
+    }
+
     private Topology loadTopology() {
         try {
-            if (file != null) {
-                return InitialTopologyFactory.fromTopology(Topology.read(file));
+            Topology topology = isExisting ? Topology.read(file) : ExportSource.read(shell, file, name != null);
+            if (topology.program() != null) {
+                throw externalProgramError();
             }
-            ClusterDir dir = ClusterDir.selected(
-                    KvctlHome.locate(shell.console().env()), shell.settings().cluster());
-            Topology stored = StoredTopology.read(dir);
-            ShardMap currentMap = dir.running()
-                    ? Survey.of(dir, dir.endpoints().nodes(), shell.settings().requestTimeoutMs())
-                            .map()
-                    : null;
-            if (currentMap != null) {
-                return InitialTopologyFactory.fromShardMap(stored, currentMap);
-            }
-            shell.printInfo(
-                    "Cluster '" + dir.name() + "' does not respond, so the files contain its original groups, on "
-                            + "its current nodes. While the cluster runs, its current groups are exported.");
-            return InitialTopologyFactory.fromTopology(stored);
+            return name == null ? topology : topology.withCluster(name);
         } catch (TopologyException e) {
             throw new UserException(ExitCode.CONFIG, e.getMessage(), null, e);
         }
+    }
+
+    static UserException externalProgramError() {
+        return UserException.usage(
+                "A cluster that runs your own program works on this machine only, so it can't be exported.", null);
+    }
+
+    private DeploymentBundle exportNew(Topology topology) {
+        return switch (platform) {
+            case COMPOSE -> ComposeExporter.export(topology);
+            case K8S -> KubernetesExporter.export(topology, namespace == null ? "default" : namespace);
+            case SYSTEMD -> SystemdExporter.render(HostAssigner.assignHosts(topology, hosts));
+        };
+    }
+
+    private DeploymentBundle exportExisting(Topology topology) {
+        return switch (platform) {
+            case COMPOSE -> ComposeExporter.render(topology);
+            case K8S -> KubernetesExporter.render(topology);
+            case SYSTEMD -> SystemdExporter.render(topology);
+        };
     }
 
     /** Fails if a file already exists with different content, because the user may have edited an earlier export. */

@@ -46,24 +46,30 @@ class DeploymentBundleTest {
     void eachExportedNodeGetsItsOwnHost() {
         assertThat(nodeAddresses(ComposeExporter.export(exampleTopology())))
                 .containsExactly("n1 n1:7101", "n2 n2:7102", "n3 n3:7103");
-        assertThat(nodeAddresses(KubernetesExporter.export(exampleTopology())))
-                .containsExactly("demo-0 demo-0.demo:7101", "demo-1 demo-1.demo:7101", "demo-2 demo-2.demo:7101");
+        assertThat(nodeAddresses(KubernetesExporter.export(exampleTopology(), "shop")))
+                .containsExactly(
+                        "demo-0 demo-0.demo.shop.svc:7101",
+                        "demo-1 demo-1.demo.shop.svc:7101",
+                        "demo-2 demo-2.demo.shop.svc:7101");
         Topology unusualNames = Topology.parse("t", """
                 cluster: 7 Cities
                 nodes: { My_db: { host: db1, port: 80 }, b: { host: db2, port: 80 } }
                 groups: { g: [b] }
                 """.replace("7 Cities", "7.Cities"));
         assertThat(nodeAddresses(ComposeExporter.export(unusualNames))).containsExactly("My_db node-1:80", "b b:81");
-        assertThat(nodeAddresses(KubernetesExporter.export(unusualNames)))
-                .containsExactly("kvctl-0 kvctl-0.kvctl:80", "kvctl-1 kvctl-1.kvctl:80");
-        assertThat(nodeAddresses(SystemdExporter.export(unusualNames))).containsExactly("My_db db1:80", "b db2:80");
+        assertThat(nodeAddresses(KubernetesExporter.export(unusualNames, "shop")))
+                .containsExactly("kvctl-0 kvctl-0.kvctl.shop.svc:80", "kvctl-1 kvctl-1.kvctl.shop.svc:80");
+        assertThat(nodeAddresses(SystemdExporter.render(unusualNames))).containsExactly("My_db db1:80", "b db2:80");
     }
 
     @Test
     void exportDisablesFaultInjection() {
         assertThat(exampleTopology().nodes()).allMatch(node -> node.settings().faults());
-        for (TopologyExportCommand.Platform platform : TopologyExportCommand.Platform.values()) {
-            String text = platform.export(exampleTopology()).files().get(DeploymentBundle.TOPOLOGY_FILE);
+        for (DeploymentBundle bundle : List.of(
+                ComposeExporter.export(exampleTopology()),
+                KubernetesExporter.export(exampleTopology(), "shop"),
+                SystemdExporter.render(HostAssigner.assignHosts(exampleTopology(), List.of("n1=a", "n2=b", "n3=c"))))) {
+            String text = bundle.files().get(DeploymentBundle.TOPOLOGY_FILE);
             assertThat(Topology.parse(DeploymentBundle.TOPOLOGY_FILE, text).nodes())
                     .noneMatch(node -> node.settings().faults());
         }
@@ -104,7 +110,7 @@ class DeploymentBundleTest {
     @Test
     void podMountsOnlyItsOwnPrivateKey() throws IOException {
         JsonNode pod = parsePodSpec(
-                KubernetesExporter.export(exampleTopology()).files().get("kvctl.yaml"));
+                KubernetesExporter.export(exampleTopology(), "shop").files().get("kvctl.yaml"));
         assertThat(pod.at("/containers/0/volumeMounts"))
                 .filteredOn(mount -> mount.path("name").asText().equals("secrets"))
                 .extracting(mount -> mount.path("subPathExpr").asText())
@@ -131,8 +137,9 @@ class DeploymentBundleTest {
     void manifestsUseOnlyValidKubernetesFields() throws IOException {
         List<String> kinds = new ArrayList<>();
         for (JsonNode each : YAML.readerFor(JsonNode.class)
-                .<JsonNode>readValues(
-                        KubernetesExporter.export(exampleTopology()).files().get("kvctl.yaml"))
+                .<JsonNode>readValues(KubernetesExporter.export(exampleTopology(), "shop")
+                        .files()
+                        .get("kvctl.yaml"))
                 .readAll()) {
             String json = each.toString();
             String kind = each.path("kind").asText();
@@ -144,7 +151,7 @@ class DeploymentBundleTest {
                 default -> throw new AssertionError(kind);
             }
         }
-        assertThat(kinds).containsExactly("Service", "PodDisruptionBudget", "StatefulSet");
+        assertThat(kinds).containsExactly("Service", "Service", "PodDisruptionBudget", "StatefulSet");
     }
 
     private String runToolOrSkip(String... command) throws IOException, InterruptedException {
@@ -168,7 +175,7 @@ class DeploymentBundleTest {
 
     @Test
     void kustomizeAddsTopologyAndSecrets() throws Exception {
-        writeFiles(KubernetesExporter.export(exampleTopology()).files());
+        writeFiles(KubernetesExporter.export(exampleTopology(), "shop").files());
         Path certs = Files.createDirectory(temp.resolve("certs"));
         for (String file : List.of("ca.pem", "admin.token", "data.token")) {
             Files.writeString(certs.resolve(file), "x");
@@ -189,7 +196,7 @@ class DeploymentBundleTest {
 
     @Test
     void unitFilePassesSystemdAnalyze() throws Exception {
-        String unit = SystemdExporter.export(exampleTopology()).files().get(SystemdExporter.UNIT_FILE);
+        String unit = SystemdExporter.render(exampleTopology()).files().get(SystemdExporter.UNIT_FILE);
         assertThat(unit).contains("/usr/local/bin/kvctl node run");
         writeFiles(Map.of(SystemdExporter.UNIT_FILE, unit.replace("/usr/local/bin/kvctl", "/bin/true")));
         assertThat(runToolOrSkip(

@@ -1,11 +1,13 @@
 package kvctl.cli.command.deploy;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import kvctl.cli.FakeNode;
 import kvctl.cli.TestConsole;
 import kvctl.cluster.local.ClusterDir;
@@ -79,6 +81,53 @@ class TopologyExportCommandTest {
     }
 
     @Test
+    void remoteClusterProvidesTheMembersAndTheFileProvidesTheSettings() throws Exception {
+        try (FakeNode node = new FakeNode()) {
+            node.enableSharding();
+            String hosts = "solo=db1,n2=db2";
+            Topology withDefaults = exportForSystemd("-c", node.address(), "--hosts", hosts);
+            assertThat(kv.err()).contains("the files contain the defaults");
+            assertThat(withDefaults.shards()).isEqualTo(4);
+            assertThat(withDefaults.groups()).extracting(Topology.Group::name).containsExactly("g1", "g2");
+
+            Path file = Files.writeString(
+                    home.resolve("t.yaml"),
+                    "cluster: fake\nshards: 4\nnodes: { solo: { host: db1 } }\nnode: { heap: 1GiB }\n");
+            kv.env.put("KVCTL_CLUSTER", node.address());
+            assertThat(exportForSystemd("-f", file.toString())).isEqualTo(Topology.read(file));
+            Topology renamed = exportForSystemd("-f", file.toString(), "--name", "fake-2", "--hosts", hosts);
+            assertThat(renamed.cluster()).isEqualTo("fake-2");
+            assertThat(renamed.nodes())
+                    .hasSize(2)
+                    .allMatch(each -> each.settings().heapBytes() == 1 << 30);
+        }
+    }
+
+    @Test
+    void existingClusterKeepsItsNodeIdsAndGetsAPodForEachMember() throws Exception {
+        String text = """
+                cluster: team
+                nodes:
+                  team-0: { host: team-0.team, port: 7101 }
+                  team-1.removed-2: { host: team-1.team, port: 7101, removed: true }
+                  team-1: { host: team-1.team, port: 7101, added: true, heap: 1GiB }
+                controller: [team-0]
+                groups: { g1: [team-0] }
+                """;
+        Path file = Files.writeString(home.resolve("t.yaml"), text);
+        assertThat(exportForSystemd("-f", file.toString(), "--existing")).isEqualTo(Topology.read(file));
+        Map<String, String> files =
+                KubernetesExporter.render(Topology.read(file)).files();
+        assertThat(files.get("kvctl.yaml"))
+                .contains("replicas: 2", "memory: 1888Mi")
+                .doesNotContain("removed");
+        assertThat(files.get("kustomization.yaml")).contains("team-1-key.pem").doesNotContain("namespace");
+
+        Topology withGap = Topology.parse("t.yaml", text.replace("  team-1: ", "  team-2: "));
+        assertThatThrownBy(() -> KubernetesExporter.render(withGap)).hasMessageContaining("needs a node named team-1");
+    }
+
+    @Test
     void topologyFileIsExportedUnchanged() throws Exception {
         Path file = Files.writeString(
                 home.resolve("t.yaml"),
@@ -127,6 +176,9 @@ class TopologyExportCommandTest {
             systemd --hosts n1=a:99999                | not 'n1=a:99999'.
             systemd --hosts n1=http://a               | not 'n1=http://a'.
             compose --hosts n1=a                      | --hosts is for --format systemd
+            compose --namespace shop                  | --namespace is for --format k8s
+            k8s --namespace My_Shop                   | 'My_Shop' is not a valid namespace.
+            k8s --existing --name other               | --existing takes the name and the addresses from the file.
             """)
     void invalidHostsAreRejectedBeforeAnyFileIsWritten(String args, String expectedError) {
         Path out = home.resolve("out");

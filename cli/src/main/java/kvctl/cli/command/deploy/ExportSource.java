@@ -1,0 +1,87 @@
+package kvctl.cli.command.deploy;
+
+import java.nio.file.Path;
+import java.util.List;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.InitialTopologyFactory;
+import kvctl.cluster.local.KvctlHome;
+import kvctl.cluster.local.StoredTopology;
+import kvctl.cluster.view.Survey;
+import kvctl.node.topology.Topology;
+import kvctl.protocol.ShardMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Reads the topology for a new cluster from a file, a local cluster or a remote cluster. The current nodes become its
+ * initial members. Otherwise the new cluster would start without the nodes that were added later, and would wait for
+ * those that were removed.
+ */
+final class ExportSource {
+    private ExportSource() {}
+
+    /**
+     * Returns the topology to export.
+     *
+     * @param file the file with the settings, and with the members unless a remote cluster provides those
+     * @param isRenamed whether the new cluster gets another name
+     */
+    static Topology read(Shell shell, @Nullable Path file, boolean isRenamed) {
+        Path home = KvctlHome.locate(shell.console().env());
+        String cluster = shell.settings().cluster();
+        boolean isRemote =
+                cluster != null && cluster.contains(":") && ClusterDir.running(home, cluster.split(",")[0]) == null;
+        if (file == null) {
+            return isRemote
+                    ? readRemoteCluster(shell, null)
+                    : readLocalCluster(shell, ClusterDir.selected(home, cluster));
+        }
+        // A cluster that only the environment names may have nothing to do with the file.
+        boolean isRequested =
+                isRemote && (isRenamed || !cluster.equals(shell.console().env().get("KVCTL_CLUSTER")));
+        Topology topology = Topology.read(file);
+        return isRequested ? readRemoteCluster(shell, topology) : InitialTopologyFactory.fromTopology(topology);
+    }
+
+    private static Topology readRemoteCluster(Shell shell, @Nullable Topology settings) {
+        ShardMap map = shell.connection().fetchShardMap();
+        if (map.isOfPrograms()) {
+            throw TopologyExportCommand.externalProgramError();
+        }
+        if (settings != null && !settings.cluster().equals(map.clusterId())) {
+            shell.printInfo("The file describes cluster '" + settings.cluster() + "', so its own nodes and groups are"
+                    + " exported, and not those of '" + map.clusterId() + "'.");
+            return InitialTopologyFactory.fromTopology(settings);
+        }
+        if (settings != null) {
+            return InitialTopologyFactory.fromShardMap(settings, map);
+        }
+        shell.printInfo("The nodes do not report settings such as heap and names, so the files contain the defaults;"
+                + " -f FILE takes them from the cluster's topology.");
+        Topology defaults = Topology.defaults(map.clusterId(), 1, 1, Topology.DEFAULT_BASE_PORT);
+        return InitialTopologyFactory.fromShardMap(
+                new Topology(
+                        map.clusterId(),
+                        map.shardGroups().length,
+                        defaults.nodes(),
+                        List.of(),
+                        defaults.groups(),
+                        defaults.service(),
+                        map.placement()),
+                map);
+    }
+
+    private static Topology readLocalCluster(Shell shell, ClusterDir dir) {
+        Topology stored = StoredTopology.read(dir);
+        ShardMap currentMap = dir.running()
+                ? Survey.of(dir, dir.endpoints().nodes(), shell.settings().requestTimeoutMs())
+                        .map()
+                : null;
+        if (currentMap != null) {
+            return InitialTopologyFactory.fromShardMap(stored, currentMap);
+        }
+        shell.printInfo("Cluster '" + dir.name() + "' does not respond, so the files contain its original groups, on "
+                + "its current nodes. While the cluster runs, its current groups are exported.");
+        return InitialTopologyFactory.fromTopology(stored);
+    }
+}
