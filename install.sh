@@ -21,7 +21,8 @@ usage: ./install.sh [--prefix DIR] [--library] [--test [--long]] [--help]
   --test     runs the unit tests, the simulators and a few tests with real
              processes, in about five minutes; does not install kvctl.
   --long     with --test: runs the static checks and all tests that CI runs, and
-             first installs tmux, zsh, Chromium, Python and Redis if they are missing.
+             first installs tmux, zsh, Chromium, Python, Redis and iproute2 if they
+             are missing.
 END
 }
 
@@ -135,6 +136,7 @@ install_packages() { # JDK_PACKAGE COMMAND...
   for tool in $missing; do
     case $tool in
       jdk) packages="$packages $jdk" ;;
+      iproute2) if have dnf; then packages="$packages iproute"; else packages="$packages $tool"; fi ;;
       *) packages="$packages $tool" ;;
     esac
   done
@@ -147,6 +149,7 @@ find_jdk || missing="$missing jdk"
 have mvn || missing="$missing maven"
 if [ $long = yes ]; then
   have tmux || missing="$missing tmux"
+  [ "$(uname -s)" != Linux ] || have ip || [ -x /usr/sbin/ip ] || missing="$missing iproute2"
   have zsh || missing="$missing zsh"
   have python3 || missing="$missing python3"
   have redis-server || missing="$missing redis"

@@ -11,9 +11,11 @@ jobs:
     timeout-minutes: 120
     steps:
       - uses: actions/checkout@v6
-      - run: ./install.sh --test --long
+      # The tests on network namespaces need root.
+      - run: sudo --preserve-env env "PATH=$PATH" ./install.sh --test --long
       - name: Collect the executable, the in-browser simulator and the Java libraries
         run: |
+          sudo chown -R "$USER" .
           mkdir -p target/release
           cp cli/target/kvctl cli/target/raft.html protocol/target/protocol-*.jar cli/testkit/target/testkit-*.jar target/release
           cp pom.xml target/release/kvctl-parent.pom

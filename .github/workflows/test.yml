@@ -15,7 +15,8 @@ jobs:
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v6
-      - run: ./install.sh --test --long
+      # The tests on network namespaces need root.
+      - run: sudo --preserve-env env "PATH=$PATH" ./install.sh --test --long
       - uses: actions/upload-artifact@v7
         if: failure()
         with:

@@ -2,7 +2,6 @@ package kvctl.e2e;
 
 import static java.util.Map.entry;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -47,11 +46,7 @@ final class MultiHostIT {
 
     @BeforeEach
     void createVirtualHosts() throws Exception {
-        String missing = VirtualHosts.unavailableReason();
-        if (missing != null) {
-            System.out.println("MultiHostIT is skipped because network namespaces are not available: " + missing);
-        }
-        assumeTrue(missing == null, "no network namespaces: " + missing);
+        VirtualHosts.assumeAvailable();
         hosts = new VirtualHosts(temp.resolve("etc"), NODES.size());
         baseRunner = new KvctlRunner(temp.resolve("home"));
         topology = Files.writeString(temp.resolve("topology.yaml"), """

@@ -8,7 +8,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Assumptions;
 
 /**
  * A virtual network of hosts named {@code db1}, {@code db2} and so on. Each host is a Linux network namespace with its
@@ -20,6 +22,7 @@ final class VirtualHosts {
 
     private final Path hostsFile;
     private final List<String> addresses = new ArrayList<>();
+    private final List<Map.Entry<String, Integer>> additionalNames = new ArrayList<>();
 
     /** One process per namespace, which keeps that namespace alive. The first one belongs to the switch. */
     private final List<Process> namespaceHolders = new ArrayList<>();
@@ -42,6 +45,17 @@ final class VirtualHosts {
                     "ip link add db%1$d type veth peer name eth0 netns %2$d && ip link set db%1$d master br0 up"
                             .formatted(host, namespaceHolders.get(host).pid()));
             runOnHost(host, "ip addr add " + addresses.get(host) + "/24 dev eth0 && ip link set eth0 up");
+        }
+    }
+
+    /** Skips the calling test if this machine cannot create network namespaces. In CI, the test fails instead. */
+    static void assumeAvailable() throws InterruptedException {
+        String reason = unavailableReason();
+        if (reason != null) {
+            String message = "network namespaces need root and iproute2, and are not available: " + reason;
+            assertThat(System.getenv("CI")).as(message).isNull();
+            System.out.println("A test is skipped because " + message);
+            Assumptions.abort(message);
         }
     }
 
@@ -85,7 +99,19 @@ final class VirtualHosts {
         for (int host = 1; host < addresses.size(); host++) {
             text.append(addresses.get(host)).append(" db").append(host).append('\n');
         }
+        for (Map.Entry<String, Integer> name : additionalNames) {
+            text.append(addresses.get(name.getValue()))
+                    .append(' ')
+                    .append(name.getKey())
+                    .append('\n');
+        }
         Files.writeString(hostsFile, text);
+    }
+
+    /** Gives the host another name. A name that is given to several hosts resolves to all of their addresses. */
+    void addName(int host, String name) throws IOException {
+        additionalNames.add(Map.entry(name, host));
+        writeHostsFile();
     }
 
     /**
