@@ -48,7 +48,7 @@ final class ReadmeIT {
             entry("kvctl -f examples/tour.kv", "ExamplesIT does it"),
             entry("kvctl lesson raft", "takes minutes; LessonIT runs its lessons"),
             entry("kvctl lesson sharding", "takes minutes; LectureIT does it"),
-            entry("kvctl -c db1:7101", "db1 is another machine"),
+            entry("kvctl -c db1:7101,db2:7101,db3:7101", "the nodes are on other machines"),
             entry("docker", "ComposeIT does it"),
             entry("kvctl -c localhost:7101 --tls compose/certs", "ComposeIT does it"),
             entry("kvctl ui", "runs until Ctrl-C; VisualizationIT covers it"),

@@ -29,6 +29,7 @@ import kvctl.node.net.PeerConnections;
 import kvctl.node.net.Server;
 import kvctl.node.resp.RespDispatcher;
 import kvctl.node.topology.Topology;
+import kvctl.protocol.CertificateChains;
 import kvctl.protocol.FileFlaw;
 import kvctl.protocol.Tls;
 import kvctl.storage.DiskFaultHook;
@@ -329,10 +330,18 @@ public final class Node {
     private static @Nullable Tls loadTls(Topology topology, Topology.Node node) {
         String directory = topology.service().tls();
         try {
-            if (!directory.isEmpty() && topology.nodes().size() > 1) {
+            if (directory.isEmpty()) {
+                return null;
+            }
+            if (topology.nodes().size() > 1) {
                 Tls.checkUses(Path.of(directory), node.name());
             }
-            return directory.isEmpty() ? null : Tls.ofNode(Path.of(directory), node.name());
+            // This is only a warning, because the other machines may trust more authorities than this one.
+            String missingIssuer = CertificateChains.findMissingIssuer(Path.of(directory), node.name());
+            if (missingIssuer != null) {
+                LOG.warn("{}", missingIssuer);
+            }
+            return Tls.ofNode(Path.of(directory), node.name());
         } catch (NoSuchFileException e) {
             throw new NodeException(node.name() + " has no certificate: " + e.getFile()
                     + " is missing. 'kvctl cluster certs' creates it.");

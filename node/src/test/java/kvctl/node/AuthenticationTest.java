@@ -319,7 +319,7 @@ class AuthenticationTest {
                 .createMissingCertificates(Map.of("client", List.of()));
         assertThat(assertForbidden(new Credentials("for data", other)))
                 .hasMessage(cluster.node(1).address() + " has a certificate from another authority than the one in "
-                        + "ca.pem.");
+                        + "ca.pem, or does not send its intermediate certificate.");
         assertThat(assertForbidden(new Credentials("for data", createMixedCertificateDir("foreigner", certs, other))))
                 .hasMessageContaining(" does not accept this program's certificate ");
     }

@@ -1,6 +1,5 @@
 package kvctl.protocol;
 
-import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -18,7 +17,6 @@ import java.security.KeyStore;
 import java.security.PrivateKey;
 import java.security.SecureRandom;
 import java.security.cert.Certificate;
-import java.security.cert.CertificateFactory;
 import java.security.cert.X509Certificate;
 import java.time.LocalDateTime;
 import java.time.format.DateTimeFormatter;
@@ -40,9 +38,9 @@ import org.jspecify.annotations.Nullable;
  * certificates that it signs. This is intended for experiments and small clusters. Users who already have a CA only
  * need to use the same file names.
  *
- * <p>The signing CA is the first certificate in {@code ca.pem}, together with the first key in {@code ca-key.pem}.
- * During a CA rotation, the key and certificate of the pending CA, which does not sign yet, are stored after that key,
- * so that only one file has to be kept secret.
+ * <p>The signing CA is the certificate in {@code ca.pem} that belongs to the first key in {@code ca-key.pem}. It may be
+ * an intermediate CA. During a CA rotation, the key and certificate of the pending CA, which does not sign yet, are
+ * stored after that key, so that only one file has to be kept secret.
  */
 public final class CertificateGenerator {
     /** The base name of the certificate authority's files, {@code ca.pem} and {@code ca-key.pem}. */
@@ -56,8 +54,6 @@ public final class CertificateGenerator {
 
     private static final List<String> CA_EXTENSION_ARGS =
             List.of("-ext", "bc:c=ca:true,pathlen:0", "-ext", "ku:c=keyCertSign");
-    private static final String PEM_KEY_HEADER = "-----BEGIN PRIVATE KEY-----";
-    private static final String PEM_CERTIFICATE_HEADER = "-----BEGIN CERTIFICATE-----";
     private static final DateTimeFormatter START_DATE_FORMAT = DateTimeFormatter.ofPattern("yyyy/MM/dd HH:mm:ss");
 
     /**
@@ -129,7 +125,8 @@ public final class CertificateGenerator {
             if (!Files.exists(certificateFile(CA_NAME))) {
                 writePemFiles(
                         CA_NAME,
-                        generateWithKeytool(store, CA_NAME, validityDays + CA_EXTRA_VALIDITY_DAYS, CA_EXTENSION_ARGS));
+                        generateWithKeytool(store, CA_NAME, validityDays + CA_EXTRA_VALIDITY_DAYS, CA_EXTENSION_ARGS),
+                        List.of());
                 created.add(CA_NAME);
             }
             if (!hostsByName.isEmpty()) {
@@ -141,13 +138,22 @@ public final class CertificateGenerator {
     }
 
     /**
-     * Returns the expiry times of the CAs in {@code ca.pem} in epoch milliseconds, starting with the signing CA.
-     * Returns an empty list if the file does not exist.
+     * Returns the expiry times of the CAs in {@code ca.pem} in epoch milliseconds, starting with the signing CA. That
+     * CA and its issuers count as one, which expires when the first of them does. Returns an empty list if the file does
+     * not exist.
      */
     public List<Long> caExpiryTimesMs() throws IOException {
-        return Files.exists(certificateFile(CA_NAME))
-                ? readCaCertificates().stream().map(Tls::certificateExpiryMs).toList()
-                : List.of();
+        if (!Files.exists(certificateFile(CA_NAME))) {
+            return List.of();
+        }
+        List<X509Certificate> signingChain = readSigningChain();
+        List<Long> times = new ArrayList<>();
+        times.add(
+                signingChain.stream().mapToLong(Tls::certificateExpiryMs).min().orElseThrow());
+        readCaCertificates().stream()
+                .filter(each -> !signingChain.contains(each))
+                .forEach(each -> times.add(Tls.certificateExpiryMs(each)));
+        return times;
     }
 
     /** Returns whether the directory contains a CA with its private key, so that certificates can be issued. */
@@ -158,7 +164,7 @@ public final class CertificateGenerator {
     /** Returns whether the named certificate exists and was created by this class rather than supplied by the user. */
     public boolean isGenerated(String name) throws IOException {
         return Files.exists(certificateFile(name))
-                && Tls.readCertificates(certificateFile(name))
+                && CertificateChains.read(certificateFile(name))
                         .get(0)
                         .getSubjectX500Principal()
                         .equals(new X500Principal(subject(name)));
@@ -169,7 +175,7 @@ public final class CertificateGenerator {
         Set<String> present = new TreeSet<>(String.CASE_INSENSITIVE_ORDER);
         try {
             Collection<List<?>> entries =
-                    Tls.readCertificates(certificateFile(name)).get(0).getSubjectAlternativeNames();
+                    CertificateChains.read(certificateFile(name)).get(0).getSubjectAlternativeNames();
             if (entries != null) {
                 entries.forEach(entry -> present.add(String.valueOf(entry.get(1))));
             }
@@ -237,13 +243,14 @@ public final class CertificateGenerator {
 
     /** Returns the names of the certificates in the directory that were issued by an older CA than the signing one. */
     public List<String> listCertificatesSignedByOldCa() throws IOException {
-        X500Principal signer = readCaCertificates().get(0).getSubjectX500Principal();
+        X500Principal signer = readSigningChain().get(0).getSubjectX500Principal();
         Set<String> names = new TreeSet<>();
         try (DirectoryStream<Path> files = Files.newDirectoryStream(directory, "*.pem")) {
             for (Path file : files) {
                 String name = file.getFileName().toString().replaceFirst("\\.pem$", "");
-                if (Files.exists(keyFile(name))
-                        && !Tls.readCertificates(file)
+                if (!name.equals(CA_NAME)
+                        && Files.exists(keyFile(name))
+                        && !CertificateChains.read(file)
                                 .get(0)
                                 .getIssuerX500Principal()
                                 .equals(signer)) {
@@ -254,9 +261,9 @@ public final class CertificateGenerator {
         return List.copyOf(names);
     }
 
-    /** Removes all CAs except the signing one from {@code ca.pem}. */
+    /** Removes all CAs except the signing one and its issuers from {@code ca.pem}. */
     public void removeOldCaCertificates() throws IOException {
-        replaceAtomically(certificateFile(CA_NAME), toPem(readCaCertificates().subList(0, 1)), false);
+        replaceAtomically(certificateFile(CA_NAME), toPem(readSigningChain()), false);
     }
 
     private Path certificateFile(String name) {
@@ -268,39 +275,53 @@ public final class CertificateGenerator {
     }
 
     private List<X509Certificate> readCaCertificates() throws IOException {
-        return Tls.readCertificates(certificateFile(CA_NAME));
+        return PemFile.read(certificateFile(CA_NAME)).certificates();
     }
 
-    private String readCaPrivateKeys() throws IOException {
+    private PemFile readCaKeyFile() throws IOException {
         if (!Files.exists(keyFile(CA_NAME))) {
             throw new MissingCaKeyException(keyFile(CA_NAME));
         }
-        return Files.readString(keyFile(CA_NAME));
+        return PemFile.read(keyFile(CA_NAME));
     }
 
     private KeyAndCertificate readSigningCa() throws IOException {
-        return parseCaPrivateKey(readCaPrivateKeys(), readCaCertificates().get(0));
+        PemFile.Block key = readCaKeyFile().firstPrivateKey();
+        List<X509Certificate> authorities = readCaCertificates();
+        for (X509Certificate each : authorities.subList(0, authorities.size() - 1)) {
+            try {
+                return parseCaPrivateKey(key, each);
+            } catch (IOException e) {
+                continue; // The attempt with the last certificate reports the problem.
+            }
+        }
+        return parseCaPrivateKey(key, authorities.get(authorities.size() - 1));
+    }
+
+    /** Returns the signing CA, followed by its issuers in {@code ca.pem}. The CA's private key is not required. */
+    private List<X509Certificate> readSigningChain() throws IOException {
+        List<X509Certificate> authorities = readCaCertificates();
+        X509Certificate signer;
+        try {
+            signer = readSigningCa().certificate();
+        } catch (IOException noUsableKey) {
+            signer = CertificateChains.findLeaf(authorities);
+        }
+        return CertificateChains.extend(List.of(signer), authorities);
     }
 
     /** Returns the CA that was added for a rotation but does not sign yet, or null if there is none. */
     private @Nullable KeyAndCertificate readPendingCa() throws IOException {
-        String keys = readCaPrivateKeys();
-        int keyStart = keys.lastIndexOf(PEM_KEY_HEADER);
-        int certificateStart = keys.indexOf(PEM_CERTIFICATE_HEADER, keyStart);
-        if (keyStart == keys.indexOf(PEM_KEY_HEADER) || certificateStart < 0) {
+        PemFile file = readCaKeyFile();
+        List<PemFile.Block> keys = file.privateKeys();
+        if (keys.size() < 2 || !file.endsWithCertificate()) {
             return null;
         }
-        try {
-            InputStream in =
-                    new ByteArrayInputStream(keys.substring(certificateStart).getBytes(StandardCharsets.UTF_8));
-            return parseCaPrivateKey(keys.substring(keyStart), (X509Certificate)
-                    CertificateFactory.getInstance("X.509").generateCertificate(in));
-        } catch (GeneralSecurityException e) {
-            throw new IOException(keyFile(CA_NAME) + " can't be used: " + e.getMessage(), e);
-        }
+        List<X509Certificate> certificates = file.certificates();
+        return parseCaPrivateKey(keys.get(keys.size() - 1), certificates.get(certificates.size() - 1));
     }
 
-    private KeyAndCertificate parseCaPrivateKey(String key, X509Certificate certificate) throws IOException {
+    private KeyAndCertificate parseCaPrivateKey(PemFile.Block key, X509Certificate certificate) throws IOException {
         return new KeyAndCertificate(
                 PrivateKeyParser.parse(key, keyFile(CA_NAME), certificate.getPublicKey(), certificateFile(CA_NAME)),
                 certificate);
@@ -342,7 +363,7 @@ public final class CertificateGenerator {
                             store, each.getKey(), validityDays, keytoolArgsForLeafCertificate(each.getValue())));
         }
         for (Map.Entry<String, KeyAndCertificate> each : created.entrySet()) {
-            writePemFiles(each.getKey(), each.getValue());
+            writePemFiles(each.getKey(), each.getValue(), readCaCertificates());
         }
         return created;
     }
@@ -395,9 +416,12 @@ public final class CertificateGenerator {
                 keys.getCertificate(name));
     }
 
-    private void writePemFiles(String name, KeyAndCertificate pair) throws IOException {
+    /** Writes a key, and its certificate followed by those of the {@code authorities} that are its intermediate CAs. */
+    private void writePemFiles(String name, KeyAndCertificate pair, List<X509Certificate> authorities)
+            throws IOException {
+        List<X509Certificate> chain = CertificateChains.withIntermediates(List.of(pair.certificate()), authorities);
         replaceAtomically(keyFile(name), pair.keyPem(), true);
-        replaceAtomically(certificateFile(name), toPem(List.of(pair.certificate())), false);
+        replaceAtomically(certificateFile(name), toPem(chain), false);
     }
 
     /** Replaces a file atomically, because nodes and clients may read it at any time. */

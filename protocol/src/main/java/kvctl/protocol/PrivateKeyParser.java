@@ -13,7 +13,6 @@ import java.security.interfaces.RSAKey;
 import java.security.spec.InvalidKeySpecException;
 import java.security.spec.PKCS8EncodedKeySpec;
 import java.util.Arrays;
-import java.util.Base64;
 
 /**
  * Parses an unencrypted private key in PEM format and verifies that it belongs to a certificate. The key may be in
@@ -27,34 +26,37 @@ final class PrivateKeyParser {
     private PrivateKeyParser() {}
 
     /**
-     * Returns the first private key in the content of a PEM file.
+     * Returns the private key in a block of {@code keyFile}.
      *
      * @param publicKey the public key of the certificate in {@code certificateFile}
      * @throws IOException if there is no such key, or if it is encrypted or does not match the certificate
      */
-    static PrivateKey parse(String content, Path keyFile, PublicKey publicKey, Path certificateFile)
+    static PrivateKey parse(PemFile.Block block, Path keyFile, PublicKey publicKey, Path certificateFile)
             throws IOException {
-        // "openssl pkcs12" writes attributes before the key, and "openssl ecparam" writes the curve there.
-        String block = content.replaceFirst("(?s)^.*?(?=-----BEGIN [A-Z ]*PRIVATE KEY)", "")
-                .replaceFirst("(?s)-----END .*", "");
-        if (block.startsWith("-----BEGIN ENCRYPTED") || block.contains("Proc-Type: 4,ENCRYPTED")) {
+        String label = block.label();
+        if (label.startsWith("ENCRYPTED") || block.body().contains("Proc-Type: 4,ENCRYPTED")) {
             throw new IOException(keyFile + " is encrypted with a passphrase, which 'openssl pkey' can remove");
         }
-        boolean hasKeyHeader = block.matches("(?s)-----BEGIN [A-Z ]*PRIVATE KEY.*");
+        if (label.startsWith("OPENSSH")) {
+            throw new IOException(keyFile + " is in OpenSSH format, which 'ssh-keygen -p -m PKCS8' can convert");
+        }
+        String noKey = keyFile + " contains no private key in PEM format for " + certificateFile;
         try {
-            byte[] der = Base64.getDecoder().decode(block.replaceAll("-----[A-Z ]+-----|\\s", ""));
-            boolean isPkcs8 = !block.startsWith("-----BEGIN EC ") && !block.startsWith("-----BEGIN RSA ");
+            byte[] der = block.decode();
+            boolean isPkcs8 = !label.startsWith("EC ") && !label.startsWith("RSA ");
             PrivateKey key = KeyFactory.getInstance(publicKey.getAlgorithm())
                     .generatePrivate(new PKCS8EncodedKeySpec(isPkcs8 ? der : wrapInPkcs8(der, publicKey)));
             if (!isKeyPair(key, publicKey)) {
                 throw new InvalidKeySpecException("the key belongs to another certificate");
             }
             return key;
-        } catch (IllegalArgumentException | GeneralSecurityException e) {
+        } catch (IllegalArgumentException e) {
+            throw new IOException(label.isEmpty() ? noKey : keyFile + " contains a corrupt private key", e);
+        } catch (GeneralSecurityException e) {
             throw new IOException(
-                    hasKeyHeader
-                            ? "the private key in " + keyFile + " does not match the certificate in " + certificateFile
-                            : keyFile + " contains no private key in PEM format for " + certificateFile,
+                    label.isEmpty()
+                            ? noKey
+                            : "the private key in " + keyFile + " does not match the certificate in " + certificateFile,
                     e);
         }
     }

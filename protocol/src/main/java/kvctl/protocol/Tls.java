@@ -1,9 +1,7 @@
 package kvctl.protocol;
 
 import java.io.IOException;
-import java.io.InputStream;
 import java.net.Socket;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
@@ -14,7 +12,6 @@ import java.security.cert.CertPathValidatorException;
 import java.security.cert.Certificate;
 import java.security.cert.CertificateException;
 import java.security.cert.CertificateExpiredException;
-import java.security.cert.CertificateFactory;
 import java.security.cert.CertificateNotYetValidException;
 import java.security.cert.X509Certificate;
 import java.time.LocalDate;
@@ -99,7 +96,8 @@ public final class Tls {
     /** Reads the expiry times of {@code NAME.pem} and its CA from the current files. The private key is not needed. */
     public static Ends ends(Path directory, String name) throws IOException {
         return computeCertificateExpiry(
-                readCertificates(directory.resolve(name + ".pem")), readCertificates(directory.resolve("ca.pem")));
+                CertificateChains.read(directory.resolve(name + ".pem")),
+                PemFile.read(directory.resolve("ca.pem")).certificates());
     }
 
     private static Ends computeCertificateExpiry(List<X509Certificate> chain, List<X509Certificate> authorities) {
@@ -141,8 +139,7 @@ public final class Tls {
     public static void checkUses(Path directory, String name) throws IOException {
         Path file = directory.resolve(name + ".pem");
         try {
-            List<String> keyUsages = readCertificates(file).get(0).getExtendedKeyUsage();
-            if (keyUsages != null && !keyUsages.contains(CLIENT_AUTH_OID) && !keyUsages.contains(ANY_KEY_USAGE_OID)) {
+            if (!allowsUsage(CertificateChains.read(file).get(0), CLIENT_AUTH_OID)) {
                 throw new IOException(
                         file + " is for servers only, but nodes also connect to each other as clients: reissue it with"
                                 + " the extended key usages serverAuth and clientAuth");
@@ -150,6 +147,11 @@ public final class Tls {
         } catch (GeneralSecurityException e) {
             throw new IOException(file + " can't be used: " + e.getMessage(), e);
         }
+    }
+
+    private static boolean allowsUsage(X509Certificate certificate, String usageOid) throws CertificateException {
+        List<String> usages = certificate.getExtendedKeyUsage();
+        return usages == null || usages.contains(usageOid) || usages.contains(ANY_KEY_USAGE_OID);
     }
 
     /**
@@ -165,7 +167,7 @@ public final class Tls {
         try {
             // Check the client certificate's expiry locally, because nodes would reject an expired certificate without
             // giving a reason.
-            readCertificates(certificateFile).get(0).checkValidity();
+            CertificateChains.read(certificateFile).get(0).checkValidity();
             return loadFromPemFiles(directory, CLIENT);
         } catch (CertificateExpiredException e) {
             throw new IOException(certificateFile + " has expired", e);
@@ -178,7 +180,8 @@ public final class Tls {
         try {
             KeyStore trustStore = KeyStore.getInstance("PKCS12");
             trustStore.load(null, NO_PASSWORD);
-            List<X509Certificate> authorities = readCertificates(directory.resolve("ca.pem"));
+            List<X509Certificate> authorities =
+                    PemFile.read(directory.resolve("ca.pem")).certificates();
             for (Certificate each : authorities) {
                 trustStore.setCertificateEntry("ca" + trustStore.size(), each);
             }
@@ -186,14 +189,12 @@ public final class Tls {
             keyStore.load(null, NO_PASSWORD);
             Ends ends = null;
             if (name != null) {
-                List<X509Certificate> chain = readCertificates(directory.resolve(name + ".pem"));
-                Path keyFile = directory.resolve(name + "-key.pem");
-                PrivateKey key = PrivateKeyParser.parse(
-                        Files.readString(keyFile, StandardCharsets.ISO_8859_1),
-                        keyFile,
-                        chain.get(0).getPublicKey(),
-                        directory.resolve(name + ".pem"));
-                keyStore.setKeyEntry(name, key, NO_PASSWORD, chain.toArray(Certificate[]::new));
+                List<X509Certificate> chain = CertificateChains.read(directory.resolve(name + ".pem"));
+                keyStore.setKeyEntry(
+                        name,
+                        readPrivateKey(directory, name, chain.get(0)),
+                        NO_PASSWORD,
+                        CertificateChains.withIntermediates(chain, authorities).toArray(Certificate[]::new));
                 ends = computeCertificateExpiry(chain, authorities);
             }
             TrustManagerFactory trust = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
@@ -208,18 +209,19 @@ public final class Tls {
         }
     }
 
-    static List<X509Certificate> readCertificates(Path file) throws IOException {
-        try (InputStream in = Files.newInputStream(file)) {
-            List<X509Certificate> all = CertificateFactory.getInstance("X.509").generateCertificates(in).stream()
-                    .map(X509Certificate.class::cast)
-                    .toList();
-            if (all.isEmpty()) {
-                throw new IOException(file + " contains no certificate");
-            }
-            return all;
-        } catch (CertificateException e) {
-            throw new IOException(file + " contains no valid certificate: " + e.getMessage(), e);
+    private static PrivateKey readPrivateKey(Path directory, String name, X509Certificate certificate)
+            throws IOException {
+        Path certificateFile = directory.resolve(name + ".pem");
+        Path keyFile = directory.resolve(name + "-key.pem");
+        // The key is not taken from the certificate's file, because only key files are treated as secrets.
+        if (Files.notExists(keyFile)
+                && !PemFile.read(certificateFile).privateKeys().isEmpty()) {
+            throw new IOException(
+                    certificateFile + " also contains the private key, which must be in a file of its own:"
+                            + " move the key to " + keyFile.getFileName());
         }
+        return PrivateKeyParser.parse(
+                PemFile.read(keyFile).firstPrivateKey(), keyFile, certificate.getPublicKey(), certificateFile);
     }
 
     /**
@@ -267,8 +269,7 @@ public final class Tls {
      */
     public static boolean isNode(SSLSession session) {
         try {
-            List<String> keyUsages = ((X509Certificate) session.getPeerCertificates()[0]).getExtendedKeyUsage();
-            return keyUsages == null || keyUsages.contains(SERVER_AUTH_OID);
+            return allowsUsage((X509Certificate) session.getPeerCertificates()[0], SERVER_AUTH_OID);
         } catch (SSLException | GeneralSecurityException e) {
             return false; // The peer presented no certificate.
         }
@@ -305,7 +306,11 @@ public final class Tls {
             lastMessage = cause.getMessage() == null ? lastMessage : cause.getMessage();
         }
         if (isUntrusted) {
-            return "has a certificate from another authority than the one in ca.pem";
+            return "has a certificate from another authority than the one in ca.pem, or does not send its"
+                    + " intermediate certificate";
+        }
+        if (lastMessage.contains("key usage") || lastMessage.contains("KeyUsage")) {
+            return "has a certificate for other purposes (" + lastMessage + ")";
         }
         if (lastMessage.contains("subject alternative") || lastMessage.startsWith("No name matching")) {
             return "has a certificate for other host names (" + lastMessage + ")";

@@ -1,5 +1,7 @@
 package kvctl.text;
 
+import java.io.IOException;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -10,6 +12,19 @@ import java.util.List;
  */
 public final class AccessTokenParser {
     private AccessTokenParser() {}
+
+    /**
+     * Returns the text of a token file, which may be in UTF-8 or UTF-16.
+     *
+     * @throws IOException if the file is unreadable or is not text; the message names the file
+     */
+    public static String readFile(Path file) throws IOException {
+        try {
+            return TextDecoder.readFile(file);
+        } catch (TextDecoder.UnreadableTextException e) {
+            throw new IOException(file + ", line " + e.line() + ": " + e.getMessage(), e);
+        }
+    }
 
     /**
      * Returns the first access token in the token file, which is the one to present when connecting, or an empty string
@@ -25,7 +40,8 @@ public final class AccessTokenParser {
      * because every one-shot command calls this method.
      */
     public static List<String> parseAllTokens(String text) {
-        String[] lines = text.strip().split("\n", -1);
+        // Concatenated files and environment variables can have a byte order mark at the start of any line.
+        String[] lines = text.replace("\ufeff", "").replace('\r', '\n').strip().split("\n", -1);
         List<String> tokens = new ArrayList<>();
         for (String line : lines) {
             String token = line.strip();

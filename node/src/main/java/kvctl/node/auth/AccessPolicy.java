@@ -9,7 +9,6 @@ import java.security.MessageDigest;
 import java.util.List;
 import kvctl.protocol.Request;
 import kvctl.text.AccessTokenParser;
-import kvctl.text.TextDecoder;
 
 /**
  * The token-based access control policy of a node. The data token allows reading and writing keys and inspecting the
@@ -54,8 +53,8 @@ public final class AccessPolicy {
     public static AccessPolicy readTokenFiles(Path directory) throws IOException {
         Path dataFile = directory.resolve(DATA_TOKEN_FILE);
         AccessPolicy access = new AccessPolicy(
-                TextDecoder.readFile(directory.resolve(ADMIN_TOKEN_FILE)),
-                Files.exists(dataFile) ? TextDecoder.readFile(dataFile) : "");
+                AccessTokenParser.readFile(directory.resolve(ADMIN_TOKEN_FILE)),
+                Files.exists(dataFile) ? AccessTokenParser.readFile(dataFile) : "");
         if (access.adminTokens.isEmpty()) {
             throw new IOException(directory.resolve(ADMIN_TOKEN_FILE) + " is empty");
         }

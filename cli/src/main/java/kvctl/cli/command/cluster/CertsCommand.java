@@ -32,7 +32,6 @@ import kvctl.protocol.Tls;
 import kvctl.text.AccessTokenParser;
 import kvctl.text.ExitCode;
 import kvctl.text.FileErrorMessages;
-import kvctl.text.TextDecoder;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -149,7 +148,7 @@ final class CertsCommand implements Callable<Integer> {
                 ClusterDir.createDirectories(certsDir);
                 written.addAll(
                         days == null
-                                ? certificates.createMissingCertificates(hosts)
+                                ? NodeCertificates.createMissing(certsDir, certificates, hosts)
                                 : certificates.renewCertificates(hosts));
                 written.addAll(NodeCertificates.addMissingNames(shell, certificates, topology, nodes));
             }
@@ -172,7 +171,10 @@ final class CertsCommand implements Callable<Integer> {
                     e);
         } catch (IOException e) {
             throw new UserException(
-                    ExitCode.CONFIG, "Can't write to " + certsDir + ": " + FileErrorMessages.reason(e) + ".", null, e);
+                    ExitCode.CONFIG,
+                    "Can't create the files in " + certsDir + ": " + FileErrorMessages.reason(e) + ".",
+                    null,
+                    e);
         }
         if (isRotation) {
             printNextRotationSteps(tokenStep, caStep);
@@ -213,8 +215,7 @@ final class CertsCommand implements Callable<Integer> {
                 .or(() -> firstDirContaining(CA_NAME + ".pem", tls, defaultDir))
                 .orElse(tls.startsWith(topologyDir) ? tls : defaultDir);
         Path tokens = service.tokens().isEmpty() || !certsDir.equals(tls) ? certsDir : Path.of(service.tokens());
-        tokensDir = firstDirContaining(AccessPolicy.ADMIN_TOKEN_FILE, tokens)
-                .orElse(tokens.startsWith(topologyDir) ? tokens : certsDir);
+        tokensDir = Files.isDirectory(tokens) || tokens.startsWith(topologyDir) ? tokens : certsDir;
     }
 
     private static Optional<Path> firstDirContaining(String name, Path... dirs) {
@@ -313,7 +314,7 @@ final class CertsCommand implements Callable<Integer> {
         Path tokens = tokensDir.resolve(name);
         Path markerFile = tokensDir.resolve("." + name + ".next");
         List<String> old =
-                Files.exists(tokens) ? AccessTokenParser.parseAllTokens(TextDecoder.readFile(tokens)) : List.of();
+                Files.exists(tokens) ? AccessTokenParser.parseAllTokens(AccessTokenParser.readFile(tokens)) : List.of();
         if (old.isEmpty() && name.equals(AccessPolicy.DATA_TOKEN_FILE)) {
             return false; // The cluster has no data token to rotate, and adding one would lock clients out.
         } else if (old.isEmpty()) {

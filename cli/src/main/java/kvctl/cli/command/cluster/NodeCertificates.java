@@ -70,6 +70,35 @@ public final class NodeCertificates {
     }
 
     /**
+     * Creates the certificates that do not exist yet. If the directory has a CA but not its private key, as with a
+     * company's certificates, the optional client certificate is left out.
+     *
+     * @param hosts the subject alternative names by certificate name
+     * @return the names of the certificates that were created
+     * @throws UserException if a node's certificate is missing and cannot be issued
+     */
+    static List<String> createMissing(Path directory, CertificateGenerator generator, Map<String, List<String>> hosts)
+            throws IOException {
+        if (generator.canSign() || !Files.exists(directory.resolve(CertificateGenerator.CA_NAME + ".pem"))) {
+            return generator.createMissingCertificates(hosts);
+        }
+        List<String> missing = hosts.keySet().stream()
+                .filter(name -> !name.equals(Tls.CLIENT))
+                .map(name -> name + ".pem")
+                .filter(file -> !Files.exists(directory.resolve(file)))
+                .toList();
+        if (!missing.isEmpty()) {
+            throw new UserException(
+                    ExitCode.CONFIG,
+                    "Can't issue " + String.join(", ", missing) + " without the certificate authority's private key "
+                            + directory.resolve(CertificateGenerator.CA_NAME + "-key.pem") + ".",
+                    "add the certificates from your own authority and repeat this command, or run it on the machine"
+                            + " that has ca-key.pem");
+        }
+        return List.of();
+    }
+
+    /**
      * Reissues the generated certificates that do not contain a host name from the topology. Without the CA's private
      * key, it prints a note instead.
      *

@@ -11,6 +11,7 @@ import kvctl.cluster.local.StoredTopology;
 import kvctl.node.auth.AccessPolicy;
 import kvctl.node.auth.BindSafetyCheck;
 import kvctl.node.topology.Topology;
+import kvctl.protocol.CertificateChains;
 import kvctl.protocol.HandshakeCheck;
 import kvctl.protocol.Tls;
 import kvctl.text.ExitCode;
@@ -79,7 +80,11 @@ public final class NodeSecurityCheck {
                 Tls.checkUses(directory, node.name());
             }
             String problem = HandshakeCheck.findProblem(tls, node.host());
-            return problem == null ? null : directory.resolve(node.name() + ".pem") + " " + problem;
+            if (problem == null) {
+                return null;
+            }
+            String missingIssuer = CertificateChains.findMissingIssuer(directory, node.name());
+            return missingIssuer != null ? missingIssuer : directory.resolve(node.name() + ".pem") + " " + problem;
         } catch (IOException e) {
             return describe(e);
         }

@@ -89,12 +89,13 @@ public record Target(
             return new Credentials(
                     file == null
                             ? found.token()
-                            : AccessTokenParser.parseFirstToken(TextDecoder.readFile(Path.of(file))),
+                            : AccessTokenParser.parseFirstToken(AccessTokenParser.readFile(Path.of(file))),
                     settings.auth().tls() == null
                             ? found.folder()
                             : Path.of(settings.auth().tls()));
         } catch (IOException | InvalidPathException e) {
-            throw new UserException(ExitCode.CONFIG, "Can't read the token in " + file + ".", null, e);
+            String hint = e.getCause() instanceof TextDecoder.UnreadableTextException ? e.getMessage() : null;
+            throw new UserException(ExitCode.CONFIG, "Can't read the token in " + file + ".", hint, e);
         }
     }
 

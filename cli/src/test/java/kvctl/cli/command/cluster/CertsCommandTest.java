@@ -114,6 +114,20 @@ final class CertsCommandTest {
     }
 
     @Test
+    void tokensAreCreatedWithoutTheKeyOfTheCa() throws IOException {
+        new CertificateGenerator(certsDir, LocalDateTime.now(), 5)
+                .renewCertificates(Map.of("n1", List.of("127.0.0.1")));
+        Files.delete(certsDir.resolve("ca-key.pem"));
+        Path moved = Files.move(certsDir.resolve("n1.pem"), temp.resolve("away"));
+        runCerts(8);
+        assertThat(kv.err()).contains("Can't issue n1.pem without");
+        Files.move(moved, certsDir.resolve("n1.pem"));
+        runCerts(0);
+        assertThat(readLines("admin.token")).hasSize(1).isNotEqualTo(readLines("data.token"));
+        assertThat(certsDir.resolve("client.pem")).doesNotExist();
+    }
+
+    @Test
     void certificatesCoverTheNamesInTheTopologyAndTheNodesAddedSince() throws IOException {
         Path file = temp.resolve("t.yaml");
         Path secrets = temp.resolve("secrets");
