@@ -12,6 +12,7 @@ import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.WriteRequest;
 import kvctl.cli.core.syntax.Tokenizer;
+import kvctl.net.HostResolver;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
@@ -57,6 +58,9 @@ public final class Main {
                 Callable<Integer> fastPath =
                         isNodeRun ? NodeRunCommand.tryParseWithoutPicocli(shell, args) : parseFastPath(shell, args);
                 if (fastPath == null) {
+                    if (console.ownsProcessStreams()) {
+                        HostResolver.shortenJvmCache(); // The command may run for a long time, as watch does.
+                    }
                     return new CommandDispatcher(shell).runFromSystemShell(args);
                 }
                 shell.setBaseSettings(isNodeRun ? settings : settings.withoutAdminToken());

@@ -12,6 +12,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import kvctl.net.HostResolver;
 import kvctl.node.auth.AccessPolicy;
 import kvctl.node.auth.KnownPeers;
 import kvctl.node.auth.NodeIdentity;
@@ -167,7 +168,7 @@ public final class Node {
                 Executors.newSingleThreadExecutor(new DefaultThreadFactory(name + "-helper", true));
         Inbox inbox = createInbox(memory).withWakeUpExecutor(networkThreads.clients());
         PeerConnections peers =
-                new PeerConnections(self, networkThreads.peers(), backgroundExecutor, faults, inbox::wake, memory);
+                new PeerConnections(self, networkThreads.peers(), HostResolver.SYSTEM, faults, inbox::wake, memory);
         faults.start(networkThreads.clients(), new LinkFaultApplier(faults, peers, inbox, networkThreads.peers()));
         long nowMs = MonotonicClock.nowMs();
         ProcessMetrics processMetrics =
@@ -182,8 +183,7 @@ public final class Node {
                 .withFaultRegistry(faults)
                 .withHostMonitor(new HostMonitor(dataDirectory, tls, backgroundExecutor, peers::linkStates))
                 .withPeers(networkThreads.peers(), peers::connectNow, peers::recordReply);
-        Gateway gateway =
-                Gateway.create(self, server, core, peers::isConnected, networkThreads.clients(), backgroundExecutor);
+        Gateway gateway = Gateway.create(self, server, core, peers::isConnected, networkThreads.clients());
         server.setGateway(
                 gateway,
                 new HttpInitializer(gateway, networkThreads.clients())::addHandlers,

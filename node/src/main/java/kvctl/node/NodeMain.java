@@ -3,8 +3,8 @@ package kvctl.node;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.security.Security;
 import java.util.Optional;
+import kvctl.net.HostResolver;
 import kvctl.node.auth.BindSafetyCheck;
 import kvctl.node.topology.Topology;
 import kvctl.node.topology.TopologyException;
@@ -46,8 +46,7 @@ public final class NodeMain {
     public static int run(NodeArguments args) {
         speedUpNettyStartup();
         // Cache DNS results only briefly, because a restarted container keeps its host name but gets a new address.
-        Security.setProperty("networkaddress.cache.ttl", "2");
-        Security.setProperty("networkaddress.cache.negative.ttl", "1");
+        HostResolver.shortenJvmCache();
         Node node;
         SystemdNotifier notifier;
         try {

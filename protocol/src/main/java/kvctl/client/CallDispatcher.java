@@ -252,7 +252,11 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener {
         while (node.state == NodeLink.State.OPEN && !node.unsentCalls.isEmpty()) {
             Call call = node.unsentCalls.poll();
             call.awaitedLink = null;
-            send(call, node);
+            if (call.pinnedNodeId == 0 || call.pinnedNodeId == node.nodeId || call.pinnedAddress != null) {
+                send(call, node);
+            } else {
+                route(call); // The address now leads to another node.
+            }
         }
     }
 

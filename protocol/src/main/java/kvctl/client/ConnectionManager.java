@@ -418,7 +418,12 @@ final class ConnectionManager {
                     node, "belongs to cluster '" + hello.clusterId() + "', not '" + clusterId + "'");
             return;
         }
-        if (node.nodeId != 0 && node.nodeId != hello.nodeId()) {
+        ShardMap.Node previous = findNodeReachedByAlias(node);
+        if (previous != null && previous.nodeId() != hello.nodeId()) {
+            // The endpoint stands for several nodes, as the name of a load balancer does.
+            node.nodeId = 0;
+            linksById.replace(previous.nodeId(), node, resolveLinkForNode(previous));
+        } else if (node.nodeId != 0 && node.nodeId != hello.nodeId() && !isEndpointOfRemovedNode(node)) {
             closeIncompatibleConnection(node, "identifies itself as " + hello.name());
             return;
         }
@@ -436,11 +441,50 @@ final class ConnectionManager {
         node.problemKind = null;
         node.lastResponseMs = transport.nowMs();
         node.suspectUntilMs = Long.MIN_VALUE;
+        NodeLink current = linksById.get(node.nodeId);
+        if (current != null && current.state != NodeLink.State.OPEN) {
+            linksById.put(node.nodeId, node);
+        }
         if (hello.map() != null) {
             detectPortForwarding(node.dialedAddress, hello.nodeId(), hello.map());
             updateShardMap(hello.map());
         }
         listener.onConnected(node);
+    }
+
+    /**
+     * Returns the node that a link last reached if the link's address is an alias, that is, not the node's address in
+     * the shard map. Returns null otherwise.
+     */
+    private ShardMap.@Nullable Node findNodeReachedByAlias(NodeLink link) {
+        if (map != null) {
+            for (ShardMap.Node node : map.nodes()) {
+                if (node.nodeId() == link.nodeId && !link.address.equals(node.host() + ":" + node.port())) {
+                    return node;
+                }
+            }
+        }
+        return null;
+    }
+
+    private boolean isEndpointOfRemovedNode(NodeLink link) {
+        return endpoints.contains(link) && !linksById.containsKey(link.nodeId);
+    }
+
+    /**
+     * Connects to a node's address in the shard map when its alias fails, because the alias may be an address that the
+     * node no longer has. Calls go to whichever of the two links opens first.
+     */
+    private void connectInsteadOfAlias(NodeLink failed) {
+        ShardMap.Node node = findNodeReachedByAlias(failed);
+        if (node != null && failed.equals(linksById.get(node.nodeId()))) {
+            NodeLink link = resolveLinkForNode(node);
+            if (link.state == NodeLink.State.OPEN) {
+                linksById.put(node.nodeId(), link);
+            } else if (link.state == NodeLink.State.IDLE) {
+                connect(link, transport.nowMs());
+            }
+        }
     }
 
     private void closeIncompatibleConnection(NodeLink node, String reason) {
@@ -485,6 +529,7 @@ final class ConnectionManager {
     }
 
     private void onDisconnected(NodeLink node, Transport.Closed kind, String reason) {
+        boolean wasConnecting = node.state == NodeLink.State.CONNECTING;
         node.stopProbe();
         node.generation++;
         node.state = NodeLink.State.IDLE;
@@ -502,6 +547,9 @@ final class ConnectionManager {
         node.unsentCalls.clear();
         node.waitingLargeWrites.clear();
         node.clearAttempts();
+        if (wasConnecting) {
+            connectInsteadOfAlias(node);
+        }
         listener.onDisconnected(node, unsentCalls, pendingAttempts);
     }
 }

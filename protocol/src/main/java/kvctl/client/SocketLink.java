@@ -45,9 +45,6 @@ final class SocketLink implements Transport.Link {
     /** The TLS layer on top of the socket channel, through which all frames pass; null if TLS is not used. */
     private @Nullable TlsChannel tlsChannel;
 
-    /** Detaches this link from the lookup of its host name; null if the host is an IP address. */
-    private @Nullable Runnable cancelLookup;
-
     private SelectionKey key;
     private BytesWriter out = new BytesWriter(8 << 10);
     private int written;
@@ -58,68 +55,30 @@ final class SocketLink implements Transport.Link {
     private boolean dirty;
     private boolean closed;
 
-    SocketLink(SocketTransport transport, String address, Supplier<Hello> hello, Transport.Listener listener) {
+    /**
+     * Starts connecting.
+     *
+     * @param ip the address of {@code host}, or null if the host is itself an IP address
+     */
+    SocketLink(
+            SocketTransport transport,
+            String host,
+            @Nullable InetAddress ip,
+            int port,
+            Supplier<Hello> hello,
+            Transport.Listener listener) {
         this.transport = transport;
         this.listener = listener;
         this.hello = hello;
-        int colon = address.lastIndexOf(':');
         try {
             channel = SocketChannel.open();
             channel.configureBlocking(false);
             channel.setOption(StandardSocketOptions.TCP_NODELAY, true);
-            // Registering before the lookup lets a transport that stops find this link and close it.
             key = channel.register(transport.selector(), 0, this);
-            int port = Integer.parseInt(address.substring(colon + 1));
-            String host = address.substring(0, colon);
-            if (isIpLiteral(host)) {
-                connect(host, new InetSocketAddress(host, port));
-            } else {
-                cancelLookup =
-                        transport.resolver().resolve(host, ip -> transport.execute(() -> onResolved(host, ip, port)));
-            }
+            connect(host, ip == null ? new InetSocketAddress(host, port) : new InetSocketAddress(ip, port));
         } catch (IOException | IllegalArgumentException e) {
             // Report the failure later, because the listener must not be called from within Transport.connect().
             transport.execute(() -> onFailure(e));
-        }
-    }
-
-    /** Returns whether the JDK parses the host as an IPv4 or IPv6 address, or rejects it, without a DNS lookup. */
-    static boolean isIpLiteral(String host) {
-        if (host.indexOf(':') >= 0) {
-            return "[:0123456789abcdefABCDEF".indexOf(host.charAt(0)) >= 0;
-        }
-        int dots = 0;
-        int octet = -1;
-        for (char c : host.toCharArray()) {
-            if (c == '.' && octet >= 0) {
-                dots++;
-                octet = -1;
-            } else if (c >= '0' && c <= '9') {
-                octet = Math.max(0, octet) * 10 + (c - '0');
-                if (octet > 255) {
-                    return false;
-                }
-            } else {
-                return false;
-            }
-        }
-        return dots == 3 && octet >= 0 && host.length() <= "255.255.255.255".length();
-    }
-
-    private void onResolved(String host, @Nullable InetAddress ip, int port) {
-        cancelLookup = null;
-        if (closed) {
-            return;
-        }
-        if (ip == null) {
-            onFailure(new UnresolvedAddressException());
-            return;
-        }
-        listener.resolved(ip.getHostAddress());
-        try {
-            connect(host, new InetSocketAddress(ip, port));
-        } catch (IOException | IllegalArgumentException e) {
-            onFailure(e);
         }
     }
 
@@ -153,19 +112,11 @@ final class SocketLink implements Transport.Link {
     }
 
     @Override
-    public boolean isResolving() {
-        return cancelLookup != null;
-    }
-
-    @Override
     public void close() {
         if (closed) {
             return;
         }
         closed = true;
-        if (cancelLookup != null) {
-            cancelLookup.run();
-        }
         if (channel == null) {
             return;
         }

@@ -19,6 +19,8 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
+import kvctl.net.HostResolver;
+import kvctl.net.IpAddresses;
 import kvctl.protocol.Hello;
 import kvctl.protocol.Tls;
 import org.jspecify.annotations.Nullable;
@@ -150,7 +152,21 @@ final class SocketTransport implements Transport {
 
     @Override
     public Link connect(String address, Supplier<Hello> hello, Listener listener) {
-        return new SocketLink(this, address, hello, listener);
+        int colon = address.lastIndexOf(':');
+        String host = address.substring(0, Math.max(0, colon));
+        int port = parsePort(address.substring(colon + 1));
+        return IpAddresses.isLiteral(host)
+                ? new SocketLink(this, host, null, port, hello, listener)
+                : new HostNameLink(this, host, port, hello, listener);
+    }
+
+    /** Returns the port, or -1 if the text is not a number. The link then reports the invalid port as its failure. */
+    private static int parsePort(String text) {
+        try {
+            return Integer.parseInt(text);
+        } catch (NumberFormatException e) {
+            return -1;
+        }
     }
 
     @Override

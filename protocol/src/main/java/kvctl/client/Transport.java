@@ -88,7 +88,8 @@ public interface Transport {
     interface Listener {
         /**
          * Called before the hello frame is requested, if the transport has looked up a host name. The listener can then
-         * check the peer without a second lookup, which could block or give a different answer.
+         * check the peer without a second lookup, which could block or give a different answer. It is called
+         * again for each further address that the transport tries.
          *
          * @param ipAddress the IP address to which the transport connects, as a literal
          */

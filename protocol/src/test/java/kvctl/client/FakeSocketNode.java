@@ -33,9 +33,13 @@ final class FakeSocketNode implements AutoCloseable {
     private final Thread acceptor;
 
     FakeSocketNode(FakeCluster cluster, int nodeId, int port) throws IOException {
+        this(cluster, nodeId, InetAddress.getLoopbackAddress(), port);
+    }
+
+    FakeSocketNode(FakeCluster cluster, int nodeId, InetAddress address, int port) throws IOException {
         this.cluster = cluster;
         this.nodeId = nodeId;
-        this.server = new ServerSocket(port, 50, InetAddress.getLoopbackAddress());
+        this.server = new ServerSocket(port, 50, address);
         acceptor = startDaemonThread(this::acceptConnections);
     }
 

@@ -12,6 +12,8 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import kvctl.net.HostResolver;
+import kvctl.net.IpAddresses;
 import kvctl.protocol.NodeStatus;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -24,7 +26,7 @@ class HostResolutionTest {
     private final FakeCluster cluster = new FakeCluster(1, 1);
     private final CompletableFuture<Void> slowLookupsMayFinish = new CompletableFuture<>();
     private final List<Thread> lookupThreads = new CopyOnWriteArrayList<>();
-    private final HostResolver resolver = new HostResolver(this::lookUp);
+    private final HostResolver resolver = new HostResolver(this::lookUp, () -> 0);
     private FakeSocketNode node;
 
     @BeforeEach
@@ -39,7 +41,7 @@ class HostResolutionTest {
         node.close();
     }
 
-    private InetAddress lookUp(String host) throws UnknownHostException {
+    private List<InetAddress> lookUp(String host) throws UnknownHostException {
         lookupThreads.add(Thread.currentThread());
         if (host.equals("unknown.test")) {
             throw new UnknownHostException(host);
@@ -47,7 +49,7 @@ class HostResolutionTest {
         if (host.equals("slow.test")) {
             slowLookupsMayFinish.join();
         }
-        return InetAddress.getLoopbackAddress();
+        return List.of(InetAddress.getLoopbackAddress());
     }
 
     private String address(String host) {
@@ -125,17 +127,6 @@ class HostResolutionTest {
     }
 
     @Test
-    void cancelledCallbackIsNotCalled() {
-        List<String> called = new CopyOnWriteArrayList<>();
-        CompletableFuture<InetAddress> last = new CompletableFuture<>();
-        resolver.resolve("slow.test", address -> called.add("cancelled")).run();
-        resolver.resolve("slow.test", last::complete);
-        slowLookupsMayFinish.complete(null);
-        assertThat(last.join()).isEqualTo(InetAddress.getLoopbackAddress());
-        assertThat(called).isEmpty();
-    }
-
-    @Test
     void unknownHostIsReported() {
         try (KvClient client = connect("unknown.test")) {
             assertThatThrownBy(() -> client.get("a"))
@@ -147,7 +138,7 @@ class HostResolutionTest {
     @Test
     void onlyWellFormedIpAddressesSkipTheResolver() {
         assertThat(List.of("127.0.0.1", "0.0.0.0", "255.255.255.255", "::1", "[::1]", "fe80::1"))
-                .allMatch(SocketLink::isIpLiteral);
+                .allMatch(IpAddresses::isLiteral);
         assertThat(List.of(
                         "",
                         "localhost",
@@ -159,6 +150,6 @@ class HostResolutionTest {
                         "1.2.3.4.5",
                         "1.2.3.com",
                         "http://a"))
-                .noneMatch(SocketLink::isIpLiteral);
+                .noneMatch(IpAddresses::isLiteral);
     }
 }

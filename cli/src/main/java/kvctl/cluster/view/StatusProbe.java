@@ -2,11 +2,13 @@ package kvctl.cluster.view;
 
 import java.io.DataInputStream;
 import java.io.IOException;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.util.Arrays;
 import kvctl.client.Credentials;
 import kvctl.cluster.local.Endpoints;
+import kvctl.net.HostResolver;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Frame;
 import kvctl.protocol.FrameCodec;
@@ -39,28 +41,40 @@ public final class StatusProbe {
 
     /**
      * Connects to the node, performs the handshake and requests its status. Blocks until the node responds or a timeout
-     * elapses.
+     * elapses. If the node's host name has several addresses, the first one at which the node responds is used.
      *
      * @param hello the handshake message, which names the cluster that the node must belong to
      * @param credentials the credentials; the token is sent only if the port belongs to the node
-     * @param timeoutMs the timeout for connecting, and separately for each of the two responses
+     * @param timeoutMs the timeout for each step: resolving the name, connecting, and each of the two responses
      * @throws IOException if the node does not respond in time or sends an unexpected response; the message is a single
      *     line
      */
     public static Result fetchStatus(Hello hello, Credentials credentials, Endpoints.Node node, int timeoutMs)
             throws IOException {
-        try (Socket tcpSocket = new Socket()) {
+        return BlockingConnectionRace.run(
+                HostResolver.SYSTEM,
+                node.host(),
+                timeoutMs,
+                (socket, address) -> fetchStatusAt(socket, address, hello, credentials, node, timeoutMs));
+    }
+
+    private static Result fetchStatusAt(
+            Socket tcpSocket,
+            InetAddress address,
+            Hello hello,
+            Credentials credentials,
+            Endpoints.Node node,
+            int timeoutMs)
+            throws IOException {
+        try {
             tcpSocket.setTcpNoDelay(true);
             tcpSocket.setSoTimeout(timeoutMs);
-            tcpSocket.connect(new InetSocketAddress(node.host(), node.port()), timeoutMs);
+            tcpSocket.connect(new InetSocketAddress(address, node.port()), timeoutMs);
             Tls tls = credentials.open();
             Socket socket = tls == null ? tcpSocket : tls.over(tcpSocket, node.host(), node.port());
             DataInputStream in =
                     new DataInputStream(new java.io.BufferedInputStream(socket.getInputStream(), BUFFER_BYTES));
-            send(
-                    socket,
-                    hello.withToken(
-                            credentials.tokenFor(tcpSocket.getInetAddress().getHostAddress(), node.port())));
+            send(socket, hello.withToken(credentials.tokenFor(address.getHostAddress(), node.port())));
             Frame reply = receive(in);
             if (reply instanceof HelloReply.Refused refused) {
                 throw new IOException(node.name() + " at " + node.address() + " refused: " + refused.message());

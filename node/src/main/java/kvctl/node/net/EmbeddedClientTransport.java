@@ -3,7 +3,6 @@ package kvctl.node.net;
 import io.netty.channel.EventLoop;
 import java.security.SecureRandom;
 import java.util.SplittableRandom;
-import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
@@ -28,7 +27,6 @@ final class EmbeddedClientTransport implements Transport {
     private static final Logger LOG = LoggerFactory.getLogger(EmbeddedClientTransport.class);
 
     private final EventLoop eventLoop;
-    private final Executor blockingExecutor;
     private final Server server;
     private final @Nullable Tls tls;
     private final String localAddress;
@@ -45,21 +43,14 @@ final class EmbeddedClientTransport implements Transport {
     /**
      * Creates a transport that runs on the given event loop.
      *
-     * @param blockingExecutor resolves host names, which may block
      * @param self the local node, with its address and its TLS configuration
      * @param maxLocalResponseBytes the limit on responses from the local node that are waiting for the event loop;
      *     beyond it, reads are rejected with BUSY
      * @param requestTimeoutMs the client's request timeout
      */
     EmbeddedClientTransport(
-            EventLoop eventLoop,
-            Executor blockingExecutor,
-            Server server,
-            NodeIdentity self,
-            long maxLocalResponseBytes,
-            long requestTimeoutMs) {
+            EventLoop eventLoop, Server server, NodeIdentity self, long maxLocalResponseBytes, long requestTimeoutMs) {
         this.eventLoop = eventLoop;
-        this.blockingExecutor = blockingExecutor;
         this.server = server;
         this.tls = self.tls();
         this.localAddress = self.node().host() + ":" + self.node().port();
@@ -176,8 +167,7 @@ final class EmbeddedClientTransport implements Transport {
                 ? new LoopbackLink(this, server, hello, listener, maxLocalResponseBytes)
                 : new RemoteNodeLinkPair(
                         listener,
-                        each -> new RemoteNodeLink(this, hello, each)
-                                .startConnecting(address, tls, eventLoop, blockingExecutor));
+                        each -> new RemoteNodeLink(this, hello, each).startConnecting(address, tls, eventLoop));
     }
 
     @Override

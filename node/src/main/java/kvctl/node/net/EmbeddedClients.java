@@ -6,7 +6,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
-import java.util.concurrent.Executor;
 import java.util.stream.Stream;
 import kvctl.client.Credentials;
 import kvctl.client.KvClient;
@@ -40,15 +39,13 @@ public final class EmbeddedClients {
     private final NodeIdentity self;
     private final Server server;
     private final EventLoop eventLoop;
-    private final Executor blockingExecutor;
     private EmbeddedClient client;
     private EmbeddedClient watchClient;
 
-    EmbeddedClients(NodeIdentity self, Server server, EventLoop eventLoop, Executor blockingExecutor) {
+    EmbeddedClients(NodeIdentity self, Server server, EventLoop eventLoop) {
         this.self = self;
         this.server = server;
         this.eventLoop = eventLoop;
-        this.blockingExecutor = blockingExecutor;
     }
 
     /** Returns the client that all connections share. It is created on first use, and recreated if it has failed. */
@@ -72,8 +69,8 @@ public final class EmbeddedClients {
             return embedded;
         }
         long requestTimeoutMs = Math.max(minTimeoutMs, responseTimeoutMs());
-        EmbeddedClientTransport transport = new EmbeddedClientTransport(
-                eventLoop, blockingExecutor, server, self, maxLocalResponseBytes, requestTimeoutMs);
+        EmbeddedClientTransport transport =
+                new EmbeddedClientTransport(eventLoop, server, self, maxLocalResponseBytes, requestTimeoutMs);
         return new EmbeddedClient(
                 transport,
                 KvClient.builder()

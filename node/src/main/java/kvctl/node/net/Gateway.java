@@ -1,7 +1,6 @@
 package kvctl.node.net;
 
 import io.netty.channel.EventLoop;
-import java.util.concurrent.Executor;
 import java.util.function.IntPredicate;
 import kvctl.node.auth.NodeIdentity;
 import kvctl.node.core.NodeCore;
@@ -23,17 +22,11 @@ public record Gateway(
      *
      * @param core provides the latest shard map, including the leaders known to this node
      * @param isPeerConnected tests whether this node has a connection to the node with the given id
-     * @param blockingExecutor runs tasks that may block
      */
     public static Gateway create(
-            NodeIdentity self,
-            Server server,
-            NodeCore core,
-            IntPredicate isPeerConnected,
-            EventLoop eventLoop,
-            Executor blockingExecutor) {
+            NodeIdentity self, Server server, NodeCore core, IntPredicate isPeerConnected, EventLoop eventLoop) {
         ClusterView cluster = new ClusterView(self, core, server.metrics(), isPeerConnected);
-        EmbeddedClients clients = new EmbeddedClients(self, server, eventLoop, blockingExecutor);
+        EmbeddedClients clients = new EmbeddedClients(self, server, eventLoop);
         int responseTimeoutMs = self.topology().service().answerMs();
         return new Gateway(
                 cluster,

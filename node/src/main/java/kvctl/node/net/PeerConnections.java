@@ -4,24 +4,24 @@ import io.netty.bootstrap.Bootstrap;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFactory;
 import io.netty.channel.ChannelHandlerContext;
-import io.netty.channel.ChannelInitializer;
-import io.netty.channel.ChannelOption;
+import io.netty.channel.ChannelPipeline;
 import io.netty.channel.EventLoop;
 import io.netty.channel.EventLoopGroup;
 import io.netty.channel.SimpleChannelInboundHandler;
 import io.netty.channel.socket.nio.NioSocketChannel;
 import io.netty.handler.ssl.SslHandler;
 import java.net.InetSocketAddress;
+import java.net.UnknownHostException;
 import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.ArrayBlockingQueue;
-import java.util.concurrent.Executor;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import javax.net.ssl.SSLException;
+import kvctl.net.HostResolver;
 import kvctl.node.auth.NodeIdentity;
 import kvctl.node.control.ControlMessage;
 import kvctl.node.core.NodeCore;
@@ -62,13 +62,12 @@ public final class PeerConnections implements NodeCore.PeerTransport {
 
     private static final long STALL_TIMEOUT_MS = 5000;
     private static final long HELLO_TIMEOUT_MS = 2000;
-    private static final int CONNECT_TIMEOUT_MS = 2000;
     private static final int MIN_BACKOFF_MS = 25;
     private static final int MAX_BACKOFF_MS = 500;
     private static final int REJECTED_BACKOFF_MS = 2000;
 
     private final NodeIdentity self;
-    private final Executor blockingExecutor;
+    private final HostResolver resolver;
     private final FaultRegistry faults;
     private final Runnable wakeMainLoop;
     private final ArrayBlockingQueue<PendingLinkProbe> probes = new ArrayBlockingQueue<>(Limits.MAX_RETAINED_PROBES);
@@ -90,21 +89,20 @@ public final class PeerConnections implements NodeCore.PeerTransport {
     /**
      * Creates a link to every other node of the topology. Nothing is connected until {@link #start} is called.
      *
-     * @param blockingExecutor resolves host names, which may block
      * @param faults the injected faults that apply to the links
      * @param wakeMainLoop makes the main loop call {@link #flush} soon
      */
     public PeerConnections(
             NodeIdentity self,
             EventLoopGroup eventLoops,
-            Executor blockingExecutor,
+            HostResolver resolver,
             FaultRegistry faults,
             Runnable wakeMainLoop,
             MemoryBudget memory) {
         this.memory = memory;
         this.unsentMessages = memory.share(MemoryBudget.Share.PEER_OUTPUT);
         this.self = self;
-        this.blockingExecutor = blockingExecutor;
+        this.resolver = resolver;
         this.faults = faults;
         this.wakeMainLoop = wakeMainLoop;
         this.eventLoops = eventLoops;
@@ -488,52 +486,26 @@ public final class PeerConnections implements NodeCore.PeerTransport {
                 return;
             }
             connecting = true;
-            blockingExecutor.execute(() -> {
-                InetSocketAddress address = new InetSocketAddress(peer.host(), peer.port());
-                if (!closed) {
-                    eventLoop.execute(() -> connect(address));
-                }
-            });
-        }
-
-        private void connect(InetSocketAddress address) {
-            if (address.isUnresolved()) {
-                onDisconnected("host " + peer.host() + " is unknown", MAX_BACKOFF_MS, false);
-                return;
-            }
             ChannelFactory<Channel> channelFactory =
                     self.tls() == null ? DirectWriteChannel::new : NioSocketChannel::new;
-            new Bootstrap()
-                    .group(eventLoop)
-                    .channelFactory(channelFactory)
-                    .option(ChannelOption.ALLOCATOR, Server.ALLOCATOR)
-                    .option(ChannelOption.CONNECT_TIMEOUT_MILLIS, CONNECT_TIMEOUT_MS)
-                    .option(ChannelOption.TCP_NODELAY, true)
-                    .handler(new ChannelInitializer<Channel>() {
-                        @Override
-                        protected void initChannel(Channel newChannel) {
-                            TcpKeepAlive.enable(newChannel);
-                            if (faults.isEnabled()) {
-                                newChannel.pipeline().addLast(PartitionFilter.forOutboundConnection(faults, peer.id()));
-                            }
-                            if (self.tls() != null) {
-                                newChannel
-                                        .pipeline()
-                                        .addLast(new SslHandler(self.tls().dialling(peer.host(), peer.port())));
-                            }
-                            newChannel
-                                    .pipeline()
-                                    .addLast(new FrameDecoder(HELLO_TIMEOUT_MS))
-                                    .addLast(new FrameEncoder())
-                                    .addLast(new HandshakeHandler(PeerLink.this));
-                        }
-                    })
-                    .connect(address)
-                    .addListener(done -> {
-                        if (!done.isSuccess()) {
-                            onDisconnected(done.cause().getMessage(), backoffMs, false);
-                        }
-                    });
+            Bootstrap bootstrap = new Bootstrap().channelFactory(channelFactory);
+            new NodeConnector(bootstrap, eventLoop, this::addHandlers, this::onConnectFailed)
+                    .start(resolver, peer.host(), peer.port());
+        }
+
+        private void addHandlers(ChannelPipeline pipeline) {
+            if (faults.isEnabled()) {
+                pipeline.addLast(PartitionFilter.forOutboundConnection(faults, peer.id()));
+            }
+            if (self.tls() != null) {
+                pipeline.addLast(new SslHandler(self.tls().dialling(peer.host(), peer.port())));
+            }
+            pipeline.addLast(new FrameDecoder(HELLO_TIMEOUT_MS), new FrameEncoder(), new HandshakeHandler(this));
+        }
+
+        private void onConnectFailed(Throwable cause) {
+            int delayMs = cause instanceof UnknownHostException ? MAX_BACKOFF_MS : backoffMs;
+            onDisconnected(String.valueOf(cause.getMessage()), delayMs, false);
         }
 
         private void onConnected(Channel connected) {

@@ -3,19 +3,20 @@ package kvctl.node.net;
 import io.netty.bootstrap.Bootstrap;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
-import io.netty.channel.ChannelInitializer;
 import io.netty.channel.ChannelOption;
+import io.netty.channel.ChannelPipeline;
 import io.netty.channel.EventLoop;
 import io.netty.channel.SimpleChannelInboundHandler;
 import io.netty.channel.WriteBufferWaterMark;
 import io.netty.channel.socket.nio.NioSocketChannel;
 import io.netty.handler.ssl.SslHandler;
 import java.net.ConnectException;
-import java.net.InetSocketAddress;
-import java.util.concurrent.Executor;
+import java.net.UnknownHostException;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import kvctl.client.Transport;
+import kvctl.net.HostResolver;
 import kvctl.node.core.PendingRequest;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Frame;
@@ -35,7 +36,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class RemoteNodeLink extends SimpleChannelInboundHandler<Frame> implements Transport.Link {
     private static final WriteBufferWaterMark WRITE_WATER_MARKS = new WriteBufferWaterMark(4 << 20, 8 << 20);
-    private static final int CONNECT_TIMEOUT_MS = 2000;
+    private static final int HELLO_TIMEOUT_MS = 2000;
     private static final int MAX_SMALL_PAYLOAD_BYTES = 1 << 10;
 
     /** The correlation id that reports a partly received response; see {@link Transport.Listener#answered}. */
@@ -72,56 +73,36 @@ final class RemoteNodeLink extends SimpleChannelInboundHandler<Frame> implements
      *
      * @param address the node's {@code host:port}
      * @param tls the TLS configuration, or null for an unencrypted connection
-     * @param blockingExecutor resolves host names, which may block
      */
-    RemoteNodeLink startConnecting(String address, @Nullable Tls tls, EventLoop eventLoop, Executor blockingExecutor) {
-        blockingExecutor.execute(() -> {
-            int colon = address.lastIndexOf(':');
-            int port = Integer.parseInt(address.substring(colon + 1));
-            InetSocketAddress resolved = new InetSocketAddress(address.substring(0, colon), port);
-            transport.execute(() -> connect(eventLoop, resolved, tls));
-        });
+    RemoteNodeLink startConnecting(String address, @Nullable Tls tls, EventLoop eventLoop) {
+        int colon = address.lastIndexOf(':');
+        String host = address.substring(0, colon);
+        int port = Integer.parseInt(address.substring(colon + 1));
+        Bootstrap bootstrap = new Bootstrap()
+                .channel(NioSocketChannel.class)
+                .option(ChannelOption.WRITE_BUFFER_WATER_MARK, WRITE_WATER_MARKS);
+        Consumer<ChannelPipeline> addHandlers = pipeline -> {
+            if (tls != null) {
+                pipeline.addLast(new SslHandler(tls.dialling(host, port)));
+            }
+            pipeline.addLast(new FrameDecoder(HELLO_TIMEOUT_MS), new FrameEncoder(), this);
+        };
+        new NodeConnector(bootstrap, eventLoop, addHandlers, this::onConnectFailed)
+                .start(HostResolver.SYSTEM, host, port);
         return this;
     }
 
-    private void connect(EventLoop eventLoop, InetSocketAddress address, @Nullable Tls tls) {
-        if (address.isUnresolved()) {
+    private void onConnectFailed(Throwable cause) {
+        if (cause instanceof UnknownHostException) {
             closeKind = Transport.Closed.REFUSED;
             closeReason = "has an unknown host name";
-            notifyClosed();
-            return;
+        } else if (cause instanceof ConnectException) {
+            closeKind = Transport.Closed.REFUSED;
+            closeReason = "refused the connection";
+        } else {
+            closeReason = "is unreachable (" + cause.getMessage() + ")";
         }
-        new Bootstrap()
-                .group(eventLoop)
-                .channel(NioSocketChannel.class)
-                .option(ChannelOption.ALLOCATOR, Server.ALLOCATOR)
-                .option(ChannelOption.CONNECT_TIMEOUT_MILLIS, CONNECT_TIMEOUT_MS)
-                .option(ChannelOption.TCP_NODELAY, true)
-                .option(ChannelOption.WRITE_BUFFER_WATER_MARK, WRITE_WATER_MARKS)
-                .handler(new ChannelInitializer<Channel>() {
-                    @Override
-                    protected void initChannel(Channel newChannel) {
-                        TcpKeepAlive.enable(newChannel);
-                        if (tls != null) {
-                            String host = address.getHostString();
-                            newChannel.pipeline().addLast(new SslHandler(tls.dialling(host, address.getPort())));
-                        }
-                        newChannel
-                                .pipeline()
-                                .addLast(new FrameDecoder(CONNECT_TIMEOUT_MS), new FrameEncoder(), RemoteNodeLink.this);
-                    }
-                })
-                .connect(address)
-                .addListener(done -> {
-                    if (!done.isSuccess()) {
-                        boolean refused = done.cause() instanceof ConnectException;
-                        closeKind = refused ? Transport.Closed.REFUSED : Transport.Closed.LOST;
-                        closeReason = refused
-                                ? "refused the connection"
-                                : "is unreachable (" + done.cause().getMessage() + ")";
-                        transport.execute(this::notifyClosed);
-                    }
-                });
+        transport.execute(this::notifyClosed);
     }
 
     @Override

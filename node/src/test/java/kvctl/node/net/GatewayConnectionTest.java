@@ -42,7 +42,7 @@ class GatewayConnectionTest {
                 new MemoryBudget(MemoryBudget.DEFAULT_HEAP_BYTES),
                 1000,
                 failure -> {});
-        Gateway gateway = Gateway.create(self, server, null, nodeId -> true, channel.eventLoop(), Runnable::run);
+        Gateway gateway = Gateway.create(self, server, null, nodeId -> true, channel.eventLoop());
         connection = new GatewayConnection(gateway.connections(), gateway.memory());
         channel.pipeline().addLast(connection);
     }

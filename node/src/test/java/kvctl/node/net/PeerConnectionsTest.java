@@ -22,6 +22,7 @@ import java.util.List;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import kvctl.net.HostResolver;
 import kvctl.node.auth.AccessPolicy;
 import kvctl.node.auth.KnownPeers;
 import kvctl.node.auth.NodeIdentity;
@@ -45,6 +46,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 
 /** Tests the outbound link from node 1 to node 2, which the test simulates with a server socket. */
 @Timeout(600)
@@ -53,22 +56,24 @@ class PeerConnectionsTest {
     private EventLoopGroup eventLoops;
     private final MemoryBudget memory = new MemoryBudget(MemoryBudget.DEFAULT_HEAP_BYTES);
     private final FaultRegistry faults = new FaultRegistry(1, 2, true);
+    private volatile List<InetAddress> addresses;
     private Topology topology;
     private PeerConnections peers;
 
     @BeforeEach
     void start() throws IOException {
         serverSocket = new ServerSocket(0, 10, InetAddress.getByName("127.0.0.1"));
+        addresses = List.of(serverSocket.getInetAddress());
         topology = Topology.parse(
                 "test.yaml",
-                "cluster: test\nnodes:\n  n1: { port: 1 }\n  n2: { port: %d }\ngroups: { g1: [n1, n2] }\n"
+                "cluster: test\nnodes:\n  n1: { port: 1 }\n  n2: { host: n2.test, port: %d }\ngroups: { g1: [n1, n2] }\n"
                         .formatted(serverSocket.getLocalPort()));
         eventLoops =
                 new MultiThreadIoEventLoopGroup(1, new DefaultThreadFactory("net", true), NioIoHandler.newFactory());
         peers = new PeerConnections(
                 new NodeIdentity("test", topology, topology.node(1), 77, new KnownPeers(), AccessPolicy.OPEN, null),
                 eventLoops,
-                Runnable::run,
+                new HostResolver(host -> addresses, () -> 0),
                 faults,
                 () -> {},
                 memory);
@@ -147,6 +152,24 @@ class PeerConnectionsTest {
                 return socket;
             }
             socket.close();
+        }
+    }
+
+    @Test
+    @EnabledOnOs(OS.LINUX)
+    void peerIsFoundAmongTheNewAddressesOfItsName() throws Exception {
+        int port = serverSocket.getLocalPort();
+        InetAddress refusing = serverSocket.getInetAddress();
+        try (ServerSocket otherProgram = new ServerSocket(port, 10, InetAddress.getByName("127.0.0.2"))) {
+            Socket old = awaitConnection();
+            serverSocket.close();
+            serverSocket = new ServerSocket(port, 10, InetAddress.getByName("127.0.0.3"));
+            addresses = List.of(refusing, otherProgram.getInetAddress(), serverSocket.getInetAddress());
+            old.close();
+            otherProgram.accept().close();
+            try (Socket socket = awaitConnection()) {
+                assertThat(socket.getLocalAddress()).isEqualTo(serverSocket.getInetAddress());
+            }
         }
     }
 
