@@ -155,13 +155,7 @@ final class CertsCommand implements Callable<Integer> {
             // Renewing certificates must not create tokens: adding a data token where there was none would lock clients
             // out.
             boolean addsTokens = !isRotation && (isFirstRun || days == null);
-            for (String name : TOKEN_FILES) {
-                if (tokenStep != null
-                        ? rotateToken(tokenStep, name)
-                        : addsTokens && ClusterDir.makeToken(tokensDir.resolve(name))) {
-                    written.add(name);
-                }
-            }
+            written.addAll(updateTokens(tokenStep, addsTokens));
             printResult(written, hosts, certificates.caExpiryTimesMs());
         } catch (CertificateGenerator.MissingCaKeyException e) {
             throw new UserException(
@@ -186,6 +180,17 @@ final class CertsCommand implements Callable<Integer> {
                     "next  copy the new files to the nodes and clients that need them, and restart those nodes one by one");
         }
         return 0;
+    }
+
+    /** Rotates the tokens, or creates the missing ones if {@code addsTokens} is true. Returns the files written. */
+    private List<String> updateTokens(@Nullable RotationStep step, boolean addsTokens) throws IOException {
+        List<String> written = new ArrayList<>();
+        for (String name : TOKEN_FILES) {
+            if (step != null ? rotateToken(step, name) : addsTokens && ClusterDir.makeToken(tokensDir.resolve(name))) {
+                written.add(name);
+            }
+        }
+        return written;
     }
 
     private void printNextRotationSteps(@Nullable RotationStep tokenStep, @Nullable RotationStep caStep) {
