@@ -6,7 +6,6 @@ import java.nio.file.Path;
 import java.util.Objects;
 import kvctl.protocol.ListeningSocket;
 import kvctl.protocol.Tls;
-import kvctl.text.AccessTokenParser;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -34,16 +33,6 @@ public final class Credentials {
     public Credentials(String token, @Nullable Path tls) {
         this.token = token;
         this.folder = tls;
-    }
-
-    /**
-     * Creates credentials with the first token in a token file, which is read in the same way as by nodes.
-     *
-     * @param tls the certificate directory, or null for unencrypted connections
-     * @throws IOException if the token file is unreadable
-     */
-    public static Credentials fromFiles(Path tokenFile, @Nullable Path tls) throws IOException {
-        return new Credentials(AccessTokenParser.parseFirstToken(AccessTokenParser.readFile(tokenFile)), tls);
     }
 
     /** Returns the access token, or an empty string if there is none. */

@@ -1,4 +1,4 @@
-package kvctl.client;
+package kvctl.text;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -15,7 +15,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests that token files are read as editors save them. */
-class CredentialsTest {
+class AccessTokenParserTest {
     @TempDir
     Path dir;
 
@@ -25,13 +25,14 @@ class CredentialsTest {
         for (String newline : List.of("\n", "\r\n", "\r")) {
             String text = String.join(newline, "\ufeff# One file", "\ufeff# Another file", "new ", "old", "");
             Path file = Files.writeString(dir.resolve("data.token"), text, Charset.forName(charset));
-            assertThat(Credentials.fromFiles(file, dir)).isEqualTo(new Credentials("new", dir));
+            assertThat(AccessTokenParser.parseFirstToken(AccessTokenParser.readFile(file)))
+                    .isEqualTo("new");
         }
     }
 
     @Test
     void undecodableTokenFileIsNamedInTheError() throws IOException {
         Path file = Files.writeString(dir.resolve("data.token"), "a\n# B\u00fcro\n", StandardCharsets.ISO_8859_1);
-        assertThatThrownBy(() -> Credentials.fromFiles(file, null)).hasMessageStartingWith(file + ", line 2: ");
+        assertThatThrownBy(() -> AccessTokenParser.readFile(file)).hasMessageStartingWith(file + ", line 2: ");
     }
 }
