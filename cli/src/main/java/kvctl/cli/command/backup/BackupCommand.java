@@ -156,7 +156,8 @@ public final class BackupCommand implements Callable<Integer> {
                 ? lost.recoveryHint(
                         connection.targetCluster().name(), shell.settings().commandPrefix())
                 : "no node that responds has this shard; start one that has it, or restore your latest backup into a new cluster";
-        return new UserException(ExitCode.of(failure.code().exitCode()), failure.getMessage(), hint, failure);
+        String message = "The backup failed, because there is no majority in " + String.join(", ", lost.groups()) + ".";
+        return new UserException(ExitCode.of(failure.code().exitCode()), message, hint, failure);
     }
 
     /**
