@@ -164,8 +164,17 @@ case ${KVCTL_JAVA_OPTS:-} in *-Xm[sx]*) heap="" ;; esac
 
 # A node's heap is set in its topology, which takes a short-lived JVM to read.
 if [ "${1:-} ${2:-}" = "node run" ]; then
-  # shellcheck disable=SC2086 # $quick_jit must be split into arguments.
-  heap=$("$java" $quick_jit -XX:+UseSerialGC -XX:-UsePerfData -Xlog:disable -cp "$self" kvctl.node.NodeJvmOptions "$@" </dev/null 2>/dev/null) || heap=
+  heap=$(
+    # That JVM only reports conflicts with the system-wide options. It must not start their agents or logs.
+    export KVCTL_JAVA_OPTS="${JAVA_TOOL_OPTIONS:-} ${JDK_JAVA_OPTIONS:-} ${_JAVA_OPTIONS:-} ${KVCTL_JAVA_OPTS:-}"
+    unset JAVA_TOOL_OPTIONS JDK_JAVA_OPTIONS _JAVA_OPTIONS
+    # shellcheck disable=SC2086 # $quick_jit must be split into arguments.
+    "$java" $quick_jit -XX:+UseSerialGC -XX:-UsePerfData -cp "$self" kvctl.node.NodeJvmOptions "$@" </dev/null 2>/dev/null
+  )
+  case $heap in
+    *"node options:"*) heap=${heap##*node options:} ;; # A wrapper for java may print more.
+    *) heap= ;;
+  esac
 fi
 
 # Use the CDS archive that `kvctl setup` created for this jar and Java version. An archive older than the jar is stale.

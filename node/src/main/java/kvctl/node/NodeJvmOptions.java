@@ -14,7 +14,7 @@ public final class NodeJvmOptions {
     private NodeJvmOptions() {}
 
     public static void main(String[] args) {
-        System.out.println(String.join(" ", forCommandLine(List.of(args), System.getenv())));
+        System.out.println("node options: " + String.join(" ", forCommandLine(List.of(args), System.getenv())));
     }
 
     /** Returns no options if the topology cannot be read. The node itself then reports the cause. */
@@ -49,13 +49,8 @@ public final class NodeJvmOptions {
 
     /** Returns whether the user has chosen a heap size or a collector, with which the flag could conflict. */
     private static boolean isOverridden(String flag, Map<String, String> env) {
-        String userOptions = String.join(
-                " ",
-                List.of("KVCTL_JAVA_OPTS", "JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS").stream()
-                        .map(name -> env.getOrDefault(name, ""))
-                        .toList());
+        String userOptions = env.getOrDefault("KVCTL_JAVA_OPTS", "");
         return flag.startsWith("-Xm") && userOptions.matches("(?s).*(-Xm[sx]|HeapSize=|-XX:MaxRAM).*")
-                || flag.endsWith("GC")
-                        && env.getOrDefault("KVCTL_JAVA_OPTS", "").matches("(?s).*-XX:\\+Use\\w+GC.*");
+                || flag.endsWith("GC") && userOptions.matches("(?s).*-XX:\\+Use\\w+GC.*");
     }
 }

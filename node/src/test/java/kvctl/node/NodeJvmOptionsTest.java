@@ -25,7 +25,7 @@ final class NodeJvmOptionsTest {
         assertThat(NodeJvmOptions.forCommandLine(COMMAND, Map.of("KVCTL_JAVA_OPTS", "-Xmx100m -XX:+UseZGC")))
                 .isNotEmpty()
                 .noneMatch(flag -> flag.startsWith("-Xm") || flag.endsWith("GC"));
-        assertThat(NodeJvmOptions.forCommandLine(COMMAND, Map.of("JAVA_TOOL_OPTIONS", "-XX:MaxRAMPercentage=50")))
+        assertThat(NodeJvmOptions.forCommandLine(COMMAND, Map.of("KVCTL_JAVA_OPTS", "-XX:MaxRAMPercentage=50")))
                 .noneMatch(flag -> flag.startsWith("-Xm"));
     }
 
