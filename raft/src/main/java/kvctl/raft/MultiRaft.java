@@ -327,7 +327,8 @@ public final class MultiRaft {
             replica.reads.processPendingFollowerReads(replica.ready, nowMs);
             send(replica, replica.ready.beforeSave());
             for (Ready.SnapshotChunkRequest request : replica.ready.chunks()) {
-                Message chunk = mayReadSnapshot(replica, request.to()) ? replica.nextSnapshotMessage(request) : null;
+                Message chunk =
+                        mayReadSnapshot(replica, request.to()) ? replica.nextSnapshotMessage(request, nowMs) : null;
                 if (chunk != null) {
                     outbox.send(replica.groupId, request.to(), chunk);
                 }

@@ -53,7 +53,8 @@ public record RaftConfig(
      * @param snapshotEntries the number of applied entries above which the log is compacted
      * @param snapshotBytes the log size above which the log is compacted (HAZARDS S12)
      * @param retainedEntries the number of applied entries that compaction retains for slightly lagging followers
-     * @param chunkBytes the size of the snapshot chunk in one message
+     * @param chunkBytes the initial and minimum size of the snapshot chunk in one message
+     * @param maxChunkBytes the size up to which snapshot chunks grow if the round trip is long; see {@link ChunkSizer}
      */
     public record Limits(
             int maxMessageBytes,
@@ -65,9 +66,10 @@ public record RaftConfig(
             int snapshotEntries,
             long snapshotBytes,
             int retainedEntries,
-            int chunkBytes) {
-        public static final Limits DEFAULT =
-                new Limits(1 << 20, 64, 8 << 20, 32 << 20, 65_536, 8 << 20, 10_000, 16 << 20, 2_000, 256 << 10);
+            int chunkBytes,
+            int maxChunkBytes) {
+        public static final Limits DEFAULT = new Limits(
+                1 << 20, 64, 8 << 20, 32 << 20, 65_536, 8 << 20, 10_000, 16 << 20, 2_000, 256 << 10, 1 << 20);
 
         public Limits {
             Invariant.check(retainedEntries < snapshotEntries, "retained entries are below the snapshot threshold");
@@ -86,9 +88,11 @@ public record RaftConfig(
                     entries,
                     bytes,
                     retained,
-                    chunkBytes);
+                    chunkBytes,
+                    maxChunkBytes);
         }
 
+        /** Returns a copy of these limits with snapshot chunks of a fixed size. */
         public Limits withChunkBytes(int bytes) {
             return new Limits(
                     maxMessageBytes,
@@ -100,6 +104,7 @@ public record RaftConfig(
                     snapshotEntries,
                     snapshotBytes,
                     retainedEntries,
+                    bytes,
                     bytes);
         }
     }

@@ -319,7 +319,9 @@ final class Replica {
         private final long transferId;
         private final StateMachine.SnapshotSource source;
         private final CRC32C digest = new CRC32C();
+        private final ChunkSizer sizer;
         private long offset;
+        private long chunkSentMs;
         private byte[] chunk = new byte[0];
         private byte @Nullable [] nextChunk;
         private int retries;
@@ -331,28 +333,35 @@ final class Replica {
         /** The follower's match index when it was last sent entries that were retained for it during log compaction. */
         private long matchIndex;
 
-        OutgoingSnapshot(long transferId, StateMachine.SnapshotSource source, int chunkBytes) {
+        OutgoingSnapshot(long transferId, StateMachine.SnapshotSource source, RaftConfig.Limits limits) {
             this.transferId = transferId;
             this.source = source;
             this.lastRetainedIndex = source.lastIncludedIndex();
-            this.nextChunk = source.read(chunkBytes);
+            this.sizer = new ChunkSizer(limits.chunkBytes(), limits.maxChunkBytes());
+            this.nextChunk = source.read(sizer.chunkBytes());
         }
 
         /**
          * Advances to the snapshot chunk that starts at {@code targetOffset}. Returns false if that chunk can no longer
          * be read.
          */
-        boolean seekToChunk(long targetOffset, int chunkBytes) {
+        boolean seekToChunk(long targetOffset, long nowMs) {
             if (nextChunk == null) {
                 return false;
             }
-            retries++;
             if (targetOffset == offset + chunk.length && (chunk.length == 0 || nextChunk.length > 0)) {
+                if (chunk.length > 0 && retries == 0) {
+                    sizer.onAcknowledged(chunk.length, nowMs - chunkSentMs);
+                }
                 retries = 0;
+                chunkSentMs = nowMs;
                 offset = targetOffset;
                 chunk = nextChunk;
                 digest.update(chunk, 0, chunk.length);
-                nextChunk = source.read(chunkBytes);
+                nextChunk = source.read(sizer.chunkBytes());
+            } else {
+                retries++;
+                sizer.onRetransmitted();
             }
             return targetOffset == offset && nextChunk != null;
         }
@@ -433,7 +442,7 @@ final class Replica {
      * already installed the snapshot. Returns null if the transfer must restart.
      */
     @Nullable
-    Message nextSnapshotMessage(Ready.SnapshotChunkRequest request) {
+    Message nextSnapshotMessage(Ready.SnapshotChunkRequest request, long nowMs) {
         OutgoingSnapshot transfer = outgoingSnapshots.get(request.to());
         if (transfer == null || transfer.transferId != request.transferId()) {
             if (transfer != null) {
@@ -443,14 +452,11 @@ final class Replica {
                 }
                 transfer.close();
             }
-            transfer = new OutgoingSnapshot(
-                    request.transferId(),
-                    machine.openSnapshot(),
-                    config.limits().chunkBytes());
+            transfer = new OutgoingSnapshot(request.transferId(), machine.openSnapshot(), config.limits());
             outgoingSnapshots.put(request.to(), transfer);
             raft.leaderState().progressOf(request.to()).snapshotIndex = transfer.source.lastIncludedIndex();
         }
-        if (!transfer.seekToChunk(request.offset(), config.limits().chunkBytes())) {
+        if (!transfer.seekToChunk(request.offset(), nowMs)) {
             closeOutgoingSnapshot(request.to());
             raft.leaderState().restartSnapshotTransfer(request.to(), request.transferId());
             return null;

@@ -45,6 +45,9 @@ public record RandomizedRunConfig(
                 choices.pickOneOf(8, 30, 300));
     }
 
+    /** Only the smallest snapshot chunks grow. Larger ones keep their size. */
+    private static final int MAX_CHUNK_BYTES = 128;
+
     private static RaftConfig.Limits generateLimits(RandomConfigPicker choices) {
         int snapshotEntries = choices.pickOneOf(1, 3, 10, 50, 1_000_000);
         return new RaftConfig.Limits(
@@ -57,6 +60,7 @@ public record RandomizedRunConfig(
                 snapshotEntries,
                 choices.pickOneOf(300, 10_000, 16 << 20),
                 Math.min(choices.pickOneOf(0, 1, 5, 20), snapshotEntries - 1),
-                choices.pickOneOf(16, 200, 100_000));
+                choices.pickOneOf(16, 200, 100_000),
+                MAX_CHUNK_BYTES);
     }
 }

@@ -241,7 +241,8 @@ class FollowerReadTest {
                 d.snapshotEntries(),
                 d.snapshotBytes(),
                 d.retainedEntries(),
-                d.chunkBytes());
+                d.chunkBytes(),
+                d.maxChunkBytes());
         RaftHarness follower = new RaftHarness(3, two).start();
         follower.receive(2, createAppendEntries(1, 0, 0, createEntries(1, 1, 1), 2));
         RecordingCallback first = follower.readOnAnyReplica();

@@ -103,8 +103,8 @@ class ReadPaperTest {
 
     @Test
     void C4_readIsServedOnlyAfterReadIndexIsApplied() {
-        RaftConfig.Limits oneByOne =
-                new RaftConfig.Limits(1 << 20, 64, 8 << 20, 1 << 20, 10, 1, 10_000, 16 << 20, 1_000, 256 << 10);
+        RaftConfig.Limits oneByOne = new RaftConfig.Limits(
+                1 << 20, 64, 8 << 20, 1 << 20, 10, 1, 10_000, 16 << 20, 1_000, 256 << 10, 256 << 10);
         RaftHarness harness = new RaftHarness(3, oneByOne).start().electAsLeader();
         harness.receiveFollowerAck(2, 1);
         harness.startInputBatch();
@@ -139,8 +139,8 @@ class ReadPaperTest {
 
     @Test
     void A1_pendingReadsAreBounded() {
-        RaftConfig.Limits limits =
-                new RaftConfig.Limits(1 << 20, 64, 8 << 20, 1 << 20, 2, 8 << 20, 10_000, 16 << 20, 1_000, 256 << 10);
+        RaftConfig.Limits limits = new RaftConfig.Limits(
+                1 << 20, 64, 8 << 20, 1 << 20, 2, 8 << 20, 10_000, 16 << 20, 1_000, 256 << 10, 256 << 10);
         RaftHarness harness = new RaftHarness(3, limits).start().electAsLeader();
         harness.read();
         harness.read();

@@ -370,8 +370,8 @@ class ReplicationPaperTest {
 
     @Test
     void A1_uncommittedBytesLimitAppliesAcrossTerms() {
-        RaftConfig.Limits limits =
-                new RaftConfig.Limits(1 << 20, 64, 8 << 20, 100, 10, 8 << 20, 10_000, 16 << 20, 1_000, 256 << 10);
+        RaftConfig.Limits limits = new RaftConfig.Limits(
+                1 << 20, 64, 8 << 20, 100, 10, 8 << 20, 10_000, 16 << 20, 1_000, 256 << 10, 256 << 10);
         RaftHarness harness = new RaftHarness(3, limits).start().electAsLeader();
         assertThat(harness.propose("a").failure).isNull();
         assertThat(harness.propose("b").failure).isNull();
@@ -387,8 +387,8 @@ class ReplicationPaperTest {
 
     @Test
     void A1_inflightWindowIsBoundedAndAdvancesOnAck() {
-        RaftConfig.Limits limits =
-                new RaftConfig.Limits(1, 2, 8 << 20, 1 << 20, 10, 8 << 20, 10_000, 16 << 20, 1_000, 256 << 10);
+        RaftConfig.Limits limits = new RaftConfig.Limits(
+                1, 2, 8 << 20, 1 << 20, 10, 8 << 20, 10_000, 16 << 20, 1_000, 256 << 10, 256 << 10);
         RaftHarness harness = new RaftHarness(3, limits).start().electAsLeader();
         harness.receiveFollowerAck(2, 1);
         int before = harness.sent.size();
@@ -416,7 +416,7 @@ class ReplicationPaperTest {
     @Test
     void S6_followerWithFullInflightWindowGetsSnapshotAfterCompaction() {
         RaftConfig.Limits limits =
-                new RaftConfig.Limits(1, 1, 8 << 20, 1 << 20, 10, 8 << 20, 2, 16 << 20, 0, 256 << 10);
+                new RaftConfig.Limits(1, 1, 8 << 20, 1 << 20, 10, 8 << 20, 2, 16 << 20, 0, 256 << 10, 256 << 10);
         RaftHarness harness = new RaftHarness(3, limits).start().electAsLeader();
         harness.receiveFollowerAck(2, 1);
         harness.receiveFollowerAck(3, 1);

@@ -239,7 +239,7 @@ class SnapshotPaperTest {
     void A1_entriesAfterSnapshotAreSentNoFasterThanFollowerAppliesThem() {
         int applyBytes = 2 * Entry.noop(1, 1).sizeBytes() + 2;
         RaftHarness harness = startLeaderWithCompactedLog(
-                new RaftConfig.Limits(1 << 20, 64, 8 << 20, 1 << 20, 10, applyBytes, 3, 1 << 20, 1, 1 << 20));
+                new RaftConfig.Limits(1 << 20, 64, 8 << 20, 1 << 20, 10, applyBytes, 3, 1 << 20, 1, 1 << 20, 1 << 20));
         InstallSnapshot snapshot = lastSentChunk(harness);
         for (int i = 21; i <= 40; i++) {
             harness.propose("x");

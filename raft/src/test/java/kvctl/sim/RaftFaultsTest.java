@@ -457,7 +457,8 @@ class RaftFaultsTest {
                 defaults.snapshotEntries(),
                 defaults.snapshotBytes(),
                 defaults.retainedEntries(),
-                defaults.chunkBytes());
+                defaults.chunkBytes(),
+                defaults.maxChunkBytes());
         SimCluster cluster = new SimCluster(
                         new Simulation(seed),
                         SimCluster.ClusterOptions.defaultsForNodeCount(3).withLimits(limits))

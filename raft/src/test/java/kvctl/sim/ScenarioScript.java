@@ -94,7 +94,8 @@ final class ScenarioScript implements GoldenFiles.Interpreter {
                 defaults.snapshotEntries(),
                 defaults.snapshotBytes(),
                 defaults.retainedEntries(),
-                defaults.chunkBytes());
+                defaults.chunkBytes(),
+                defaults.maxChunkBytes());
         cluster = new SimCluster(new Simulation(1), new SimCluster.ClusterOptions(nodes, 1, 100, 300, 600, limits, 0));
         cluster.setElectionTimeoutSource(this::scriptedElectionTimeoutSource);
         cluster.network().setFaults(new LinkFaults(1_000, 0, 0, 0, 0, 0, 0));

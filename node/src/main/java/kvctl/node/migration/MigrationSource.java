@@ -37,6 +37,7 @@ final class MigrationSource {
     private final ControlMessageSender sender;
     private final MigrationProposalTracker proposals;
     private final MigrationPhaseGate gate;
+    private final MigrationChunkSizer chunkSizer;
     private final Map<StepId, CatchUpProgress> progress = new TreeMap<>();
 
     /** The earliest time of the next DROP entry, by group id. It is {@link Long#MAX_VALUE} while one is in flight. */
@@ -47,6 +48,18 @@ final class MigrationSource {
         int chunksInWindow;
         int previousBacklog = Integer.MAX_VALUE;
         int stalledWindows;
+        int previousChunkBytes = Integer.MAX_VALUE;
+
+        /**
+         * Returns true if a chunk has grown large and is at most half the size of the previous one. The next one is then
+         * likely to be smaller still, and clients should not have to wait while this one is installed.
+         */
+        boolean recordChunkAndCheckShrinking(int chunkBytes, MigrationLimits limits) {
+            boolean hasGrown = chunkBytes > limits.chunkBytes() && chunkBytes <= limits.maxChunkBytes();
+            boolean isShrinking = hasGrown && chunkBytes <= previousChunkBytes / 2;
+            previousChunkBytes = chunkBytes;
+            return isShrinking;
+        }
 
         /**
          * Counts a chunk, and returns true if the backlog has not halved during the last window of chunks and is small
@@ -80,6 +93,7 @@ final class MigrationSource {
         this.sender = sender;
         this.proposals = proposals;
         this.gate = new MigrationPhaseGate(map, proposals);
+        this.chunkSizer = new MigrationChunkSizer(proposals.migrationLimits());
     }
 
     private boolean isLeaderOf(int groupId) {
@@ -102,10 +116,10 @@ final class MigrationSource {
             ShardState state = machine.shardState(pull.shardId());
             frozen = state.status() == ShardState.Status.FROZEN && state.configNumber() == pull.number();
             chunk = machine.readMigrationChunk(
-                    pull.shardId(),
-                    pull.number(),
-                    pull.cursor(),
-                    proposals.migrationLimits().chunkBytes());
+                    pull.shardId(), pull.number(), pull.cursor(), chunkSizer.chooseChunkBytes(pull, proposals.nowMs()));
+            if (chunk != null && !chunkMakesNoProgress(chunk)) {
+                chunkSizer.onChunkSent(pull, chunk, proposals.nowMs());
+            }
             if (leaderId == nodeId) {
                 proposeNextStep(pull, state, chunk);
             } else if (leaderId != 0 && leaderId != from && from == pull.askerId() && !frozen) {
@@ -182,9 +196,11 @@ final class MigrationSource {
         if (chunk == null || !KvStateMachine.isMigrationInCatchUpPhase(pull.cursor())) {
             return false;
         }
-        boolean stalled = progress.computeIfAbsent(step, s -> new CatchUpProgress())
-                .recordChunkAndCheckStalled(chunk.changesLeft(), proposals.migrationLimits());
-        return chunk.changesLeft() <= proposals.migrationLimits().freezeAtChanges() || stalled;
+        MigrationLimits limits = proposals.migrationLimits();
+        CatchUpProgress catchUp = progress.computeIfAbsent(step, s -> new CatchUpProgress());
+        boolean stalled = catchUp.recordChunkAndCheckStalled(chunk.changesLeft(), limits);
+        boolean shrinking = catchUp.recordChunkAndCheckShrinking(chunk.rows().length, limits);
+        return chunk.changesLeft() <= limits.freezeAtChanges() && !shrinking || stalled;
     }
 
     /**
@@ -250,6 +266,7 @@ final class MigrationSource {
     /** Discards the state of finished migrations and of groups that this node no longer leads. */
     void discardObsoleteState(ShardMap current) {
         gate.discardObsoleteState(current);
+        chunkSizer.discardObsoleteState(current);
         nextDropMs.keySet().removeIf(groupId -> !isLeaderOf(groupId));
         progress.keySet().removeIf(step -> step.configNumber() != current.number() || !isLeaderOf(step.groupId()));
     }

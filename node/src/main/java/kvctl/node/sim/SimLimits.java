@@ -27,6 +27,9 @@ record SimLimits(
     /** Log segments are small, so that long runs roll over many of them. */
     private static final int SEGMENT_BYTES = 256 << 10;
 
+    /** The production limits of migrations, except that chunks stop growing while they still fit in such a segment. */
+    static final MigrationLimits DEFAULT_MIGRATION = MigrationLimits.DEFAULT.withMaxChunkBytes(SEGMENT_BYTES / 2);
+
     private static final int MAX_FLUSH_STEP_MS = 20;
     private static final int INBOX_COUNT = 4096;
     private static final int INBOX_LOG_BYTES = 16 << 20;
@@ -38,10 +41,17 @@ record SimLimits(
                 migration,
                 new MemoryBudget(MemoryBudget.DEFAULT_HEAP_BYTES).coreLimits(),
                 new StorageConfig(
-                        defaults.cacheBytes(), defaults.lockWaitMs(), defaults.snapshotIdleTimeoutMs(), SEGMENT_BYTES),
+                        defaults.cacheBytes(),
+                        defaults.lockWaitMs(),
+                        defaults.snapshotIdleTimeoutMs(),
+                        segmentBytes(migration)),
                 INBOX_COUNT,
                 INBOX_LOG_BYTES,
                 1);
+    }
+
+    private static int segmentBytes(MigrationLimits migration) {
+        return Math.max(SEGMENT_BYTES, 2 * migration.maxChunkBytes());
     }
 
     static SimLimits generate(RandomGenerator random, MigrationLimits migration) {
@@ -64,7 +74,7 @@ record SimLimits(
                 entryBytes,
                 usual.storage.lockWaitMs(),
                 usual.storage.snapshotIdleTimeoutMs(),
-                SEGMENT_BYTES);
+                segmentBytes(migration));
         return new SimLimits(
                 migration,
                 core,
