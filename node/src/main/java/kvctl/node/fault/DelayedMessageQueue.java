@@ -15,11 +15,14 @@ import org.jspecify.annotations.Nullable;
  * @param <T> the type of the queued messages, requests or responses
  */
 public final class DelayedMessageQueue<T> {
-    /** Maximum number of bytes queued on one link. */
-    public static final long MAX_LINK_BYTES = 4 << 20;
+    /**
+     * The number of queued bytes at which a link drops further messages. It is the window of a client's large writes,
+     * and like that window it may be exceeded by one message, so a delay alone drops none of them.
+     */
+    public static final long MAX_LINK_BYTES = 6 << 20;
 
     /** Maximum number of bytes queued on all links of a node together. */
-    static final long MAX_TOTAL_BYTES = 4 * MAX_LINK_BYTES;
+    static final long MAX_TOTAL_BYTES = 16 << 20;
 
     private static final int ITEM_OVERHEAD_BYTES = 64;
 
@@ -73,7 +76,7 @@ public final class DelayedMessageQueue<T> {
     }
 
     private void addOrDropIfFull(LinkFaultRules rules, Item<T> item, boolean isReordered) {
-        if (bytes + item.bytes > MAX_LINK_BYTES || totalBytes.get() + item.bytes > MAX_TOTAL_BYTES) {
+        if (bytes >= MAX_LINK_BYTES || totalBytes.get() + item.bytes > MAX_TOTAL_BYTES) {
             rules.recordOverflow();
             return;
         }

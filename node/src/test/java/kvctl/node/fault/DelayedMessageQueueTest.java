@@ -8,6 +8,7 @@ import java.util.SplittableRandom;
 import java.util.TreeMap;
 import java.util.stream.IntStream;
 import kvctl.protocol.Fault;
+import kvctl.protocol.Limits;
 import org.junit.jupiter.api.Test;
 
 /** Tests how fault rules affect in-flight messages, using a clock that the test controls. */
@@ -159,7 +160,7 @@ class DelayedMessageQueueTest {
                 links.get(link).enqueue(rules, i, size, 0);
             }
         }
-        assertThat(links.get(0).size()).isEqualTo((int) (DelayedMessageQueue.MAX_LINK_BYTES / (size + 64)));
+        assertThat(links.get(0).size()).isEqualTo((int) (DelayedMessageQueue.MAX_LINK_BYTES / (size + 64)) + 1);
         assertThat(faults.delayedBytesCounter().get())
                 .isBetween(DelayedMessageQueue.MAX_TOTAL_BYTES - 2L * size, DelayedMessageQueue.MAX_TOTAL_BYTES);
         int queued = links.stream().mapToInt(DelayedMessageQueue::size).sum();
@@ -171,6 +172,16 @@ class DelayedMessageQueueTest {
         links.forEach(link -> link.enqueue(rules, 1, size, 0));
         links.forEach(DelayedMessageQueue::clear);
         assertThat(faults.delayedBytesCounter().get()).isZero();
+    }
+
+    @Test
+    void messagesWithLargestValuesAreNotDropped() {
+        LinkFaultRules rules = createRules(new Fault.Clog(1, 2));
+        DelayedMessageQueue<Integer> link = new DelayedMessageQueue<>(faults);
+        link.enqueue(rules, 1, Limits.MAX_ENTRY_BYTES, 0);
+        link.enqueue(rules, 2, Limits.MAX_ENTRY_BYTES, 0);
+        link.deliverDue(null, 0, delivered::add);
+        assertThat(delivered).containsExactly(1, 2);
     }
 
     @Test
