@@ -61,6 +61,10 @@ public record Fault(Kind kind, String description, List<TimedAction> steps) {
         LATE("late"),
         /** A fault that delivers old messages again. */
         REPLAY("replay"),
+        /** A node's connection to a peer silently drops everything, until the node notices and opens a new one. */
+        DEAD_CONNECTION("dead-connection"),
+        /** All nodes are far apart, so every message takes half of a long round-trip time. */
+        LONG_RTT("long-rtt"),
         /** A client cannot reach some of the nodes. */
         CLIENT_CUT("client-cut"),
         /** A fault that drops client connections. */

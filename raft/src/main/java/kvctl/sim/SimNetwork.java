@@ -46,6 +46,7 @@ public final class SimNetwork<P extends SimNetwork.Packet> {
         final ArrayDeque<P> recentPackets = new ArrayDeque<>();
         LinkFaults faults = LinkFaults.NONE;
         boolean cut;
+        boolean isConnectionDead;
         int pendingDrops;
         long lastArrivalUs;
         /**
@@ -63,6 +64,7 @@ public final class SimNetwork<P extends SimNetwork.Packet> {
     private final List<List<Link<P>>> links = new ArrayList<>();
     private long sentMessages;
     private long sentBytes;
+    private long propagationDelayUs;
     private double bitFlipRate;
     private long bitFlipCount;
 
@@ -108,6 +110,37 @@ public final class SimNetwork<P extends SimNetwork.Packet> {
 
     public void setFaults(int from, int to, LinkFaults faults) {
         link(from, to).faults = faults;
+    }
+
+    /** Sets a delay that all links have in addition to that of their {@link LinkFaults}. */
+    public void setPropagationDelayUs(long delayUs) {
+        propagationDelayUs = delayUs;
+    }
+
+    /**
+     * Makes the connection from one node to another drop all messages, including those in flight, until its sender
+     * replaces it. Unlike a cut, it is not repaired by healing the link. The opposite direction has its own connection.
+     *
+     * @return false if the connection was already dead
+     */
+    public boolean killConnection(int from, int to) {
+        Link<P> link = link(from, to);
+        boolean wasAlive = !link.isConnectionDead;
+        link.isConnectionDead = true;
+        link.connectionEpoch++;
+        return wasAlive;
+    }
+
+    /** Replaces the connection from one node to another if it is dead. */
+    public void replaceDeadConnection(int from, int to) {
+        link(from, to).isConnectionDead = false;
+    }
+
+    /** Replaces all dead connections on which a node sends. */
+    public void replaceDeadConnectionsFrom(int from) {
+        for (int to = 1; to <= nodes; to++) {
+            replaceDeadConnection(from, to);
+        }
     }
 
     /** Sets the fraction of messages that arrive with a flipped bit. Each corrupt message closes its connection. */
@@ -190,7 +223,8 @@ public final class SimNetwork<P extends SimNetwork.Packet> {
         listener.onPacketSent(from, to, packet);
         Link<P> link = link(from, to);
         LinkFaults faults = link.faults;
-        boolean lost = link.cut || link.pendingDrops > 0 || occursWithProbability(faults.loss());
+        boolean lost =
+                link.cut || link.isConnectionDead || link.pendingDrops > 0 || occursWithProbability(faults.loss());
         link.pendingDrops -= link.pendingDrops > 0 ? 1 : 0;
         if (lost) {
             simulation
@@ -237,7 +271,8 @@ public final class SimNetwork<P extends SimNetwork.Packet> {
     private void scheduleDelivery(int from, int to, P packet) {
         Link<P> link = link(from, to);
         LinkFaults faults = link.faults;
-        long delayUs = faults.delayMinUs() + Simulation.sampleExponential(random, faults.delayMeanUs());
+        long delayUs =
+                propagationDelayUs + faults.delayMinUs() + Simulation.sampleExponential(random, faults.delayMeanUs());
         if (occursWithProbability(faults.longReorder())) {
             delayUs += 200_000 + random.nextLong(1 + random.nextLong(2_000_000));
         } else if (!occursWithProbability(faults.reorder())) {

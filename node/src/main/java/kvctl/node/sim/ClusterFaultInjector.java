@@ -42,6 +42,9 @@ final class ClusterFaultInjector implements ChaosInjector.Target {
     private static final int MAX_DISK_FULL_US = 3_000_000;
     private static final int DEFAULT_DISK_LATENCY_US = 300;
 
+    /** A real node replaces a connection that has been silent for four election timeouts (HAZARDS A12). */
+    private static final long DEAD_CONNECTION_TIMEOUT_US = 4_000L * ClusterRunParameters.ELECTION_TIMEOUT_MS;
+
     /** Smallest mean delay on client connections that counts as an injected fault. */
     private static final int MIN_CLIENT_DELAY_FAULT_MS = 5;
 
@@ -102,6 +105,40 @@ final class ClusterFaultInjector implements ChaosInjector.Target {
         chaos.injectPeriodically(swarm.clientCutMs(), this::newClientPartitionFault);
         RandomGenerator disks = simulation.newRandom("full disks");
         chaos.injectPeriodically(disks, disks.nextInt(3) == 0 ? swarm.clientCutMs() : 0, () -> newFullDiskFault(disks));
+        if (chaos.registerPermanentFault(
+                Fault.Kind.LONG_RTT,
+                swarm.roundTripMs() > 0,
+                "links: a round trip takes " + swarm.roundTripMs() + " ms longer")) {
+            network().setPropagationDelayUs(swarm.roundTripMs() * 1000L / 2);
+        }
+        RandomGenerator connections = simulation.newRandom("dead connections");
+        chaos.injectPeriodically(connections, swarm.deadConnectionMs(), () -> newDeadConnectionFault(connections));
+    }
+
+    /** Creates a fault that kills one connection or, like a firewall that loses its state, all of them. */
+    private Fault newDeadConnectionFault(RandomGenerator rng) {
+        List<Fault.TimedAction> steps = new ArrayList<>();
+        String text = "all connections between nodes are dead";
+        if (rng.nextInt(5) == 0) {
+            for (int from : nodeIds()) {
+                nodeIds().stream().filter(to -> to != from).forEach(to -> steps.add(newDeadConnectionStep(from, to)));
+            }
+        } else {
+            int nodeCount = nodeIds().size();
+            int from = 1 + rng.nextInt(nodeCount);
+            int to = 1 + (from + rng.nextInt(nodeCount - 1)) % nodeCount;
+            steps.add(newDeadConnectionStep(from, to));
+            text = "connection from %s to %s is dead".formatted(nodeName(from), nodeName(to));
+        }
+        return new Fault(Fault.Kind.DEAD_CONNECTION, text, steps);
+    }
+
+    private static Fault.TimedAction newDeadConnectionStep(int from, int to) {
+        return new Fault.TimedAction(
+                target -> target.network().killConnection(from, to)
+                        ? () -> target.network().replaceDeadConnection(from, to)
+                        : null,
+                rng -> DEAD_CONNECTION_TIMEOUT_US + rng.nextLong(DEAD_CONNECTION_TIMEOUT_US / 4));
     }
 
     /** Starts injecting forward clock jumps, in half of all seeds. Must be called after {@link #start}. */

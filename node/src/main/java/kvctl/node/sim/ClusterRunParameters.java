@@ -34,6 +34,8 @@ import kvctl.sim.RandomConfigPicker;
  * @param pace limits that control how shard migrations are split into steps
  * @param patienceMs request timeout of the clients
  * @param onOneMachine whether all nodes share one host, in which case one node tends to lead all groups
+ * @param roundTripMs the round-trip time that distance adds between all nodes
+ * @param deadConnectionMs mean interval between faults that make connections between nodes drop their messages
  */
 public record ClusterRunParameters(
         int nodes,
@@ -53,10 +55,13 @@ public record ClusterRunParameters(
         int fillerBytes,
         MigrationLimits pace,
         int patienceMs,
-        boolean onOneMachine) {
+        boolean onOneMachine,
+        int roundTripMs,
+        int deadConnectionMs) {
     private static final int HEARTBEAT_INTERVAL_MS = 50;
-    private static final int ELECTION_TIMEOUT_MS = 200;
+    static final int ELECTION_TIMEOUT_MS = 200;
     private static final int FIRST_PORT = 7101;
+    private static final int MAX_CHUNK_GROWTH = 32;
 
     /**
      * Generates the random parameters for a seed. Values that {@code size} fixes are still generated and then
@@ -92,7 +97,14 @@ public record ClusterRunParameters(
                         swarmRandom.pickOneOf(3, 50),
                         2_000),
                 swarmRandom.pickOneOf(300, 1_000, 4_000),
-                swarmRandom.pickOneOf(0, 0, 1) == 1);
+                swarmRandom.pickOneOf(0, 0, 1) == 1,
+                swarmRandom.pickOneOf(0, 0, 0, 0, 0, 0, 0, 0, 60, 120),
+                swarmRandom.pickOneOf(0, 0, 0, 0, 0, 0, 0, 0, 400, 1_500));
+    }
+
+    /** Returns the limits of migrations. Chunks grow only between distant nodes, and otherwise stay small and many. */
+    MigrationLimits migrationLimits() {
+        return roundTripMs == 0 ? pace : pace.withMaxChunkBytes(MAX_CHUNK_GROWTH * pace.chunkBytes());
     }
 
     private static int requestedOrRandom(int requested, int randomValue) {

@@ -99,7 +99,7 @@ public final class ClusterSimulationRun {
         this.options = options;
         this.simulation = new Simulation(options.seed());
         this.swarm = ClusterRunParameters.generate(simulation.newRandom("swarm"), options.size());
-        SimLimits limits = SimLimits.generate(simulation.newRandom("limits"), swarm.pace());
+        SimLimits limits = SimLimits.generate(simulation.newRandom("limits"), swarm.migrationLimits());
         this.cluster = new SimKvCluster(
                 simulation, swarm.topology().withPlacement(options.size().placement()), limits, true);
         cluster.withClientTimeout(swarm.patienceMs());

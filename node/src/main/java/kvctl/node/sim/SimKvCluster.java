@@ -88,7 +88,7 @@ public final class SimKvCluster {
      *     when the states are large
      */
     public SimKvCluster(Simulation simulation, Topology topology, boolean compareHashes) {
-        this(simulation, topology, MigrationLimits.DEFAULT, compareHashes);
+        this(simulation, topology, SimLimits.DEFAULT_MIGRATION, compareHashes);
     }
 
     /**
@@ -154,6 +154,7 @@ public final class SimKvCluster {
 
         @Override
         public void onCrashed(SimServer server, int lostTasks) {
+            network.replaceDeadConnectionsFrom(server.nodeId());
             if (lostTasks > 0 && lostWrites.add(server.nodeId())) {
                 coverageTracker.onFaultStarted(Fault.Kind.LOST_WRITES);
             }
@@ -317,7 +318,9 @@ public final class SimKvCluster {
     /** Removes all partitions and link faults, both between nodes and between clients and nodes. */
     void healLinks() {
         network.setFaults(LinkFaults.NONE);
+        network.setPropagationDelayUs(0);
         network.healAll();
+        servers.keySet().forEach(network::replaceDeadConnectionsFrom);
         clients.forEach(client -> {
             client.transport().setLinkFaults(LinkFaults.NONE);
             client.transport().partitionFromNodes(Set.of());

@@ -34,7 +34,7 @@ final class FaultCoverageTable {
         this.coverage = coverage;
     }
 
-    /** Returns a one-line summary, for example {@code operations × faults seen together: 350 of 352}. */
+    /** Returns a one-line summary, for example {@code operations × faults seen together: 380 of 384}. */
     String summary() {
         return "operations × faults seen together: " + coverage.coveredPairCount() + " of "
                 + FaultCoverage.totalPairCount();
