@@ -271,13 +271,9 @@ class HostileClientTest {
         try (RawClient client = connect()) {
             assertRejected(client.call(new Request.Scan(8, all, all, 10)), Code.BAD_REQUEST, "There is no shard 8");
             assertRejected(
-                    client.call(new Request.Scan(0, all, all, 0)),
-                    Code.BAD_REQUEST,
-                    "A page must have 1 to " + "1000 rows");
+                    client.call(new Request.Scan(0, all, all, 0)), Code.BAD_REQUEST, "A page must have 1 to 8000 rows");
             assertRejected(
-                    client.call(new Request.Scan(0, all, all, 1001)),
-                    Code.BAD_REQUEST,
-                    "A page must have 1 to " + "1000");
+                    client.call(new Request.Scan(0, all, all, 8001)), Code.BAD_REQUEST, "A page must have 1 to 8000");
             assertThat(client.call(new Request.Scan(0, all, all, 10))).isInstanceOf(Response.Page.class);
             assertThat(client.call(new Request.Scan(0, all, all, Request.Scan.COUNT)))
                     .isInstanceOf(Response.Counted.class);
@@ -298,7 +294,7 @@ class HostileClientTest {
                     client.call(new Request.MergedScan(List.of(0, 8), all, all, 10)),
                     Code.BAD_REQUEST,
                     "There is no shard 8");
-            for (int limit : new int[] {0, 1001, Request.Scan.COUNT}) {
+            for (int limit : new int[] {0, 8001, Request.Scan.COUNT}) {
                 assertRejected(
                         client.call(new Request.MergedScan(List.of(0, 1), all, all, limit)),
                         Code.BAD_REQUEST,

@@ -51,9 +51,14 @@ class ShardSnapshotReadTest {
     private void writeAllKeys(String value) {
         List<java.util.concurrent.CompletableFuture<Result>> all = new ArrayList<>();
         for (int i = 0; i < KEY_COUNT; i++) {
-            all.add(client.putAsync(utf8Bytes("{" + hashTagOfShard() + "}" + i), utf8Bytes(value)));
+            all.add(client.putAsync(utf8Bytes("{" + hashTagOfShard() + "}" + i), padded(value)));
         }
         all.forEach(client::await);
+    }
+
+    /** Returns a value that is long enough for the keys to need two pages. */
+    private static byte[] padded(String value) {
+        return Arrays.copyOf(utf8Bytes(value), 1000);
     }
 
     private static String hashTagOfShard() {
@@ -89,7 +94,7 @@ class ShardSnapshotReadTest {
         assertThat(firstPage.page().rows().size() + lastPage.page().rows().size())
                 .isEqualTo(KEY_COUNT);
         assertThat(lastPage.page().rows())
-                .allSatisfy(row -> assertThat(row.value()).isEqualTo(utf8Bytes("before")));
+                .allSatisfy(row -> assertThat(row.value()).isEqualTo(padded("before")));
         assertThat(lastPage.page().more()).isFalse();
         KvException closedError = catchThrowableOfType(
                 KvException.class, () -> readPage(first.nodeId(), firstPage.viewId(), nextStartKey(firstPage)));
@@ -103,7 +108,7 @@ class ShardSnapshotReadTest {
             Response.ViewPage page =
                     (Response.ViewPage) readPage(nodeId, 0, EMPTY_KEY).response();
             assertThat(page.page().rows())
-                    .allSatisfy(row -> assertThat(row.value()).isEqualTo(utf8Bytes("after")));
+                    .allSatisfy(row -> assertThat(row.value()).isEqualTo(padded("after")));
         }
     }
 

@@ -23,11 +23,13 @@ import org.jspecify.annotations.Nullable;
  * their node merges them. A cursor is split when some of its shards turn out to have migrated, and into single shards
  * if its node cannot merge them.
  *
+ * <p>The pages of a long scan grow, so that small rows do not cost a round trip for every hundred kilobytes.
+ *
  * <p>Only one operation may be pending. Its pages arrive on the client's thread, or on the caller's if their future is
  * already complete, so the methods that buffer them are synchronized.
  */
 final class ScanMerger {
-    /** The approximate total number of rows to prefetch across all shards. */
+    /** The approximate total number of rows to prefetch across all shards, before the pages grow. */
     private static final int PREFETCH_ROWS = 2048;
 
     /** Above this size, the rows with the highest keys are evicted, and fetched again when the merge reaches them. */
@@ -35,6 +37,11 @@ final class ScanMerger {
 
     private static final int MIN_PAGE_ROWS = 16;
     private static final int MAX_PAGE_ROWS_PER_SHARD = 256;
+
+    /** Pages grow until the prefetched rows take about this much memory. */
+    private static final int MAX_GROWN_PREFETCH_BYTES = MAX_BUFFERED_BYTES / 2;
+
+    private static final int ROW_OVERHEAD_BYTES = 100;
 
     /** A first page exceeds its expected share by this many standard deviations, so that it rarely needs a second. */
     private static final double MARGIN_DEVIATIONS = 1.5;
@@ -52,6 +59,12 @@ final class ScanMerger {
     private @Nullable List<Cursor> cursors;
     private int shardCount;
     private long bufferedBytes;
+    private long returnedRows;
+    private long returnedBytes;
+
+    /** False once a node of an older release has rejected a page of more than {@link Limits#MAX_PAGE_ROWS} rows. */
+    private volatile boolean canUseBulkPages = true;
+
     private @Nullable Result stalest;
 
     /** The position and the buffered rows of one or more shards. */
@@ -159,8 +172,10 @@ final class ScanMerger {
                         || KEY_ORDER.compare(heads.element().rows.element().key(), end) < 0)) {
             Cursor cursor = heads.remove();
             bufferedBytes -= sizeBytes(cursor.rows.element());
+            returnedBytes += sizeBytes(cursor.rows.element());
             taken.add(cursor.rows.remove());
             remainingLimit--;
+            returnedRows++;
             if (!cursor.rows.isEmpty()) {
                 heads.add(cursor);
             }
@@ -182,37 +197,57 @@ final class ScanMerger {
                 : Math.ceil(expected + MARGIN_DEVIATIONS * Math.sqrt(expected * (1 - share)));
         int maxRows = Math.min(Limits.MAX_PAGE_ROWS, MAX_PAGE_ROWS_PER_SHARD * cursor.shardIds.size());
         double prefetched = Math.max(MIN_PAGE_ROWS, Math.min(maxRows, share * PREFETCH_ROWS));
-        return (int) Math.min((double) remainingLimit, Math.min(wanted, prefetched));
+        double grown =
+                Math.min(prefetched * pageGrowth(), canUseBulkPages ? Limits.MAX_BULK_PAGE_ROWS : Limits.MAX_PAGE_ROWS);
+        return (int) Math.min((double) remainingLimit, Math.min(wanted, grown));
+    }
+
+    /** Returns the factor by which pages have grown. A scan prefetches about as many rows as it has returned. */
+    private long pageGrowth() {
+        long meanRowBytes = ROW_OVERHEAD_BYTES + returnedBytes / Math.max(1, returnedRows);
+        return Math.max(
+                1, Math.min(PREFETCH_ROWS + returnedRows, MAX_GROWN_PREFETCH_BYTES / meanRowBytes) / PREFETCH_ROWS);
     }
 
     private CompletableFuture<Void> fetchPage(Cursor cursor) {
         int rows = choosePageRows(cursor);
-        if (cursor.shardIds.size() == 1) {
-            return client.admin()
-                    .scanPageAsync(cursor.shardIds.get(0), prefix, cursor.from, rows)
-                    .thenAccept(result ->
-                            bufferRows(cursor, ((Response.Page) result.response()).rows(), findNextKey(result)));
-        }
-        Request request = new Request.MergedScan(cursor.shardIds, prefix, cursor.from, rows);
-        Call.Builder builder = new Call.Builder("scan", tag -> request);
-        builder.shardId = cursor.shardIds.get(0);
-        return client.calls.startCallIfDecodable(request, builder).handle((result, thrown) -> {
-            if (thrown == null) {
+        boolean isMerged = cursor.shardIds.size() > 1;
+        CompletableFuture<Result> response = isMerged
+                ? requestMergedPage(cursor, rows)
+                : client.admin().scanPageAsync(cursor.shardIds.get(0), prefix, cursor.from, rows);
+        return response.handle((result, thrown) -> {
+            if (thrown != null) {
+                fallBackOrRethrow(cursor, rows, KvClient.failure(thrown));
+            } else if (isMerged) {
                 bufferMergedPage(cursor, (Response.MergedPage) result.response());
             } else {
-                splitIfMergingIsUnsupported(cursor, KvClient.failure(thrown));
+                bufferRows(cursor, ((Response.Page) result.response()).rows(), findNextKey(result));
             }
             return null;
         });
     }
 
-    /** Falls back to single shards for a node of an older release, or one whose default reads are not linearizable. */
-    private synchronized void splitIfMergingIsUnsupported(Cursor cursor, KvException failure) {
-        if (failure.code() != KvException.Code.CONFLICT && failure.code() != KvException.Code.BAD_REQUEST) {
+    private CompletableFuture<Result> requestMergedPage(Cursor cursor, int rows) {
+        Request request = new Request.MergedScan(cursor.shardIds, prefix, cursor.from, rows);
+        Call.Builder builder = new Call.Builder("scan", tag -> request);
+        builder.shardId = cursor.shardIds.get(0);
+        return client.calls.startCallIfDecodable(request, builder);
+    }
+
+    /**
+     * Falls back to smaller pages or to single shards for a node of an older release. A node whose default reads are not
+     * linearizable cannot merge shards either.
+     */
+    private synchronized void fallBackOrRethrow(Cursor cursor, int requestedRows, KvException failure) {
+        boolean isBadRequest = failure.code() == KvException.Code.BAD_REQUEST;
+        if (isBadRequest && requestedRows > Limits.MAX_PAGE_ROWS) {
+            canUseBulkPages = false;
+        } else if (cursor.shardIds.size() > 1 && (isBadRequest || failure.code() == KvException.Code.CONFLICT)) {
+            cursors.remove(cursor);
+            cursor.shardIds.forEach(shardId -> cursors.add(new Cursor(List.of(shardId), cursor.from)));
+        } else {
             throw failure;
         }
-        cursors.remove(cursor);
-        cursor.shardIds.forEach(shardId -> cursors.add(new Cursor(List.of(shardId), cursor.from)));
     }
 
     private synchronized void bufferMergedPage(Cursor cursor, Response.MergedPage page) {

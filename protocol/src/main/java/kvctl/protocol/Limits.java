@@ -20,8 +20,11 @@ public final class Limits {
     /** The maximum number of shards in a cluster. */
     public static final int MAX_SHARDS = 4096;
 
-    /** The maximum number of rows in one page of a scan. */
+    /** The number of rows in one page of a scan that nodes of every release accept. */
     public static final int MAX_PAGE_ROWS = 1000;
+
+    /** The maximum number of rows in one page of a long scan or a snapshot. Older releases reject such a scan. */
+    public static final int MAX_BULK_PAGE_ROWS = 8000;
 
     /**
      * The soft size limit of a scan page. A page ends with the row that takes the total size of its keys and values

@@ -103,8 +103,8 @@ final class ReadHandler implements RequestCallback.Handler {
         if (shardId < 0 || shardId >= groups.shardCount()) {
             return "There is no shard %d; shards are 0 to %d.".formatted(shardId, groups.shardCount() - 1);
         }
-        return limit < 1 || limit > Limits.MAX_PAGE_ROWS
-                ? "A page must have 1 to %d rows, not %d.".formatted(Limits.MAX_PAGE_ROWS, limit)
+        return limit < 1 || limit > Limits.MAX_BULK_PAGE_ROWS
+                ? "A page must have 1 to %d rows, not %d.".formatted(Limits.MAX_BULK_PAGE_ROWS, limit)
                 : null;
     }
 

@@ -88,7 +88,7 @@ public final class ShardReader {
     }
 
     /**
-     * Reads one page of a shard. A page has at most {@link Limits#MAX_PAGE_ROWS} rows and ends with the row that
+     * Reads one page of a shard. A page has at most {@link Limits#MAX_BULK_PAGE_ROWS} rows and ends with the row that
      * reaches {@link Limits#TARGET_PAGE_BYTES}, or earlier on a slow disk. The next page starts right after the last
      * key of this one.
      *
@@ -107,7 +107,7 @@ public final class ShardReader {
             return shard.wrongGroupResponse(groupId);
         }
         shard.local.reads++;
-        ScanPageReader page = readPage(shard, scan, Math.min(scan.limit(), Limits.MAX_PAGE_ROWS), false);
+        ScanPageReader page = readPage(shard, scan, Math.min(scan.limit(), Limits.MAX_BULK_PAGE_ROWS), false);
         // A scan that has found no rows yet cannot return a page, because clients resume after a page's last row.
         return page.hasMore() && page.count == 0
                 ? new Response.Counted(0, page.nextKey, shard.version, groupId, tables.lastApplied())

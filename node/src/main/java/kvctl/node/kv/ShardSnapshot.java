@@ -16,7 +16,7 @@ public final class ShardSnapshot implements AutoCloseable {
      * number of them.
      */
     private static final ScanPageReader.PageLimits PAGE_BOUNDS =
-            new ScanPageReader.PageLimits(Limits.MAX_PAGE_ROWS, Long.MAX_VALUE, false);
+            new ScanPageReader.PageLimits(Limits.MAX_BULK_PAGE_ROWS, Long.MAX_VALUE, false);
 
     private final TablesView tables;
     private final KvRowCodec rows;

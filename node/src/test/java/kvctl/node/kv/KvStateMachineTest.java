@@ -396,11 +396,11 @@ class KvStateMachineTest {
         assertThat(page.rows()).hasSize(2);
         assertThat(page.more()).isTrue();
 
-        Request.Write[] many = new Request.Write[Limits.MAX_PAGE_ROWS + 1];
-        Arrays.setAll(many, i -> putRequest(requestId(2, 1 + i), "{b}" + i, "x"));
+        Request.Write[] many = new Request.Write[Limits.MAX_BULK_PAGE_ROWS + 1];
+        Arrays.setAll(many, i -> putRequest(requestId(2 + i / 1000, 1 + i % 1000), "{b}" + i, "x"));
         replica.apply(many);
         Response.Page rows = scan(shardOf("{b}"), "{b}", "", Integer.MAX_VALUE);
-        assertThat(rows.rows()).hasSize(Limits.MAX_PAGE_ROWS);
+        assertThat(rows.rows()).hasSize(Limits.MAX_BULK_PAGE_ROWS);
         assertThat(rows.more()).isTrue();
     }
 
