@@ -9,6 +9,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
 import kvctl.cli.core.options.ReadOptions;
 import kvctl.cli.core.output.Column;
@@ -83,6 +84,7 @@ public final class BackupCommand implements Callable<Integer> {
      */
     private Map<Integer, Integer> sourceNodeByGroup;
 
+    private SnapshotPrefetcher snapshots;
     private KeyProgress progress;
     private long totalKeys;
     private long savedKeys;
@@ -238,6 +240,8 @@ public final class BackupCommand implements Callable<Integer> {
         int shards = connection.fetchShardMap().shardGroups().length;
         String cluster = connection.shardMap().clusterId();
         out.write(new BackupBlock.FileHeader(cluster, BuildInfo.CURRENT.version(), System.currentTimeMillis(), shards));
+        snapshots = new SnapshotPrefetcher(
+                connection, shards, this::requestFirstPage, () -> shell.clock().nowNs() / 1_000_000);
         for (int shard = 0; shard < shards; shard++) {
             savedKeys += saveShardWithRetries(shard, out);
         }
@@ -262,17 +266,20 @@ public final class BackupCommand implements Callable<Integer> {
         }
     }
 
-    /** Opens a snapshot of a shard and returns its first page. Without --timeout, this waits for an election. */
+    /** Returns the first page of a shard's snapshot. Without --timeout, this waits for an election. */
     private Result openSnapshot(int shard) {
-        ShardMap.Group owner = connection.shardMap().owner(shard);
-        int source = owner == null ? 0 : sourceNodeByGroup.getOrDefault(owner.groupId(), 0);
-        Reads reads = source == 0 ? null : Reads.STALE;
         return shell.retry(
                 shell.settings().timeoutOrDefault(ClusterView.ELECTION_WAIT_MS),
                 RETRY_DELAY_MS,
                 ClusterConnection::isRetryable,
-                last -> connection.sendAndAwait(
-                        client -> client.with(reads).admin().snapshotPageAsync(shard, source, 0, FIRST_KEY)));
+                last -> snapshots.awaitFirstPage(shard));
+    }
+
+    private CompletableFuture<Result> requestFirstPage(int shard) {
+        ShardMap.Group owner = connection.shardMap().owner(shard);
+        int source = owner == null ? 0 : sourceNodeByGroup.getOrDefault(owner.groupId(), 0);
+        Reads reads = source == 0 ? null : Reads.STALE;
+        return connection.send(client -> client.with(reads).admin().snapshotPageAsync(shard, source, 0, FIRST_KEY));
     }
 
     private long saveShard(int shard, Result first, BackupWriter out) throws IOException {

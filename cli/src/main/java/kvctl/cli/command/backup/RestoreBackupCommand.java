@@ -5,7 +5,9 @@ import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -20,19 +22,21 @@ import kvctl.cli.core.shell.Shell;
 import kvctl.client.KvException;
 import kvctl.client.Reads;
 import kvctl.client.RequestId;
+import kvctl.client.Result;
 import kvctl.node.KeyVersionFloor;
 import kvctl.protocol.Response;
 import kvctl.protocol.Shards;
 import kvctl.text.ExitCode;
 import kvctl.text.FileErrorMessages;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /**
  * Implements {@code kvctl restore}, which verifies a backup file and then loads its keys in batches, each for one
- * shard.
+ * shard. Several batches are in flight at a time.
  */
 @Command(
         name = "restore",
@@ -58,6 +62,14 @@ public final class RestoreBackupCommand implements Callable<Integer> {
 
     /** The limit on buffered bytes across all shards. When it is exceeded, all pending batches are sent. */
     private static final long MAX_PENDING_BYTES = 32 << 20;
+
+    /** The window of unanswered batches. A node may have to apply all of them in one event-loop iteration. */
+    private static final long MAX_IN_FLIGHT_COST_BYTES = 4 << 20;
+
+    private static final int MAX_IN_FLIGHT_BATCHES = 64;
+
+    /** The fixed cost of applying a row, expressed in bytes. */
+    private static final int ROW_COST_BYTES = 100;
 
     private static final long RETRY_TIMEOUT_MS = 60_000;
     private static final long RETRY_DELAY_MS = 200;
@@ -88,10 +100,19 @@ public final class RestoreBackupCommand implements Callable<Integer> {
 
     private long pendingBytes;
 
+    /** The batches whose responses have not been processed yet, oldest first. */
+    private final Deque<SentBatch> sentBatches = new ArrayDeque<>();
+
+    private record SentBatch(int shard, Batch batch, CompletableFuture<Result> response) {}
+
     /** The rows of one shard that will be written in a single Raft log entry. */
     private static final class Batch {
         final List<Response.Row> rows = new ArrayList<>();
         int bytes;
+
+        long costBytes() {
+            return bytes + (long) ROW_COST_BYTES * rows.size();
+        }
     }
 
     public RestoreBackupCommand(Shell shell) {
@@ -117,10 +138,14 @@ public final class RestoreBackupCommand implements Callable<Integer> {
             sentKeys = 0;
             restoredKeys = 0;
             pendingBatches.clear(); // Discard batches left over from an interrupted earlier run of this command object.
+            sentBatches.clear();
             pendingBytes = 0;
             summary.forEachRow(input, file, this::addToBatch);
             for (int shard : List.copyOf(pendingBatches.keySet())) {
                 sendBatch(shard);
+            }
+            while (!sentBatches.isEmpty()) {
+                awaitOldestBatch();
             }
         } finally {
             if (isStream) {
@@ -215,21 +240,44 @@ public final class RestoreBackupCommand implements Callable<Integer> {
         }
     }
 
+    /** Sends the pending batch of a shard, after waiting for earlier ones if the window is full. */
     private void sendBatch(int shard) {
         Batch batch = pendingBatches.remove(shard);
         pendingBytes -= batch.bytes;
+        while (!sentBatches.isEmpty()
+                && (sentBatches.size() == MAX_IN_FLIGHT_BATCHES
+                        || inFlightCostBytes() + batch.costBytes() > MAX_IN_FLIGHT_COST_BYTES)) {
+            awaitOldestBatch();
+        }
+        sentBatches.add(new SentBatch(shard, batch, requestRestore(shard, batch, null)));
+    }
+
+    private long inFlightCostBytes() {
+        return sentBatches.stream().mapToLong(sent -> sent.batch.costBytes()).sum();
+    }
+
+    private CompletableFuture<Result> requestRestore(int shard, Batch batch, @Nullable RequestId id) {
+        return connection.send(client -> client.admin().restoreAsync(shard, versionFloor, batch.rows, id));
+    }
+
+    private void awaitOldestBatch() {
+        SentBatch sent = sentBatches.remove();
         try {
-            restoredKeys +=
-                    shell.retry(RETRY_TIMEOUT_MS, RETRY_DELAY_MS, ClusterConnection::isRetryable, lastFailure -> {
-                        RequestId retryId = lastFailure instanceof KvException e
-                                ? e.requestId().orElse(null)
-                                : null;
-                        return connection
-                                .sendAndAwait(
-                                        client -> client.admin().restoreAsync(shard, versionFloor, batch.rows, retryId))
-                                .valueBytes();
-                    });
+            recordRestored(
+                    sent,
+                    shell.retry(
+                            RETRY_TIMEOUT_MS,
+                            RETRY_DELAY_MS,
+                            ClusterConnection::isRetryable,
+                            lastFailure -> connection.await(
+                                    lastFailure instanceof KvException e
+                                            ? requestRestore(
+                                                    sent.shard,
+                                                    sent.batch,
+                                                    e.requestId().orElse(null))
+                                            : sent.response)));
         } catch (KvException e) {
+            countRemainingBatches();
             throw new UserException(
                             ExitCode.of(e.code().exitCode()),
                             sentKeys + " of " + summary.keys() + " keys were restored. " + e.getMessage(),
@@ -237,7 +285,21 @@ public final class RestoreBackupCommand implements Callable<Integer> {
                             e)
                     .partlyDone(sentKeys > 0);
         }
-        sentKeys += batch.rows.size();
+    }
+
+    /** Waits for the batches that were sent after one that has failed, and counts those that succeed. */
+    private void countRemainingBatches() {
+        for (SentBatch sent : sentBatches) {
+            Result result = connection.await(sent.response.exceptionally(thrown -> null));
+            if (result != null) {
+                recordRestored(sent, result);
+            }
+        }
+    }
+
+    private void recordRestored(SentBatch sent, Result result) {
+        restoredKeys += result.valueBytes();
+        sentKeys += sent.batch.rows.size();
         progress.update(sentKeys, summary.keys());
     }
 }

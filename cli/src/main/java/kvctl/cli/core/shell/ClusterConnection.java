@@ -277,7 +277,12 @@ public final class ClusterConnection implements AutoCloseable {
 
     /** Sends a request through the underlying client and waits for the response. */
     public <T> T sendAndAwait(Function<KvClient, CompletableFuture<T>> request) {
-        return await(request.apply(client()));
+        return await(send(request));
+    }
+
+    /** Sends a request without waiting for its response, which the caller passes to {@link #await}. */
+    public <T> CompletableFuture<T> send(Function<KvClient, CompletableFuture<T>> request) {
+        return request.apply(client());
     }
 
     /**
