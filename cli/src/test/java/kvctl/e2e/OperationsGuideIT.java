@@ -3,7 +3,6 @@ package kvctl.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.io.IOException;
 import java.io.InputStream;
@@ -72,7 +71,10 @@ final class OperationsGuideIT {
         kvctl = new KvctlRunner(home.resolve(".local/state/kvctl"));
         certs = home.resolve("certs");
         Path bin = Files.createDirectories(home.resolve(".local/bin"));
-        Files.copy(findOrBuildOldRelease(), bin.resolve("kvctl"), StandardCopyOption.COPY_ATTRIBUTES);
+        Files.copy(
+                OldRelease.findOrBuild(OLD_COMMIT, "kvctl.old"),
+                bin.resolve("kvctl"),
+                StandardCopyOption.COPY_ATTRIBUTES);
         Files.copy(BuildArtifacts.COMMAND, home.resolve("kvctl.new"));
         MarkdownPage page = MarkdownPage.loadAll(ROOT).stream()
                 .filter(each -> each.file().equals(GUIDE_PATH))
@@ -98,31 +100,6 @@ final class OperationsGuideIT {
                         "60s",
                         "KVCTL_NO_PAGER",
                         "1"));
-    }
-
-    private static Path findOrBuildOldRelease() throws Exception {
-        if (System.getProperty("kvctl.old") != null) {
-            return Path.of(System.getProperty("kvctl.old"));
-        }
-        Path directory = Files.createDirectories(BuildArtifacts.COMMAND.resolveSibling("release-" + OLD_COMMIT));
-        Path command = directory.resolve("cli/target/kvctl");
-        if (!Files.exists(command)) {
-            String archive = "git -C \"$0\" archive -o \"$PWD/sources.tar\" " + OLD_COMMIT;
-            assumeTrue(runShell(directory, archive) == 0, "the sources have no history with " + OLD_COMMIT);
-            assertThat(runShell(directory, "tar -xf sources.tar && mvn -B -q -DskipTests package"))
-                    .as("see %s/log", directory)
-                    .isZero();
-        }
-        return command;
-    }
-
-    private static int runShell(Path directory, String line) throws Exception {
-        return new ProcessBuilder("sh", "-c", line, ROOT.toString())
-                .directory(directory.toFile())
-                .redirectErrorStream(true)
-                .redirectOutput(directory.resolve("log").toFile())
-                .start()
-                .waitFor();
     }
 
     @AfterEach

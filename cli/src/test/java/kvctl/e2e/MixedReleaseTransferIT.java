@@ -1,0 +1,112 @@
+package kvctl.e2e;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.URI;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
+import kvctl.cli.BuildArtifacts;
+import kvctl.client.KvClient;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Migrates a shard and copies replicas in both directions between nodes of release {@value #OLD_COMMIT} and of this
+ * build, with a round trip that makes chunks grow. That release is built from the Git history unless
+ * {@code -Dkvctl.previous=FILE} gives the path of its executable.
+ */
+@Tag("full")
+@Timeout(value = 30, unit = TimeUnit.MINUTES)
+final class MixedReleaseTransferIT {
+    private static final String OLD_COMMIT = "6df877c9";
+
+    /** Each group gets enough writes to compact its log, so that a new replica needs a snapshot. */
+    private static final int KEYS = 24_000;
+
+    @TempDir
+    Path home;
+
+    private KvctlRunner current;
+    private KvctlRunner old;
+
+    @BeforeEach
+    void startMixedCluster() throws Exception {
+        current = new KvctlRunner(home);
+        old = new KvctlRunner(home, OldRelease.findOrBuild(OLD_COMMIT, "kvctl.previous"), BuildArtifacts.cdsCacheDir());
+        Path topology = Files.writeString(home.resolve("mixed.yaml"), """
+                cluster: mixed
+                base_port: %d
+                shards: 2
+                nodes: 4
+                groups: { old: [n1, n2], new: [n3, n4] }
+                """.formatted(current.basePort()));
+        old.startCluster("-f", topology.toString()).assertSuccess();
+        run(current, "restart n3 n4");
+        run(current, "wait healthy");
+    }
+
+    @AfterEach
+    void stopCluster() throws Exception {
+        current.cleanUp();
+    }
+
+    private static String run(KvctlRunner kvctl, String command) throws Exception {
+        return kvctl.run(command.split(" ")).assertSuccess().out();
+    }
+
+    private List<String> fetchNodeVersions() {
+        try (KvClient client = KvctlRunner.newClient(current.basePort())) {
+            return IntStream.rangeClosed(1, 4)
+                    .mapToObj(id -> client.await(client.admin().versionAsync(id, Duration.ofSeconds(60))))
+                    .toList();
+        }
+    }
+
+    private double countReceivedSnapshots(int nodeId) throws IOException {
+        URI metrics = URI.create("http://127.0.0.1:" + (current.basePort() + nodeId - 1) + "/metrics");
+        try (InputStream in = metrics.toURL().openStream()) {
+            return new String(in.readAllBytes(), StandardCharsets.UTF_8)
+                    .lines()
+                    .filter(line -> line.startsWith("kvctl_snapshots_received_total"))
+                    .mapToDouble(line -> Double.parseDouble(line.substring(line.lastIndexOf(' '))))
+                    .sum();
+        }
+    }
+
+    @Test
+    void shardsAndReplicasMoveBetweenReleasesInBothDirections() throws Exception {
+        assertThat(fetchNodeVersions())
+                .extracting(version -> version.contains(OLD_COMMIT))
+                .containsExactly(true, true, false, false);
+        run(current, "bench --fill --value-size 200 --clients 256 --keys " + KEYS);
+        List<String> rows = run(old, "export --no-header").lines().toList();
+        assertThat(rows).hasSize(KEYS);
+        run(current, "delay all 30ms");
+
+        for (String group : List.of("new", "old")) {
+            run(current, "move 0 " + group);
+            run(current, "wait migrated");
+            assertThat(run(current, "export --no-header").lines().toList()).isEqualTo(rows);
+        }
+        for (String replica : List.of("old n3", "new n1")) {
+            run(current, "replica add " + replica);
+            run(current, "wait migrated");
+        }
+
+        run(current, "heal");
+        assertThat(countReceivedSnapshots(1)).as("from the new release").isPositive();
+        assertThat(countReceivedSnapshots(3)).as("from the old release").isPositive();
+        run(old, "cluster verify");
+    }
+}

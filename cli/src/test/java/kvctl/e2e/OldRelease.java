@@ -1,0 +1,45 @@
+package kvctl.e2e;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import kvctl.cli.BuildArtifacts;
+
+/** Provides the executables of earlier releases, which it builds from the Git history. */
+final class OldRelease {
+    private static final Path ROOT = Path.of("..").toAbsolutePath().normalize();
+
+    private OldRelease() {}
+
+    /**
+     * Returns the executable of a release, or skips the test if the history does not have its commit.
+     *
+     * @param property the system property that may give the path of an executable that is already built
+     */
+    static Path findOrBuild(String commit, String property) throws Exception {
+        if (System.getProperty(property) != null) {
+            return Path.of(System.getProperty(property));
+        }
+        Path directory = Files.createDirectories(BuildArtifacts.COMMAND.resolveSibling("release-" + commit));
+        Path command = directory.resolve("cli/target/kvctl");
+        if (!Files.exists(command)) {
+            String archive = "git -C \"$0\" archive -o \"$PWD/sources.tar\" " + commit;
+            assumeTrue(runShell(directory, archive) == 0, "the sources have no history with " + commit);
+            assertThat(runShell(directory, "tar -xf sources.tar && mvn -B -q -DskipTests package"))
+                    .as("see %s/log", directory)
+                    .isZero();
+        }
+        return command;
+    }
+
+    private static int runShell(Path directory, String line) throws Exception {
+        return new ProcessBuilder("sh", "-c", line, ROOT.toString())
+                .directory(directory.toFile())
+                .redirectErrorStream(true)
+                .redirectOutput(directory.resolve("log").toFile())
+                .start()
+                .waitFor();
+    }
+}
