@@ -7,12 +7,16 @@
 #   benchmark.sh size KEYS...    puts and gets on a cluster that holds this many keys
 #   benchmark.sh features        puts with a TTL in every shard, with a watcher, and while a million keys expire
 #   benchmark.sh tls             puts and gets without and with TLS
+#   benchmark.sh distance        bulk commands and large puts with a round trip of 60 ms (needs GNU date)
+#   benchmark.sh transfer [KEYS] a migration and a replica copy under load, at that distance (needs GNU date)
 #
-# KVCTL is the executable, WARMUP and DURATION are seconds per measurement, and BASE_PORT is the first of three ports.
+# KVCTL is the executable, WARMUP and DURATION are seconds per measurement, and BASE_PORT is the first of up to six ports.
 set -eu
 case ${1:-} in
   ycsb) WARMUP=${WARMUP:-10} DURATION=${DURATION:-5} ;;
   large) WARMUP=${WARMUP:-4} DURATION=${DURATION:-6} ;;
+  distance) WARMUP=${WARMUP:-1} DURATION=${DURATION:-2} ;;
+  transfer) WARMUP=${WARMUP:-2} DURATION=${DURATION:-10} ;;
 esac
 KVCTL=${KVCTL:-kvctl} WARMUP=${WARMUP:-30} DURATION=${DURATION:-6} BASE_PORT=${BASE_PORT:-7101}
 KVCTL_HOME=$(mktemp -d)
@@ -75,10 +79,77 @@ run_ycsb() {
     "127.0.0.1:$BASE_PORT" "$1" "$WARMUP" "$DURATION"
 }
 
-if [ "${1:-}" = ycsb ]; then
-  run_ycsb "${2:-200000}"
-  exit
-fi
+# Usage: new_cluster_with SHARDS NODES NODES_OF_G2
+new_cluster_with() {
+  stop_cluster
+  printf 'cluster: demo\nbase_port: %s\nshards: %s\nnodes: %s\ngroups: { g1: [n1, n2, n3], g2: [%s] }\n' \
+    "$BASE_PORT" "$1" "$2" "$3" >"$KVCTL_HOME/topology.yaml"
+  "$KVCTL" -q cluster up --detach -f "$KVCTL_HOME/topology.yaml" >/dev/null
+}
+
+# Usage: time_command NAME ARGUMENT...
+time_command() {
+  label=$1 start_ms=$(date +%s%3N)
+  shift
+  "$KVCTL" -q "$@" >/dev/null
+  printf '%s\t%s ms\n' "$label" $(($(date +%s%3N) - start_ms))
+}
+
+# Usage: run_client_commands NAME CLIENT_LOCATION
+run_client_commands() {
+  time_command "$1 export" -e "client $2" -e "export --out $KVCTL_HOME/out.tsv key:"
+  time_command "$1 import" -e "client $2" -e "import $KVCTL_HOME/keys.csv"
+  for load in 100000:64 4000000:4; do
+    options="--value-size ${load%:*} --clients ${load#*:} --warmup ${WARMUP}s --duration ${DURATION}s --timeout 5s"
+    printf '%s puts of %s bytes\t%s/s\n' "$1" "${load%:*}" \
+      "$("$KVCTL" -q -o tsv -e "client $2" -e "bench --mix 0/100 --keys 16 $options" | tail -n 2 | column ops_per_s)"
+  done
+}
+
+# The node n4 has no replicas, so a client that is co-located with it is far from all of them.
+run_distance() {
+  awk 'BEGIN { print "key,value"; for (i = 0; i < 100000; i++) printf "key:%012d,%0100d\n", i, 0 }' >"$KVCTL_HOME/keys.csv"
+  new_cluster
+  "$KVCTL" -q import "$KVCTL_HOME/keys.csv"
+  "$KVCTL" -q backup "$KVCTL_HOME/keys.backup" >/dev/null
+  for replicas in near distant; do
+    new_cluster_with 16 4 'n1, n2, n3'
+    [ "$replicas" = near ] || "$KVCTL" -q delay all 30ms >/dev/null
+    time_command "$replicas restore" restore "$KVCTL_HOME/keys.backup"
+    time_command "$replicas backup" backup "$KVCTL_HOME/out.backup"
+    run_client_commands "$replicas" anywhere
+  done
+  run_client_commands distant-client 'at n4'
+}
+
+# Usage: time_under_load NAME COMMAND WAIT_CONDITION. The command must finish within DURATION.
+time_under_load() {
+  "$KVCTL" -q bench --shards 0 --mix 0/100 --clients 8 --prefix load: --warmup 1s --duration "${DURATION}s" \
+    -o tsv >"$KVCTL_HOME/load0" &
+  "$KVCTL" -q bench --shards 1 --mix 0/100 --clients 8 --prefix load: --warmup 1s --duration "${DURATION}s" \
+    -o tsv >"$KVCTL_HOME/load1" &
+  sleep $((WARMUP + 1))
+  time_command "$1" -e "$2" -e "wait $3 --timeout 150s"
+  wait
+  for shard in 0 1; do
+    printf '%s, longest gap on shard %s\t%s ms\n' "$1" "$shard" "$(column longest_gap_ms <"$KVCTL_HOME/load$shard")"
+  done
+}
+
+run_transfer() {
+  new_cluster_with 2 6 'n4, n5, n6'
+  "$KVCTL" -q bench --fill --keys "$1" --value-size 1000 --shards 0 --clients 64 >/dev/null
+  "$KVCTL" -q delay all 30ms >/dev/null
+  time_under_load "replica copy" 'replica add g1 n4' migrated
+  "$KVCTL" -q -e 'replica remove g1 n4' -e 'wait migrated' >/dev/null
+  time_under_load migration 'move 0 g2' migrated
+}
+
+case ${1:-} in
+  ycsb) run_ycsb "${2:-200000}"; exit ;;
+  distance) run_distance; exit ;;
+  transfer) run_transfer "${2:-30000}"; exit ;;
+esac
 
 printf 'name\toperation\tclients\tkeys\tops_per_s\tp50_us\tp99_us\tlongest_gap_ms\terrors\tunknown\tnode_mb\n'
 case ${1:-comparison} in
@@ -143,7 +214,7 @@ EOF
     done
     ;;
   *)
-    echo "usage: $0 [ycsb [RECORDS] | comparison | large | size KEYS... | features | tls]" >&2
+    echo "usage: $0 [ycsb [RECORDS] | comparison | large | size KEYS... | features | tls | distance | transfer [KEYS]]" >&2
     exit 2
     ;;
 esac
