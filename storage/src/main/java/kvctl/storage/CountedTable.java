@@ -14,12 +14,6 @@ package kvctl.storage;
  * <p>A transaction that calls {@link #putBlind} must also write the partition's summary row.
  */
 public final class CountedTable {
-    /** Corrects a summary row. It must be a pure function, because the flush thread calls it too. */
-    public interface SummaryAdjuster {
-        /** Returns the summary row with the replaced rows subtracted from its totals. */
-        byte[] subtract(byte[] key, byte[] summaryRow, ReplacedRows replaced);
-    }
-
     private final Storage storage;
     private final StoredGroup group;
     private final GroupTables.Table table;

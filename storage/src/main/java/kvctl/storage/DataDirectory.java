@@ -1,10 +1,8 @@
 package kvctl.storage;
 
 import java.io.IOException;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -134,17 +132,7 @@ final class DataDirectory implements AutoCloseable {
         } else {
             Files.createDirectory(absolute);
         }
-        syncDirectory(absolute.getParent());
-    }
-
-    /**
-     * Fsyncs a directory. Without this, files created in the directory may be missing after a power failure (HAZARDS
-     * D9).
-     */
-    static void syncDirectory(Path dir) throws IOException {
-        try (FileChannel channel = FileChannel.open(dir, StandardOpenOption.READ)) {
-            channel.force(true);
-        }
+        Directories.sync(absolute.getParent());
     }
 
     @Override

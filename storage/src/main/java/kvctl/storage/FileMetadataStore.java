@@ -40,7 +40,7 @@ final class FileMetadataStore implements MetadataStore {
         file = new RandomAccessFile(hardStatePath.toFile(), "rw");
         if (file.length() < 2L * SLOT_BYTES) {
             file.setLength(2L * SLOT_BYTES);
-            DataDirectory.syncDirectory(dir);
+            Directories.sync(dir);
         }
         // A killed process may have left unsynced data, which must be durable before the node acts on it.
         file.getFD().sync();
@@ -115,7 +115,7 @@ final class FileMetadataStore implements MetadataStore {
             }
             Files.move(
                     tempPath, dir.resolve(name), StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
-            DataDirectory.syncDirectory(dir);
+            Directories.sync(dir);
         } catch (IOException e) {
             throw new StorageException("can't write " + tempPath + ": " + e.getMessage(), e);
         }

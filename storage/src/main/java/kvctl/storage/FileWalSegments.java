@@ -74,7 +74,7 @@ final class FileWalSegments implements WalSegments {
             throw e;
         }
         Files.move(tempPath, path, StandardCopyOption.ATOMIC_MOVE);
-        DataDirectory.syncDirectory(dir);
+        Directories.sync(dir);
     }
 
     @Override
@@ -150,7 +150,7 @@ final class FileWalSegments implements WalSegments {
                 Files.delete(segmentFilePath(number));
             }
             files.clear();
-            DataDirectory.syncDirectory(dir);
+            Directories.sync(dir);
         } catch (IOException e) {
             throw new StorageException("can't empty " + dir + ": " + e.getMessage(), e);
         }

@@ -44,8 +44,8 @@ final class FromFormat3Upgrader {
         segments.deleteAllFiles();
         WriteAheadLog wal = new WriteAheadLog(segments, hardStateFile.dataDirectoryIncarnation(), Runnable::run);
         wal.recover(new WriteAheadLog.ReplayListener() {}, mark);
-        state.scan(Storage.META_TABLE, new byte[] {Storage.GROUP_ROW}, (key, value) -> {
-            if (key[0] == Storage.GROUP_ROW) {
+        state.scan(StorageEngine.META_TABLE, new byte[] {RecordCodec.GROUP_ROW}, (key, value) -> {
+            if (key[0] == RecordCodec.GROUP_ROW) {
                 long[] row = codec.decodeLongs(RecordCodec.decodeGroupId(key), 6, value);
                 if (row == null) {
                     throw new StorageException(
@@ -53,18 +53,18 @@ final class FromFormat3Upgrader {
                 }
                 groupRows.put(RecordCodec.decodeGroupId(key), row);
             }
-            return key[0] == Storage.GROUP_ROW;
+            return key[0] == RecordCodec.GROUP_ROW;
         });
         groupRows.forEach((groupId, row) -> copyGroupLogToWal(wal, groupId, row));
         groupRows.forEach((groupId, row) -> wal.appendHardState(groupId, new HardState(row[0], (int) row[1])));
         wal.flush();
         groupRows.forEach((groupId, row) -> state.put(
-                Storage.META_TABLE,
-                RecordCodec.encodeGroupKey(Storage.GROUP_ROW, groupId),
+                StorageEngine.META_TABLE,
+                RecordCodec.encodeGroupKey(RecordCodec.GROUP_ROW, groupId),
                 codec.encodeLongs(groupId, row[4])));
         state.put(
-                Storage.META_TABLE,
-                Storage.IDENTITY_KEY,
+                StorageEngine.META_TABLE,
+                RecordCodec.IDENTITY_KEY,
                 codec.encodeIdentity(hardStateFile.identity(), hardStateFile.dataDirectoryIncarnation()));
         state.flushAndWait();
     }
@@ -75,7 +75,8 @@ final class FromFormat3Upgrader {
      * marked as recovering, because it may have acknowledged the lost entries (HAZARDS D5, D10).
      */
     private void copyGroupLogToWal(WriteAheadLog wal, int groupId, long[] row) {
-        byte[] appliedRow = state.get(Storage.META_TABLE, RecordCodec.encodeGroupKey(Storage.APPLIED_ROW, groupId));
+        byte[] appliedRow =
+                state.get(StorageEngine.META_TABLE, RecordCodec.encodeGroupKey(RecordCodec.APPLIED_ROW, groupId));
         long[] appliedPosition = appliedRow == null ? new long[2] : codec.decodeLongs(groupId, 2, appliedRow);
         if (appliedPosition == null) {
             throw new StorageException("the applied index of group " + groupId + " is corrupt");

@@ -41,7 +41,7 @@ public final class GroupTables {
     }
 
     /** Returns a handle for overwriting rows of a table whose totals are stored in {@code summaryName}. */
-    public CountedTable countedTable(String name, String summaryName, CountedTable.SummaryAdjuster adjuster) {
+    public CountedTable countedTable(String name, String summaryName, SummaryAdjuster adjuster) {
         return new CountedTable(storage, group, table(name), table(summaryName), adjuster);
     }
 
@@ -172,7 +172,7 @@ public final class GroupTables {
          * @throws IllegalStateException if called outside {@link Storage#applyAtomically}
          */
         public void deleteExisting(byte[] key) {
-            put(key, RowMap.TOMBSTONE);
+            put(key, StorageEngine.TOMBSTONE);
         }
 
         /**

@@ -391,7 +391,7 @@ public final class MemoryDisk {
 
                 @Override
                 public void write(byte[] key, byte[] value) {
-                    writeRow(table, key, value == RowMap.TOMBSTONE ? null : value);
+                    writeRow(table, key, value == StorageEngine.TOMBSTONE ? null : value);
                 }
             };
         }

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * An in-memory write buffer: the changed rows that have not been flushed to the {@link StorageEngine} yet, by table and
- * key. A deleted row has the value {@link RowMap#TOMBSTONE}. After its flush, a memtable is cleared and used again.
+ * key. A deleted row has the value {@link StorageEngine#TOMBSTONE}. After its flush, a memtable is cleared and used again.
  */
 final class Memtable {
     private final RowMap rows;
@@ -81,7 +81,7 @@ final class Memtable {
 
     /** Returns the length of a value from a memtable, or -1 for a tombstone. */
     static int lengthOf(byte[] value) {
-        return value == RowMap.TOMBSTONE ? -1 : value.length;
+        return value == StorageEngine.TOMBSTONE ? -1 : value.length;
     }
 
     /**

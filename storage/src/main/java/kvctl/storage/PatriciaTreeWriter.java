@@ -103,7 +103,7 @@ final class PatriciaTreeWriter implements StorageEngine.TableWriter {
     public void write(byte[] key, byte[] value) {
         endSegmentIfFull(key);
         boolean exists = valueLength(key) >= 0;
-        if (value != RowMap.TOMBSTONE) {
+        if (value != StorageEngine.TOMBSTONE) {
             markPathModified();
             extendPathTo(key);
             last().node.setValue(value);

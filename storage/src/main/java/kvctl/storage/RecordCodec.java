@@ -15,6 +15,14 @@ import org.jspecify.annotations.Nullable;
  * (HAZARDS D5). Not thread-safe.
  */
 final class RecordCodec {
+    /** The key of the node's identity in {@link StorageEngine#META_TABLE}. */
+    static final byte[] IDENTITY_KEY = {0};
+
+    /** The types of a group's two rows in that table, for {@link #encodeGroupKey}. */
+    static final byte GROUP_ROW = 1;
+
+    static final byte APPLIED_ROW = 2;
+
     /** The size of the header that precedes the command in an encoded log entry: CRC32C, kind and term. */
     static final int ENTRY_HEADER_BYTES = 13;
 

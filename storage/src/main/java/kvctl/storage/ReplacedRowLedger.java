@@ -17,7 +17,7 @@ final class ReplacedRowLedger {
     private final Map<String, Account> accounts = new HashMap<>();
 
     /** The totals of one counted table by partition. The map is never modified. */
-    private record Account(String table, CountedTable.SummaryAdjuster adjuster, Map<Integer, ReplacedRows> flushed) {
+    private record Account(String table, SummaryAdjuster adjuster, Map<Integer, ReplacedRows> flushed) {
         ReplacedRows flushedRows(int partition) {
             return flushed.getOrDefault(partition, ReplacedRows.NONE);
         }
@@ -32,11 +32,11 @@ final class ReplacedRowLedger {
         }
 
         byte[] adjust(byte[] key, byte[] row, ReplacedRows replaced) {
-            return row == RowMap.TOMBSTONE || replaced.rows() == 0 ? row : adjuster.subtract(key, row, replaced);
+            return row == StorageEngine.TOMBSTONE || replaced.rows() == 0 ? row : adjuster.subtract(key, row, replaced);
         }
     }
 
-    void openAccountIfAbsent(String table, String summaryTable, CountedTable.SummaryAdjuster adjuster) {
+    void openAccountIfAbsent(String table, String summaryTable, SummaryAdjuster adjuster) {
         if (!accounts.containsKey(summaryTable)) {
             accounts.put(summaryTable, new Account(table, adjuster, Map.of()));
         }

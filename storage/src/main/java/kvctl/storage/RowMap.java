@@ -13,15 +13,13 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * A hash map from a table and a key to a value or a {@link #TOMBSTONE}. It copies the rows into a few large arrays, so
+ * A hash map from a table and a key to a value or a {@link StorageEngine#TOMBSTONE}. It copies the rows into a few large arrays, so
  * the garbage collector's work does not depend on their number. A row is identified by its address in these arrays,
  * which stays valid until {@link #clear}. Rows are never removed individually.
  *
  * <p>Several threads may read a map that is no longer modified.
  */
 final class RowMap {
-    /** The value that marks a deleted or missing row. It is compared by identity. */
-    static final byte[] TOMBSTONE = new byte[0];
 
     static final int NO_ROW = -1;
 
@@ -127,7 +125,7 @@ final class RowMap {
             int address = readField(row, VALUE_ADDRESS);
             System.arraycopy(value, 0, chunkOf(address), offsetOf(address), value.length);
         }
-        writeField(row, VALUE_LENGTH, value == TOMBSTONE ? -1 : value.length);
+        writeField(row, VALUE_LENGTH, value == StorageEngine.TOMBSTONE ? -1 : value.length);
     }
 
     byte[] key(int row) {
@@ -140,7 +138,7 @@ final class RowMap {
         int length = valueLength(row);
         int address = readField(row, VALUE_ADDRESS);
         if (length < 0) {
-            return TOMBSTONE;
+            return StorageEngine.TOMBSTONE;
         }
         return readField(row, VALUE_CAPACITY) == BY_REFERENCE
                 ? largeValues.get(address)

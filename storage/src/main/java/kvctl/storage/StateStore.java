@@ -137,13 +137,13 @@ final class StateStore {
         byte[] value = findInMemory(table, key, hash);
         if (value == null) {
             transactionBytes += ENGINE_LOOKUP_BYTES;
-            value = Objects.requireNonNullElse(engine.get(table, key), RowMap.TOMBSTONE);
+            value = Objects.requireNonNullElse(engine.get(table, key), StorageEngine.TOMBSTONE);
             if (!ledger.isSummaryTable(table)) {
                 cache.add(table, key, hash, value);
             }
         }
         transactionBytes += value.length;
-        return value == RowMap.TOMBSTONE ? null : value;
+        return value == StorageEngine.TOMBSTONE ? null : value;
     }
 
     /** Returns the length of the key's value in bytes, or -1 if the row does not exist. */
@@ -193,7 +193,7 @@ final class StateStore {
     }
 
     /** Implements {@link CountedTable#putBlind}. */
-    int putBlind(String table, byte[] key, byte[] value, String summaryTable, CountedTable.SummaryAdjuster adjuster) {
+    int putBlind(String table, byte[] key, byte[] value, String summaryTable, SummaryAdjuster adjuster) {
         ledger.openAccountIfAbsent(table, summaryTable, adjuster);
         return store(table, key, value, true);
     }
@@ -219,7 +219,7 @@ final class StateStore {
     boolean delete(String table, byte[] key) {
         boolean exists = valueLength(table, key) >= 0;
         if (exists) {
-            store(table, key, RowMap.TOMBSTONE, false);
+            store(table, key, StorageEngine.TOMBSTONE, false);
         }
         return exists;
     }

@@ -1,5 +1,9 @@
 package kvctl.storage;
 
+import static kvctl.storage.RecordCodec.APPLIED_ROW;
+import static kvctl.storage.RecordCodec.GROUP_ROW;
+import static kvctl.storage.RecordCodec.IDENTITY_KEY;
+import static kvctl.storage.StorageEngine.META_TABLE;
 import static kvctl.storage.StorageException.summarize;
 
 import java.nio.file.Path;
@@ -28,11 +32,6 @@ import org.jspecify.annotations.Nullable;
  * calling thread is preserved, and neither aborts nor corrupts a save (D3).
  */
 public final class Storage implements RaftStore {
-    static final String META_TABLE = "meta";
-    static final byte[] IDENTITY_KEY = {0};
-    static final byte GROUP_ROW = 1;
-    static final byte APPLIED_ROW = 2;
-
     /** The name of the table that holds a group's membership. No state machine uses this name. */
     private static final String MEMBERS_TABLE = ":members";
 

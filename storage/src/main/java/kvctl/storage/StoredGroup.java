@@ -7,9 +7,6 @@ import org.jspecify.annotations.Nullable;
  * positions, and its tables.
  */
 final class StoredGroup {
-    /** The common prefix of the names of all state machine tables. */
-    static final String TABLE_NAME_PREFIX = "table/";
-
     final int id;
     final GroupLogIndex log = new GroupLogIndex();
     GroupTables tables;
@@ -33,7 +30,7 @@ final class StoredGroup {
     }
 
     String tablePrefix(long generation) {
-        return TABLE_NAME_PREFIX + id + "/" + generation + "/";
+        return StorageEngine.STATE_TABLE_PREFIX + id + "/" + generation + "/";
     }
 
     /**

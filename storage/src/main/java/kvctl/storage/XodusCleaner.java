@@ -294,7 +294,7 @@ final class XodusCleaner {
     /** Returns true until the logs of an old format are dropped. They are B+trees, and too large to rewrite. */
     private boolean hasLegacyLogTables() {
         return env.computeInReadonlyTransaction(env::getAllStoreNames).stream()
-                .anyMatch(table -> !XodusTransaction.isPatriciaTree(table) && !table.equals(Storage.META_TABLE));
+                .anyMatch(table -> !XodusTransaction.isPatriciaTree(table) && !table.equals(StorageEngine.META_TABLE));
     }
 
     /** Returns the root addresses of all Patricia trees, by table name. */

@@ -460,7 +460,7 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
 
     @Override
     public void syncDirectory() {
-        runIoRecordingFailure("syncDirectory", () -> DataDirectory.syncDirectory(dir));
+        runIoRecordingFailure("syncDirectory", () -> Directories.sync(dir));
     }
 
     @Override

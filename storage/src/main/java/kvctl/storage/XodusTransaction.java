@@ -34,7 +34,7 @@ final class XodusTransaction implements AutoCloseable {
      * tables of state machines are; the metadata and the logs of old formats are not.
      */
     static boolean isPatriciaTree(String table) {
-        return table.startsWith(StoredGroup.TABLE_NAME_PREFIX);
+        return table.startsWith(StorageEngine.STATE_TABLE_PREFIX);
     }
 
     static StoreConfig storeConfigFor(String table) {
@@ -84,7 +84,7 @@ final class XodusTransaction implements AutoCloseable {
         finishOpenTree();
         if (hasNewRoots) {
             // Xodus commits only if it has modified a tree itself.
-            TreeRootEnvironment.rewriteRoot(txn, openStore(Storage.META_TABLE));
+            TreeRootEnvironment.rewriteRoot(txn, openStore(StorageEngine.META_TABLE));
         }
         if (!txn.commit()) {
             throw new IllegalStateException("unexpected commit conflict with a single writer");
@@ -124,7 +124,7 @@ final class XodusTransaction implements AutoCloseable {
 
         @Override
         public void write(byte[] key, byte[] value) {
-            if (value == RowMap.TOMBSTONE) {
+            if (value == StorageEngine.TOMBSTONE) {
                 store.delete(txn, new ArrayByteIterable(key));
             } else {
                 store.put(txn, new ArrayByteIterable(key), new ArrayByteIterable(value));

@@ -162,7 +162,7 @@ class DiskSpaceBoundTest extends DiskFixture {
 
     @Test
     void D22_metadataOfManyGroupsSurvivesCleaning() {
-        tables.write(Storage.META_TABLE, rows(1_000, i -> "group" + i, i -> 20));
+        tables.write(StorageEngine.META_TABLE, rows(1_000, i -> "group" + i, i -> 20));
         for (int i = 0; i < 300; i++) {
             tables.write("table/" + i + "/1/small", Map.of("key", i % 2 == 0 ? 1 : DELETE));
         }

@@ -73,7 +73,7 @@ class MemtableTest {
         for (int step = 0; step < 20_000; step++) {
             byte[] key = randomKey(random);
             int hash = RowMap.hash("a", key);
-            byte[] current = modelOf("a").getOrDefault(key, RowMap.TOMBSTONE);
+            byte[] current = modelOf("a").getOrDefault(key, StorageEngine.TOMBSTONE);
             byte[] cached = cache.get("a", key, hash);
             if (cached == null) {
                 cache.add("a", key, hash, current);
@@ -94,7 +94,7 @@ class MemtableTest {
     private void checkScans(Memtable memtable, String table, byte[] from) {
         List<String> expectedLive = new ArrayList<>();
         modelOf(table).tailMap(from).forEach((key, value) -> {
-            if (value != RowMap.TOMBSTONE) {
+            if (value != StorageEngine.TOMBSTONE) {
                 expectedLive.add(describe(key) + describe(value));
             }
         });
@@ -127,7 +127,7 @@ class MemtableTest {
     private static byte[] randomValue(Random random) {
         int kind = random.nextInt(30);
         if (kind < 4) {
-            return RowMap.TOMBSTONE;
+            return StorageEngine.TOMBSTONE;
         }
         byte[] value = new byte[kind == 4 ? EDGE_SIZES[random.nextInt(EDGE_SIZES.length)] : random.nextInt(200)];
         random.nextBytes(value);
@@ -135,7 +135,7 @@ class MemtableTest {
     }
 
     private static String describe(byte[] bytes) {
-        if (bytes == null || bytes == RowMap.TOMBSTONE) {
+        if (bytes == null || bytes == StorageEngine.TOMBSTONE) {
             return bytes == null ? "unchanged" : "deleted";
         }
         return bytes.length > 8

@@ -54,7 +54,7 @@ final class ModelledEngine implements AutoCloseable {
         this.dir = dir;
         this.faults = faults;
         engine = openEngine(dir, faults);
-        write(Storage.META_TABLE, Map.of("identity", 10));
+        write(StorageEngine.META_TABLE, Map.of("identity", 10));
     }
 
     static byte[] toKey(String key) {
@@ -102,7 +102,7 @@ final class ModelledEngine implements AutoCloseable {
         Map<String, Value> rows = model.computeIfAbsent(table, name -> new TreeMap<>());
         if (length == DELETE) {
             rows.remove(key);
-            return RowMap.TOMBSTONE;
+            return StorageEngine.TOMBSTONE;
         }
         rows.put(key, new Value(length, ++version));
         return rows.get(key).toBytes();

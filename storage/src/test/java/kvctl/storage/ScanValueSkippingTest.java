@@ -11,7 +11,7 @@ class ScanValueSkippingTest {
     @Test
     void valuesOfHiddenRowsAndOfRowsPastTheEndAreNotRead() {
         Memtable changes = new Memtable(new ChunkPool());
-        changes.put("t", new byte[] {1}, RowMap.hash("t", new byte[] {1}), RowMap.TOMBSTONE, false);
+        changes.put("t", new byte[] {1}, RowMap.hash("t", new byte[] {1}), StorageEngine.TOMBSTONE, false);
         changes.put("t", new byte[] {2}, RowMap.hash("t", new byte[] {2}), new byte[] {20}, false);
         List<Byte> readKeys = new ArrayList<>();
         List<Byte> visitedValues = new ArrayList<>();
