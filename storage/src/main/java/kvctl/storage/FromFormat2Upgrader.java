@@ -6,7 +6,6 @@ import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import jetbrains.exodus.log.LogUtil;
 
 /**
  * Upgrades the Xodus log files of a format 2 data directory, which have no {@link ChecksumTrailer}. In format 2, the
@@ -53,11 +52,11 @@ final class FromFormat2Upgrader {
     }
 
     private Path xodusFilePath(long address) {
-        return env.resolve(LogUtil.getLogFilename(address));
+        return XodusLogFiles.pathOf(env, address);
     }
 
     private void addChecksumTrailer(long address, boolean isLastFile) throws IOException {
-        Path checksumPath = env.resolve(LogUtil.getLogFilename(address) + ".sum");
+        Path checksumPath = env.resolve(xodusFilePath(address).getFileName() + ".sum");
         ByteBuffer storedChecksums =
                 ByteBuffer.wrap(Files.exists(checksumPath) ? Files.readAllBytes(checksumPath) : new byte[0]);
         ChecksumTrailer trailer = new ChecksumTrailer(address);

@@ -3,13 +3,10 @@ package kvctl.storage;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.io.UncheckedIOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Map;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
 import java.util.zip.CRC32C;
@@ -26,8 +23,8 @@ import org.jspecify.annotations.Nullable;
  * after a failed write, and has no checksums (HAZARDS D3, D5, D8, D9).
  *
  * <p>This class records a failure on any thread (the cleaner also writes) and fails all later writes and syncs with it.
- * It writes with {@link RandomAccessFile} and {@code FileDescriptor.sync}, which ignore interrupts. Every full page is
- * verified when it is read. It is thread-safe as Xodus requires: many concurrent readers, and one writer at a time.
+ * It writes with {@link RandomAccessFile} and {@code FileDescriptor.sync}, which ignore interrupts. A
+ * {@link VerifiedLogReader} does the reading. This class is thread-safe as Xodus requires: many concurrent readers, and one writer at a time.
  */
 final class XodusLogFiles extends AbstractDataWriter implements DataReader, DiskFaultHook {
     /**
@@ -45,26 +42,13 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
     private static final int PAGE_BYTES = ChecksumTrailer.PAGE_BYTES;
     private static final int CACHE_PAGE_BYTES = CachePageChecksums.CACHE_PAGE_BYTES;
 
-    /** The name of the marker file that records the location of a corrupt page. */
-    private static final String CORRUPTION_MARKER_FILE = "damaged";
-
-    /**
-     * How long the free disk space is cached. A disk does not fill up in this time, and querying it takes a significant
-     * part of an event-loop iteration.
-     */
-    private static final long FREE_SPACE_CACHE_NS = 100_000_000;
-
     private final Path dir;
-    private final ReadChannelCache readers = new ReadChannelCache(this::logFilePath);
-    private final Map<Long, ChecksumTrailer> trailers = new ConcurrentHashMap<>();
+    private final VerifiedLogReader reader;
     private final CachePageChecksums cachePages = new CachePageChecksums();
-    private volatile long freeSpaceCheckedNs = System.nanoTime() - FREE_SPACE_CACHE_NS - 1;
-    private volatile long freeBytes;
+    private final FreeSpaceMonitor freeSpace;
     private volatile @Nullable RuntimeException failure;
     private volatile boolean writesDisabled;
-    private final BallastFile ballast;
     private DiskFaultHook faults;
-    private String nodeName = "NODE";
 
     private @Nullable RandomAccessFile file;
     private @Nullable RandomAccessFile trailerFile;
@@ -90,7 +74,8 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
 
     XodusLogFiles(Path dir, DiskFaultHook faults) {
         this.dir = dir;
-        this.ballast = new BallastFile(dir.resolveSibling("reserve"));
+        this.reader = new VerifiedLogReader(dir, cachePages, () -> endAddress, error -> failure = error);
+        this.freeSpace = new FreeSpaceMonitor(dir);
         this.faults = faults;
     }
 
@@ -111,25 +96,9 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
         faults.interceptIo(operation, body);
     }
 
-    /**
-     * Returns the free disk space in bytes, cached for up to 100 ms. Deletes the ballast file if the disk is almost
-     * full.
-     */
+    /** Returns the free disk space in bytes, as the fault injection hook reports it. */
     long freeBytes() {
-        long nowNs = System.nanoTime();
-        if (nowNs - freeSpaceCheckedNs > FREE_SPACE_CACHE_NS) {
-            long free = dir.toFile().getUsableSpace();
-            boolean isReported =
-                    free > 0 || dir.toFile().getTotalSpace() > 0; // Some file systems do not report their size.
-            if (isReported) {
-                ballast.createOrDeleteForFreeSpace(free);
-            }
-            freeBytes = isReported ? free : Long.MAX_VALUE;
-            // Update the cache timestamp after the value, so that another thread never takes the old free space for
-            // fresh.
-            freeSpaceCheckedNs = nowNs;
-        }
-        return faults.reportedFreeBytes(freeBytes);
+        return faults.reportedFreeBytes(freeSpace.freeBytes());
     }
 
     /**
@@ -170,27 +139,15 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
      * torn by a power failure, so they are dropped, as is a last file that was never synced.
      */
     void recoverLogEnd() throws IOException {
-        recheckCorruptPage();
-        List<Long> all = listFileStartAddresses(0);
-        int last = all.size() - 1;
-        ChecksumTrailer found = last < 0 ? null : findDurableTrailer(all.get(last));
-        if (found == null && last > 0) {
-            found = findDurableTrailer(all.get(--last));
-            if (found == null) {
-                // Xodus creates a log file only after syncing the previous one, so this file must have a checksum
-                // trailer.
-                throw new StorageException(logFilePath(all.get(last))
-                        + " is not a complete file of this log; restore the " + dir + " that belongs here");
-            }
-        }
-        boolean isLastSynced = found != null && last == all.size() - 1;
-        if (!all.isEmpty() && !isLastSynced) {
-            removeBlock(all.get(all.size() - 1), RemoveBlockType.Delete);
-        }
+        reader.recheckCorruptPage();
+        DurableLogEnd end = new DurableLogEnd(dir);
+        hasCorruptTail = end.hasCorruptTail();
+        end.unsyncedFile().ifPresent(address -> removeBlock(address, RemoveBlockType.Delete));
+        ChecksumTrailer found = end.trailer();
         if (found != null) {
-            trailers.put(all.get(last), found);
-            endAddress = all.get(last) + found.syncedLength();
-            rewriteAndSyncLastFile(all.get(last), found);
+            reader.setTrailer(end.fileAddress(), found);
+            endAddress = end.fileAddress() + found.syncedLength();
+            rewriteAndSyncLastFile(end.fileAddress(), found);
         }
         syncDirectory();
     }
@@ -217,31 +174,6 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
                 logFile.getFD().sync();
             }
         });
-    }
-
-    /**
-     * Returns the checksum trailer that describes the last durable sync of a Xodus log file, or null if the file has
-     * never been synced.
-     */
-    private @Nullable ChecksumTrailer findDurableTrailer(long address) throws IOException {
-        List<ChecksumTrailer> readable = ChecksumTrailer.read(logFilePath(address), address);
-        for (ChecksumTrailer each : readable) {
-            if (each.allPageChecksumsMatch(logFilePath(address))) {
-                return each;
-            }
-        }
-        if (readable.isEmpty() || readable.get(0).isFirstVersion()) {
-            return null;
-        }
-        // No checksum trailer matches the file, although an older trailer was durable before the newest was written, so
-        // synced data is corrupt.
-        ChecksumTrailer newest = readable.get(0);
-        int validLength = newest.lengthThroughLastValidPage(logFilePath(address));
-        if (validLength < newest.syncedLength()) {
-            hasCorruptTail = true;
-            newest.reduceSyncedLength(validLength);
-        }
-        return newest;
     }
 
     /**
@@ -303,107 +235,21 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
     }
 
     private Path logFilePath(long address) {
+        return pathOf(dir, address);
+    }
+
+    /** Returns the path of the Xodus log file that starts at an address. */
+    static Path pathOf(Path dir, long address) {
         return dir.resolve(LogUtil.getLogFilename(address));
     }
 
-    private ChecksumTrailer checksumTrailerOf(long address) {
-        return trailers.computeIfAbsent(address, a -> {
-            try {
-                List<ChecksumTrailer> readable =
-                        Files.exists(logFilePath(a)) ? ChecksumTrailer.read(logFilePath(a), a) : List.of();
-                return readable.isEmpty() ? new ChecksumTrailer(a) : readable.get(0);
-            } catch (IOException e) {
-                throw new UncheckedIOException(e.getMessage(), e);
-            }
-        });
-    }
-
-    /** Reads until {@code count} bytes or the end of the file. */
-    private int readFully(long address, byte[] output, long position, int offset, int count) {
-        try {
-            return readers.read(address, position, output, offset, count);
-        } catch (IOException e) {
-            if (Files.notExists(logFilePath(address))) {
-                throw failOnCorruption(logFilePath(address) + " is missing");
-            }
-            throw new UncheckedIOException("read in " + dir + ": " + e.getMessage(), e);
-        }
-    }
-
-    /**
-     * Verifies a cache page that has just been read into {@code output}. If its own checksum is not known, the
-     * enclosing page is read and verified against the trailer, and supplies the content.
-     */
-    private void verifyCachePage(long address, byte[] output, int offset, long position) {
-        CachePageChecksums.Verdict verdict = cachePages.verify(address, position, output, offset);
-        if (verdict == CachePageChecksums.Verdict.INTACT) {
-            return;
-        }
-        long pageStart = position - position % PAGE_BYTES;
-        if (address + pageStart + PAGE_BYTES > endAddress) {
-            // The last page of the log is incomplete. Its checksums were recorded when it was written or
-            // recovered.
-            if (verdict == CachePageChecksums.Verdict.CORRUPT) {
-                throw failOnCorruption(logFilePath(address) + " is corrupt near byte " + position);
-            }
-            return;
-        }
-        byte[] page = new byte[PAGE_BYTES];
-        if (verdict == CachePageChecksums.Verdict.CORRUPT || !readAndVerifyPage(address, pageStart, page)) {
-            throw failOnCorruptPage(address, pageStart);
-        }
-        cachePages.recordVerified(address, pageStart, page);
-        System.arraycopy(page, (int) (position - pageStart), output, offset, CACHE_PAGE_BYTES);
-    }
-
-    /** Reads a page into {@code page}, and returns whether it is complete and matches the file's trailer. */
-    private boolean readAndVerifyPage(long address, long position, byte[] page) {
-        return readFully(address, page, position, 0, PAGE_BYTES) == PAGE_BYTES
-                && checksumTrailerOf(address).pageChecksumMatches((int) (position / PAGE_BYTES), page, 0);
-    }
-
-    // ---- corruption
-
     void setNodeName(String name) {
-        nodeName = name;
-    }
-
-    private StorageException failOnCorruptPage(long address, long position) {
-        try {
-            Files.writeString(dir.resolve(CORRUPTION_MARKER_FILE), address + " " + position);
-        } catch (IOException e) {
-            // If the corruption marker file cannot be written, the corruption is detected again when the page is next
-            // read.
-        }
-        return failOnCorruption(logFilePath(address) + " is corrupt near byte " + position);
+        reader.setNodeName(name);
     }
 
     /** Records corruption as a fatal failure for all threads, and returns the exception to throw. */
     StorageException failOnCorruption(String description) {
-        StorageException error = new StorageException(description + StorageException.repairHint(nodeName, dir));
-        failure = error;
-        return error;
-    }
-
-    /**
-     * Rechecks the page named in the corruption marker file, if there is one. A node that stopped on a corrupt page
-     * must not serve again until that page reads correctly.
-     */
-    private void recheckCorruptPage() throws IOException {
-        Path marker = dir.resolve(CORRUPTION_MARKER_FILE);
-        if (!Files.exists(marker)) {
-            return;
-        }
-        String[] fields = Files.readString(marker, StandardCharsets.ISO_8859_1).split(" ");
-        if (fields.length == 2 && fields[0].matches("[0-9]{1,18}") && fields[1].matches("[0-9]{1,9}")) {
-            long address = Long.parseLong(fields[0]);
-            long position = Long.parseLong(fields[1]);
-            if (Files.exists(logFilePath(address)) && !readAndVerifyPage(address, position, new byte[PAGE_BYTES])) {
-                closeReaders();
-                throw failOnCorruptPage(address, position);
-            }
-        }
-        Files.delete(marker);
+        return reader.failOnCorruption(description);
     }
 
     // ---- writes by Xodus
@@ -473,7 +319,7 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
                 file.setLength(FILE_BYTES
                         + ChecksumTrailer.BYTES); // The file is sparse, so unwritten parts use no disk space.
             }
-            trailer = checksumTrailerOf(address);
+            trailer = reader.checksumTrailerOf(address);
             pageCrc.reset();
             cachePageCrc.reset();
             byte[] tail = readPartialPage(file, length);
@@ -507,24 +353,24 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
 
     @Override
     public void removeBlock(long blockAddress, RemoveBlockType type) {
-        readers.close(blockAddress);
+        reader.closeFile(blockAddress);
         runIoRecordingFailure("remove", () -> {
             removedBytes.addAndGet(logFilePath(blockAddress).toFile().length());
             Files.deleteIfExists(logFilePath(blockAddress));
-            trailers.remove(blockAddress);
+            reader.forgetTrailer(blockAddress);
             cachePages.removeFile(blockAddress);
         });
     }
 
     @Override
     public void truncateBlock(long blockAddress, long length) {
-        readers.close(blockAddress);
+        reader.closeFile(blockAddress);
         syncDirectory(); // Sync the directory, so that deleted later log files do not reappear after a crash.
         runIoRecordingFailure("truncate", () -> {
             try (RandomAccessFile logFile =
                     new RandomAccessFile(logFilePath(blockAddress).toFile(), "rw")) {
                 byte[] tail = readPartialPage(logFile, length);
-                checksumTrailerOf(blockAddress)
+                reader.checksumTrailerOf(blockAddress)
                         .writeNextVersion(logFile, (int) length, ChecksumTrailer.computeChecksum(tail, 0, tail.length));
                 logFile.getFD().sync();
                 cachePages.removeFile(blockAddress);
@@ -554,7 +400,7 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
      * declare and which closes only the writer.
      */
     void closeReaders() {
-        readers.closeAll();
+        reader.closeAllFiles();
     }
 
     static void closeQuietly(@Nullable AutoCloseable closeable) {
@@ -615,16 +461,7 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
         @Override
         public int read(byte[] output, long position, int offset, int count) {
             int available = (int) Math.max(0, Math.min(count, length() - position));
-            int bytesRead = readFully(address, output, position, offset, available);
-            if (bytesRead < available) {
-                throw failOnCorruption(logFilePath(address) + " is truncated near byte " + (position + bytesRead));
-            }
-            if (position % CACHE_PAGE_BYTES == 0) {
-                for (int start = 0; start + CACHE_PAGE_BYTES <= bytesRead; start += CACHE_PAGE_BYTES) {
-                    verifyCachePage(address, output, offset + start, position + start);
-                }
-            }
-            return bytesRead;
+            return reader.read(address, position, output, offset, available);
         }
 
         @Override
