@@ -142,7 +142,7 @@
                 <filter>
                   <artifact>kvctl:storage</artifact>
                   <includes>
-                    <include>kvctl/storage/StorageConfig*</include>
+                    <include>kvctl/storage/common/StorageConfig*</include>
                   </includes>
                 </filter>
                 <filter>

@@ -131,8 +131,8 @@ final class LayeringTest {
             .allowEmptyShould(true);
 
     @ArchTest
-    static final ArchRule onlyStorageUsesXodus = restrictLibraryTo(
-            "kvctl.storage..",
+    static final ArchRule onlyOnePackageUsesXodus = restrictLibraryTo(
+            "kvctl.storage.xodus",
             XODUS,
             "Xodus is being discontinued, so it must be replaceable without affecting other packages");
 
@@ -358,6 +358,37 @@ final class LayeringTest {
                     resideInAPackage("kvctl..").and(not(resideInAnyPackage("kvctl.storage..", "kvctl.raft.."))))
             .because("storage implements the Raft core's interfaces and must not depend on its callers")
             .allowEmptyShould(true);
+
+    @ArchTest
+    static final ArchRule storageIsLayered = layeredArchitecture()
+            .consideringOnlyDependenciesInLayers()
+            .layer("common")
+            .definedBy("kvctl.storage.common")
+            .layer("wal")
+            .definedBy("kvctl.storage.wal")
+            .layer("engine")
+            .definedBy("kvctl.storage.engine")
+            .layer("memtable")
+            .definedBy("kvctl.storage.memtable")
+            .layer("xodus")
+            .definedBy("kvctl.storage.xodus")
+            .layer("upgrade")
+            .definedBy("kvctl.storage.upgrade")
+            .layer("facade")
+            .definedBy("kvctl.storage")
+            .whereLayer("common")
+            .mayNotAccessAnyLayer()
+            .whereLayer("wal")
+            .mayOnlyAccessLayers("common")
+            .whereLayer("engine")
+            .mayOnlyAccessLayers("common")
+            .whereLayer("memtable")
+            .mayOnlyAccessLayers("common", "engine")
+            .whereLayer("xodus")
+            .mayOnlyAccessLayers("common", "engine")
+            .whereLayer("facade")
+            .mayNotBeAccessedByAnyLayer()
+            .because("the log, the memtables and the engine must each be understandable without the others");
 
     @ArchTest
     static final ArchRule clientDoesNotDependOnSlowLoadingLibraries = noClasses()

@@ -39,8 +39,8 @@ import kvctl.raft.Entry;
 import kvctl.raft.RaftStore;
 import kvctl.storage.MemoryDisk;
 import kvctl.storage.Storage;
-import kvctl.storage.StorageConfig;
-import kvctl.storage.StorageIdentity;
+import kvctl.storage.common.StorageConfig;
+import kvctl.storage.common.StorageIdentity;
 
 /**
  * An in-process, single-node fake cluster for CLI tests. It implements the wire protocol, stores values in the real

@@ -6,7 +6,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import kvctl.protocol.BuildInfo;
-import kvctl.storage.StorageException;
+import kvctl.storage.common.StorageException;
 import kvctl.text.AtomicFile;
 import kvctl.text.FileErrorMessages;
 import org.slf4j.Logger;

@@ -8,7 +8,7 @@ import kvctl.net.HostResolver;
 import kvctl.node.auth.BindSafetyCheck;
 import kvctl.node.topology.Topology;
 import kvctl.node.topology.TopologyException;
-import kvctl.storage.StorageException;
+import kvctl.storage.common.StorageException;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;

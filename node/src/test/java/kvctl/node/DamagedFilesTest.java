@@ -23,7 +23,7 @@ import kvctl.protocol.Freshness;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
-import kvctl.storage.StorageException;
+import kvctl.storage.common.StorageException;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;

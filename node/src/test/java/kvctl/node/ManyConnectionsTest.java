@@ -23,7 +23,7 @@ import kvctl.protocol.HelloReply;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.Tls;
-import kvctl.storage.OpenFileLimit;
+import kvctl.storage.xodus.OpenFileLimit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;

@@ -19,7 +19,7 @@ import kvctl.protocol.Limits;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.Response.Code;
-import kvctl.storage.StorageException;
+import kvctl.storage.common.StorageException;
 import org.awaitility.core.ConditionFactory;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;

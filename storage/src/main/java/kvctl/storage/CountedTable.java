@@ -1,5 +1,8 @@
 package kvctl.storage;
 
+import kvctl.storage.memtable.ReplacedRows;
+import kvctl.storage.memtable.SummaryAdjuster;
+
 /**
  * Lets a state machine make <em>blind writes</em>, which overwrite rows without reading them, and still keep an exact
  * row count and size for each

@@ -9,6 +9,20 @@ import java.util.Deque;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
+import kvctl.storage.common.Directories;
+import kvctl.storage.common.DiskFaultHook;
+import kvctl.storage.common.StorageConfig;
+import kvctl.storage.common.StorageException;
+import kvctl.storage.engine.StorageEngine;
+import kvctl.storage.upgrade.FromFormat2Upgrader;
+import kvctl.storage.upgrade.FromFormat3Upgrader;
+import kvctl.storage.wal.FileMetadataStore;
+import kvctl.storage.wal.FileWalSegments;
+import kvctl.storage.wal.HardStateFile;
+import kvctl.storage.wal.MetadataStore;
+import kvctl.storage.wal.WalSegments;
+import kvctl.storage.xodus.XodusEngine;
+import kvctl.storage.xodus.XodusLogFiles;
 import org.jspecify.annotations.Nullable;
 
 /**

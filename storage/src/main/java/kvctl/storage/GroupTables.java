@@ -4,6 +4,11 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.function.Function;
 import kvctl.raft.StateMachine;
+import kvctl.storage.common.DiskWaitTimer;
+import kvctl.storage.common.RowCursor;
+import kvctl.storage.common.RowVisitor;
+import kvctl.storage.engine.StorageEngine;
+import kvctl.storage.memtable.SummaryAdjuster;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -9,6 +9,11 @@ import kvctl.raft.HardState;
 import kvctl.raft.Invariant;
 import kvctl.raft.RaftStore.LogStart;
 import kvctl.raft.RaftStore.RaftStateUpdate;
+import kvctl.storage.common.StorageConfig;
+import kvctl.storage.memtable.StateStore;
+import kvctl.storage.wal.HardStateFile;
+import kvctl.storage.wal.MetadataStore;
+import kvctl.storage.wal.WriteAheadLog;
 
 /**
  * Manages the Raft logs of all groups in the shared {@link WriteAheadLog} (WAL). It bounds the size of the WAL by

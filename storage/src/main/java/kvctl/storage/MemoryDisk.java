@@ -13,6 +13,16 @@ import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import java.util.function.LongUnaryOperator;
 import java.util.random.RandomGenerator;
+import kvctl.storage.common.CodeProbe;
+import kvctl.storage.common.DiskFaultHook;
+import kvctl.storage.common.DiskUsage;
+import kvctl.storage.common.RowCursor;
+import kvctl.storage.engine.EntryCursor;
+import kvctl.storage.engine.MemoryTablesView;
+import kvctl.storage.engine.StorageEngine;
+import kvctl.storage.wal.MemoryWalSegments;
+import kvctl.storage.wal.MetadataStore;
+import kvctl.storage.wal.WalSegments;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -265,7 +275,7 @@ public final class MemoryDisk {
                 + views.stream().mapToLong(MemoryTablesView::retainedBytes).sum();
     }
 
-    StorageEngine openEngine() {
+    public StorageEngine openEngine() {
         resetVolatileState();
         return new MemoryEngine(epoch);
     }

@@ -1,6 +1,8 @@
 package kvctl.storage;
 
 import java.util.Arrays;
+import kvctl.storage.wal.MetadataStore;
+import kvctl.storage.wal.RecordCodec;
 import org.jspecify.annotations.Nullable;
 
 /**

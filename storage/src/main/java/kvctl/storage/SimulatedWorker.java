@@ -3,6 +3,7 @@ package kvctl.storage;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.concurrent.Executor;
+import kvctl.storage.common.BackgroundTask;
 import org.jspecify.annotations.Nullable;
 
 /**

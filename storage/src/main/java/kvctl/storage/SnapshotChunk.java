@@ -5,6 +5,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.zip.CRC32C;
+import kvctl.storage.common.StorageException;
 
 /**
  * The wire format of a snapshot chunk. A chunk starts with a u32 CRC32C of the chunk number and the remaining bytes,

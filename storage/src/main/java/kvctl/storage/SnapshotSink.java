@@ -2,6 +2,7 @@ package kvctl.storage;
 
 import java.util.TreeSet;
 import kvctl.raft.StateMachine;
+import kvctl.storage.common.StorageException;
 
 /**
  * Receives a snapshot and stages it in a new set of tables, with a new generation number. Each chunk is committed

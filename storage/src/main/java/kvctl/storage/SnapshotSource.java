@@ -6,6 +6,10 @@ import java.util.Iterator;
 import java.util.List;
 import kvctl.raft.Entry;
 import kvctl.raft.StateMachine;
+import kvctl.storage.common.DiskWaitTimer;
+import kvctl.storage.common.StorageException;
+import kvctl.storage.engine.StorageEngine;
+import kvctl.storage.wal.RecordCodec;
 import org.jspecify.annotations.Nullable;
 
 /** Streams a point-in-time view of a group's tables as a snapshot, in the format of {@link SnapshotChunk}. */

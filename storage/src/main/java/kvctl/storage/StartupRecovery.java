@@ -8,6 +8,9 @@ import java.util.function.IntFunction;
 import kvctl.raft.Entry;
 import kvctl.raft.HardState;
 import kvctl.raft.RaftStore.LogStart;
+import kvctl.storage.wal.GroupLogIndex;
+import kvctl.storage.wal.HardStateFile;
+import kvctl.storage.wal.WriteAheadLog;
 import org.jspecify.annotations.Nullable;
 
 /**

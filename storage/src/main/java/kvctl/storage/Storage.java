@@ -1,10 +1,10 @@
 package kvctl.storage;
 
-import static kvctl.storage.RecordCodec.APPLIED_ROW;
-import static kvctl.storage.RecordCodec.GROUP_ROW;
-import static kvctl.storage.RecordCodec.IDENTITY_KEY;
-import static kvctl.storage.StorageEngine.META_TABLE;
-import static kvctl.storage.StorageException.summarize;
+import static kvctl.storage.common.StorageException.summarize;
+import static kvctl.storage.engine.StorageEngine.META_TABLE;
+import static kvctl.storage.wal.RecordCodec.APPLIED_ROW;
+import static kvctl.storage.wal.RecordCodec.GROUP_ROW;
+import static kvctl.storage.wal.RecordCodec.IDENTITY_KEY;
 
 import java.nio.file.Path;
 import java.security.SecureRandom;
@@ -20,6 +20,21 @@ import kvctl.raft.Invariant;
 import kvctl.raft.Members;
 import kvctl.raft.RaftStore;
 import kvctl.raft.StateMachine;
+import kvctl.storage.common.DiskFaultHook;
+import kvctl.storage.common.DiskUsage;
+import kvctl.storage.common.DiskWaitTimer;
+import kvctl.storage.common.StorageConfig;
+import kvctl.storage.common.StorageException;
+import kvctl.storage.common.StorageIdentity;
+import kvctl.storage.engine.StorageEngine;
+import kvctl.storage.memtable.StateStore;
+import kvctl.storage.upgrade.FromFormat3Upgrader;
+import kvctl.storage.wal.HardStateFile;
+import kvctl.storage.wal.MetadataStore;
+import kvctl.storage.wal.RecordCodec;
+import kvctl.storage.wal.WalSegments;
+import kvctl.storage.wal.WriteAheadLog;
+import kvctl.storage.xodus.XodusLogFiles;
 import org.jspecify.annotations.Nullable;
 
 /**

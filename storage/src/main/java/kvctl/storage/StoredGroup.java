@@ -1,5 +1,7 @@
 package kvctl.storage;
 
+import kvctl.storage.engine.StorageEngine;
+import kvctl.storage.wal.GroupLogIndex;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -1,5 +1,9 @@
 package kvctl.storage;
 
+import kvctl.storage.common.DiskWaitTimer;
+import kvctl.storage.common.RowVisitor;
+import kvctl.storage.engine.StorageEngine;
+
 /**
  * An immutable view of a group's {@link GroupTables} as of one commit, which can be read in any order. Rows that are
  * overwritten while the view is open continue to occupy disk space or memory, so close the view promptly.

@@ -10,6 +10,8 @@ import java.util.Random;
 import java.util.TreeMap;
 import java.util.function.BiConsumer;
 import java.util.function.Supplier;
+import kvctl.storage.common.RowVisitor;
+import kvctl.storage.memtable.ReplacedRows;
 import org.junit.jupiter.api.Test;
 
 /**

@@ -23,6 +23,12 @@ import kvctl.raft.HardState;
 import kvctl.raft.RaftStore.LogStart;
 import kvctl.raft.RaftStore.RaftStateUpdate;
 import kvctl.raft.RaftStore.RestoredState;
+import kvctl.storage.common.StorageConfig;
+import kvctl.storage.common.StorageException;
+import kvctl.storage.wal.FileMetadataStore;
+import kvctl.storage.xodus.CachePageChecksums;
+import kvctl.storage.xodus.ChecksumTrailer;
+import kvctl.storage.xodus.XodusLogFiles;
 import org.junit.jupiter.api.Test;
 
 /** Tests recovery from files that were truncated, corrupted, replaced or rolled back (HAZARDS D4, D5, D10). */

@@ -15,6 +15,10 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 import jetbrains.exodus.log.LogUtil;
+import kvctl.storage.common.StorageConfig;
+import kvctl.storage.wal.RecordCodec;
+import kvctl.storage.xodus.ChecksumTrailer;
+import kvctl.storage.xodus.XodusLogFiles;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.io.TempDir;
@@ -23,8 +27,8 @@ import org.junit.jupiter.api.io.TempDir;
  * The base class for tests of storage in real directories. It records and fails I/O operations, and simulates crashes
  * and corruption.
  */
-abstract class DiskFixture {
-    static final StorageConfig CONFIG = new StorageConfig(8 << 20, 0, 1_000, 6 << 20);
+public abstract class DiskFixture {
+    public static final StorageConfig CONFIG = new StorageConfig(8 << 20, 0, 1_000, 6 << 20);
 
     @TempDir
     Path temp;
@@ -33,7 +37,7 @@ abstract class DiskFixture {
     /** The names of the I/O operations performed by the storage's main and background threads. */
     final List<String> ioCalls = Collections.synchronizedList(new ArrayList<>());
 
-    Path dir;
+    public Path dir;
 
     int copyCount;
 
@@ -90,7 +94,7 @@ abstract class DiskFixture {
      * Returns a copy of the data directory after a worst-case power failure, in which the tables lose all unsynced
      * data.
      */
-    Path copyAsIfPowerFailed() throws IOException {
+    public Path copyAsIfPowerFailed() throws IOException {
         Path cut = copyDirectory(dir);
         Path last = lastXodusFile(cut);
         zeroXodusLogFromOffset(last, syncedXodusFileLength(last));

@@ -24,6 +24,14 @@ import kvctl.raft.HardState;
 import kvctl.raft.RaftStore.LogStart;
 import kvctl.raft.RaftStore.RaftStateUpdate;
 import kvctl.raft.RaftStore.RestoredState;
+import kvctl.storage.common.DiskFaultHook;
+import kvctl.storage.common.StorageException;
+import kvctl.storage.common.StorageIdentity;
+import kvctl.storage.upgrade.FromFormat2Upgrader;
+import kvctl.storage.wal.FileMetadataStore;
+import kvctl.storage.wal.HardStateFile;
+import kvctl.storage.wal.RecordCodec;
+import kvctl.storage.xodus.XodusLogFiles;
 import org.junit.jupiter.api.Test;
 
 /** Tests the ordering of writes and syncs, I/O error handling and startup checks in a real data directory. */

@@ -1,6 +1,7 @@
 package kvctl.storage;
 
 import java.nio.file.Path;
+import kvctl.storage.common.StorageConfig;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs the {@link StorageContract} tests against on-disk storage, which uses Xodus. */

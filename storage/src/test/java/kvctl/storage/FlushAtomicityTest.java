@@ -15,6 +15,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicBoolean;
+import kvctl.storage.common.DiskFaultHook;
 import org.junit.jupiter.api.Test;
 
 /**

@@ -11,6 +11,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.function.IntFunction;
+import kvctl.storage.common.DiskFaultHook;
+import kvctl.storage.common.StorageConfig;
+import kvctl.storage.xodus.XodusLogFiles;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 

@@ -7,6 +7,9 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
+import kvctl.storage.common.StorageConfig;
+import kvctl.storage.engine.StorageEngine;
+import kvctl.storage.memtable.StateStore;
 import org.junit.jupiter.api.Test;
 
 /** Tests that a flush is throttled only while nothing depends on its completion. */

@@ -22,6 +22,10 @@ import kvctl.raft.RaftStore.LogStart;
 import kvctl.raft.RaftStore.RaftStateUpdate;
 import kvctl.raft.RaftStore.RestoredState;
 import kvctl.raft.StateMachine;
+import kvctl.storage.common.StorageConfig;
+import kvctl.storage.common.StorageException;
+import kvctl.storage.wal.HardStateFile;
+import kvctl.storage.wal.WalSegments;
 import org.junit.jupiter.api.Test;
 
 /**

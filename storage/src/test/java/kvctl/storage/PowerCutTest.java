@@ -21,6 +21,9 @@ import kvctl.raft.Entry;
 import kvctl.raft.HardState;
 import kvctl.raft.RaftStore.RaftStateUpdate;
 import kvctl.raft.RaftStore.RestoredState;
+import kvctl.storage.common.DiskFaultHook;
+import kvctl.storage.common.StorageConfig;
+import kvctl.storage.wal.RecordCodec;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 

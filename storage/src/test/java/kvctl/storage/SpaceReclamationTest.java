@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import java.time.Duration;
+import kvctl.storage.common.DiskFaultHook;
+import kvctl.storage.xodus.XodusLogFiles;
 import org.junit.jupiter.api.Test;
 
 /** Tests that the space of deleted rows is reclaimed in the background (HAZARDS D12, D16, D22). */

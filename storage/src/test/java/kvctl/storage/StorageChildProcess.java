@@ -5,6 +5,8 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import kvctl.raft.RaftStore.RaftStateUpdate;
+import kvctl.storage.common.StorageConfig;
+import kvctl.storage.wal.RecordCodec;
 
 /**
  * A child process that holds a storage open, for tests that need another process to lock a directory or to be killed.

@@ -14,6 +14,8 @@ import kvctl.raft.RaftStore.LogStart;
 import kvctl.raft.RaftStore.RaftStateUpdate;
 import kvctl.raft.RaftStore.RestoredState;
 import kvctl.raft.StateMachine;
+import kvctl.storage.common.StorageException;
+import kvctl.storage.common.StorageIdentity;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 

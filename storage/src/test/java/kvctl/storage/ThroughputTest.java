@@ -10,6 +10,8 @@ import java.util.SplittableRandom;
 import kvctl.raft.Entry;
 import kvctl.raft.RaftStore.LogStart;
 import kvctl.raft.RaftStore.RaftStateUpdate;
+import kvctl.storage.common.StorageConfig;
+import kvctl.storage.common.StorageIdentity;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;

@@ -19,6 +19,7 @@ import jetbrains.exodus.log.LogUtil;
 import kvctl.raft.HardState;
 import kvctl.raft.RaftStore.LogStart;
 import kvctl.raft.RaftStore.RestoredState;
+import kvctl.storage.xodus.XodusLogFiles;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;

@@ -12,6 +12,7 @@ import java.util.Random;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
+import kvctl.storage.common.RowVisitor;
 import org.junit.jupiter.api.Test;
 
 /** Tests scans of rows that have been flushed to Xodus's Patricia trees. */

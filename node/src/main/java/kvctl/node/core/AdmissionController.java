@@ -11,7 +11,7 @@ import kvctl.node.memory.CoreLimits;
 import kvctl.protocol.LatencyEstimate;
 import kvctl.protocol.Response;
 import kvctl.raft.RaftStore.WritePressure;
-import kvctl.storage.CodeProbe;
+import kvctl.storage.common.CodeProbe;
 
 /**
  * Decides when a write may be proposed, so that the slowest stage sets the pace (HAZARDS A1). The cost of a write is

@@ -26,8 +26,8 @@ import kvctl.raft.Message;
 import kvctl.raft.MultiRaft;
 import kvctl.raft.Outbox;
 import kvctl.raft.RaftStatus;
-import kvctl.storage.CodeProbe;
 import kvctl.storage.Storage;
+import kvctl.storage.common.CodeProbe;
 import org.jspecify.annotations.Nullable;
 
 /**

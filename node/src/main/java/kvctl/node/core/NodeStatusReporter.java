@@ -18,7 +18,7 @@ import kvctl.protocol.ShardStatus;
 import kvctl.raft.Entry;
 import kvctl.raft.MultiRaft;
 import kvctl.raft.RaftStatus;
-import kvctl.storage.DiskUsage;
+import kvctl.storage.common.DiskUsage;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -8,7 +8,7 @@ import java.util.function.BooleanSupplier;
 import kvctl.node.kv.command.PutBatchCommand;
 import kvctl.raft.CompletionCallback;
 import kvctl.raft.MultiRaft;
-import kvctl.storage.CodeProbe;
+import kvctl.storage.common.CodeProbe;
 import org.jspecify.annotations.Nullable;
 
 /**

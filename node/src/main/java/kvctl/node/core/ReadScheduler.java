@@ -5,8 +5,8 @@ import java.util.Iterator;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import kvctl.node.memory.CoreLimits;
-import kvctl.storage.CodeProbe;
-import kvctl.storage.DiskWaitTimer;
+import kvctl.storage.common.CodeProbe;
+import kvctl.storage.common.DiskWaitTimer;
 
 /**
  * Holds the confirmed reads that cannot be served yet, because there is no memory for their responses or because the

@@ -30,8 +30,8 @@ import kvctl.raft.MultiRaft;
 import kvctl.raft.RaftConfig;
 import kvctl.raft.RaftStore.WritePressure;
 import kvctl.raft.StateMachine;
-import kvctl.storage.DiskWaitTimer;
 import kvctl.storage.Storage;
+import kvctl.storage.common.DiskWaitTimer;
 import org.jspecify.annotations.Nullable;
 
 /**

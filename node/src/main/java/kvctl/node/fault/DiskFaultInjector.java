@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import kvctl.protocol.Fault;
-import kvctl.storage.DiskFaultHook;
+import kvctl.storage.common.DiskFaultHook;
 
 /**
  * Injects faults into a node's disk operations. With a slow-disk fault, the writing thread blocks here as it would on a

@@ -16,7 +16,7 @@ import kvctl.protocol.Fault;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Request;
-import kvctl.storage.DiskFaultHook;
+import kvctl.storage.common.DiskFaultHook;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -10,8 +10,8 @@ import kvctl.protocol.KeyEvent;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.raft.Invariant;
-import kvctl.storage.CodeProbe;
 import kvctl.storage.GroupTables;
+import kvctl.storage.common.CodeProbe;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -7,8 +7,8 @@ import java.util.Arrays;
 import java.util.HexFormat;
 import kvctl.protocol.BytesReader;
 import kvctl.protocol.BytesWriter;
-import kvctl.storage.ReplacedRows;
 import kvctl.storage.RowChecksum;
+import kvctl.storage.memtable.ReplacedRows;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.PriorityQueue;
 import java.util.function.Function;
 import kvctl.node.kv.ScanPageReader.ShardRange;
-import kvctl.storage.RowCursor;
+import kvctl.storage.common.RowCursor;
 
 /** Fills a scan page from several shards with a k-way merge. It reads the values of only the rows on the page. */
 final class MergedPageReader {

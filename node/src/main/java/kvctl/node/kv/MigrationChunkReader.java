@@ -3,8 +3,8 @@ package kvctl.node.kv;
 import java.util.Arrays;
 import kvctl.node.kv.command.ShardChunk;
 import kvctl.protocol.BytesWriter;
-import kvctl.storage.DiskWaitTimer;
 import kvctl.storage.GroupTables;
+import kvctl.storage.common.DiskWaitTimer;
 
 /**
  * Reads a migrating shard in chunks: first its rows in key order, then the rows that were modified in the meantime, in

@@ -5,9 +5,9 @@ import java.util.Arrays;
 import java.util.List;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Response;
-import kvctl.storage.DiskWaitTimer;
-import kvctl.storage.RowCursor;
-import kvctl.storage.RowVisitor;
+import kvctl.storage.common.DiskWaitTimer;
+import kvctl.storage.common.RowCursor;
+import kvctl.storage.common.RowVisitor;
 
 /**
  * Collects or counts the rows of one scan page. The page contains only keys with the given prefix, and ends with the

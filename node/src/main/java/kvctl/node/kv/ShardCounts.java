@@ -3,9 +3,9 @@ package kvctl.node.kv;
 import java.util.Collection;
 import kvctl.protocol.ProtocolException;
 import kvctl.storage.CountedTable;
-import kvctl.storage.DiskWaitTimer;
 import kvctl.storage.GroupTables;
-import kvctl.storage.ReplacedRows;
+import kvctl.storage.common.DiskWaitTimer;
+import kvctl.storage.memtable.ReplacedRows;
 
 /**
  * Maintains each shard's key count and size, and offers them in two forms:

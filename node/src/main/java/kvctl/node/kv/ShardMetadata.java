@@ -5,7 +5,7 @@ import kvctl.protocol.BytesReader;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.ProtocolException;
 import kvctl.protocol.Response;
-import kvctl.storage.RowVisitor;
+import kvctl.storage.common.RowVisitor;
 
 /**
  * The replicated metadata of a shard, that is, everything except its keys and sessions. It is stored in one small row,

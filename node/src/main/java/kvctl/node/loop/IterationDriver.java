@@ -7,7 +7,7 @@ import kvctl.node.core.NodeCore;
 import kvctl.node.core.PendingRequest;
 import kvctl.protocol.Request;
 import kvctl.raft.Message;
-import kvctl.storage.CodeProbe;
+import kvctl.storage.common.CodeProbe;
 
 /**
  * Decides what one iteration of a node's event loop does, and in which order. It has no thread or clock of its own, so

@@ -6,7 +6,7 @@ import java.util.Locale;
 import java.util.Map;
 import kvctl.protocol.Limits;
 import kvctl.protocol.MemoryUsage;
-import kvctl.storage.StorageConfig;
+import kvctl.storage.common.StorageConfig;
 
 /**
  * Divides a node's memory into shares, and derives the limits of all its queues and caches from them (HAZARDS A1). The

@@ -47,7 +47,7 @@ import kvctl.node.topology.Topology;
 import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
 import kvctl.protocol.ShardMap;
-import kvctl.storage.OpenFileLimit;
+import kvctl.storage.xodus.OpenFileLimit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;

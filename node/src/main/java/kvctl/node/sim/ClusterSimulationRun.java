@@ -11,7 +11,7 @@ import kvctl.sim.ChaosInjector;
 import kvctl.sim.FaultSchedule;
 import kvctl.sim.SeedResult;
 import kvctl.sim.Simulation;
-import kvctl.storage.CodeProbe;
+import kvctl.storage.common.CodeProbe;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -4,7 +4,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Set;
 import kvctl.sim.Fault;
-import kvctl.storage.CodeProbe;
+import kvctl.storage.common.CodeProbe;
 
 /**
  * The fault coverage matrix of the simulator. For each pair of operation and fault kind, it counts the runs in which

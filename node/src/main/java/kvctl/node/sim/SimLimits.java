@@ -6,8 +6,8 @@ import kvctl.node.memory.CoreLimits;
 import kvctl.node.memory.MemoryBudget;
 import kvctl.node.migration.MigrationLimits;
 import kvctl.sim.RandomConfigPicker;
-import kvctl.storage.DiskWaitTimer;
-import kvctl.storage.StorageConfig;
+import kvctl.storage.common.DiskWaitTimer;
+import kvctl.storage.common.StorageConfig;
 
 /**
  * The thresholds of a simulated node. A simulation stores only a few kilobytes, so it would never reach the production

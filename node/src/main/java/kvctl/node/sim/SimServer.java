@@ -28,8 +28,8 @@ import kvctl.sim.SimProcess;
 import kvctl.sim.Simulation;
 import kvctl.storage.MemoryDisk;
 import kvctl.storage.Storage;
-import kvctl.storage.StorageException;
-import kvctl.storage.StorageIdentity;
+import kvctl.storage.common.StorageException;
+import kvctl.storage.common.StorageIdentity;
 import org.jspecify.annotations.Nullable;
 
 /**

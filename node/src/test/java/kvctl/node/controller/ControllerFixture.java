@@ -21,8 +21,8 @@ import kvctl.raft.StateMachine;
 import kvctl.storage.GroupTables;
 import kvctl.storage.MemoryDisk;
 import kvctl.storage.Storage;
-import kvctl.storage.StorageConfig;
-import kvctl.storage.StorageIdentity;
+import kvctl.storage.common.StorageConfig;
+import kvctl.storage.common.StorageIdentity;
 
 /** A test fixture with one controller replica on in-memory storage, to which tests apply log entries directly. */
 public final class ControllerFixture {

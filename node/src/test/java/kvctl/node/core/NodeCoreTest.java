@@ -11,8 +11,8 @@ import kvctl.raft.Message;
 import kvctl.raft.StateMachine;
 import kvctl.storage.MemoryDisk;
 import kvctl.storage.Storage;
-import kvctl.storage.StorageConfig;
-import kvctl.storage.StorageIdentity;
+import kvctl.storage.common.StorageConfig;
+import kvctl.storage.common.StorageIdentity;
 import org.junit.jupiter.api.Test;
 
 /** Tests the core of one node in a three-node cluster, with event-loop iterations driven by the test. */

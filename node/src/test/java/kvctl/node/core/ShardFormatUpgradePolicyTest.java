@@ -17,8 +17,8 @@ import kvctl.protocol.Txn;
 import kvctl.raft.Message;
 import kvctl.storage.MemoryDisk;
 import kvctl.storage.Storage;
-import kvctl.storage.StorageConfig;
-import kvctl.storage.StorageIdentity;
+import kvctl.storage.common.StorageConfig;
+import kvctl.storage.common.StorageIdentity;
 import org.junit.jupiter.api.Test;
 
 /**

@@ -16,8 +16,8 @@ import kvctl.raft.StateMachine;
 import kvctl.storage.GroupTables;
 import kvctl.storage.MemoryDisk;
 import kvctl.storage.Storage;
-import kvctl.storage.StorageConfig;
-import kvctl.storage.StorageIdentity;
+import kvctl.storage.common.StorageConfig;
+import kvctl.storage.common.StorageIdentity;
 
 /**
  * A test fixture that runs one replica's {@link KvStateMachine} on an in-memory disk. Tests feed it log entries directly,

@@ -23,8 +23,8 @@ import kvctl.raft.MultiRaft;
 import kvctl.raft.RaftConfig;
 import kvctl.storage.MemoryDisk;
 import kvctl.storage.Storage;
-import kvctl.storage.StorageConfig;
-import kvctl.storage.StorageIdentity;
+import kvctl.storage.common.StorageConfig;
+import kvctl.storage.common.StorageIdentity;
 import org.junit.jupiter.api.Test;
 
 /** Verifies that {@link ShardMigrator} does no work while no shard is migrating. */

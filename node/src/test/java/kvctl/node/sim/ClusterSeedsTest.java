@@ -12,7 +12,7 @@ import kvctl.sim.Fault;
 import kvctl.sim.FaultSchedule;
 import kvctl.sim.SeedRange;
 import kvctl.sim.SeedResult;
-import kvctl.storage.CodeProbe;
+import kvctl.storage.common.CodeProbe;
 import org.junit.jupiter.api.Test;
 
 /**

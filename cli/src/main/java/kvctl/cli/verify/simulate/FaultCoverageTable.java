@@ -13,7 +13,7 @@ import kvctl.cli.core.shell.Shell;
 import kvctl.node.sim.FaultCoverage;
 import kvctl.node.sim.FaultCoverage.Operation;
 import kvctl.sim.Fault;
-import kvctl.storage.CodeProbe;
+import kvctl.storage.common.CodeProbe;
 
 /**
  * Renders the fault coverage of a {@code kvctl simulate} run: for each pair of an operation and a fault, the number of

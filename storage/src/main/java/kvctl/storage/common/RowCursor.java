@@ -1,0 +1,34 @@
+package kvctl.storage.common;
+
+/**
+ * An iterator over the rows of a table in unsigned key order. It starts before its first row, reads a value only on
+ * request, and is valid until the next write. The arrays belong to the storage and must not be modified.
+ */
+public interface RowCursor {
+    /** Moves to the next row, and returns false if there is none. */
+    boolean advance();
+
+    byte[] key();
+
+    /** Reads the value of the current row, which must not be deleted. */
+    byte[] value();
+
+    /**
+     * Returns whether the current row is a tombstone. A cursor does not skip tombstones, so that its caller can bound
+     * the work that it spends on them.
+     */
+    default boolean isDeleted() {
+        return false;
+    }
+
+    /** Passes the remaining rows that are not deleted to the visitor, until it ends the scan. */
+    default void visitRemaining(RowVisitor visitor) {
+        boolean shouldContinue = true;
+        while (shouldContinue && advance()) {
+            byte[] key = key();
+            shouldContinue = isDeleted()
+                    ? !visitor.isPastEnd(key)
+                    : visitor.visitRow(key, visitor.needsValue(key) ? value() : new byte[0]);
+        }
+    }
+}

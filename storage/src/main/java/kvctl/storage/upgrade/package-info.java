@@ -1,0 +1,4 @@
+/**
+ * Upgrades data directories of older formats at startup.
+ */
+package kvctl.storage.upgrade;

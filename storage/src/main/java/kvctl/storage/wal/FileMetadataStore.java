@@ -1,0 +1,155 @@
+package kvctl.storage.wal;
+
+import java.io.IOException;
+import java.io.RandomAccessFile;
+import java.nio.ByteBuffer;
+import java.nio.MappedByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.zip.CRC32C;
+import kvctl.storage.common.Directories;
+import kvctl.storage.common.DiskFaultHook;
+import kvctl.storage.common.StorageException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A file-based {@link MetadataStore}. It uses these files:
+ * <ul>
+ * <li>{@code promises} has the two hard state slots, each consisting of a u32 length, a u32 CRC32C and the content.
+ * <li>{@code mark} is a memory-mapped record: a u64 position, a u32 that only format 2 uses, and the CRC32C of both.
+ * <li>Each named value has its own file, which is replaced atomically.
+ * </ul>
+ */
+public final class FileMetadataStore implements MetadataStore {
+    public static final int SLOT_BYTES = 128 << 10;
+    private static final int MARK_BYTES = 16;
+
+    private final DiskFaultHook faults;
+    private final Path dir;
+    private final Path hardStatePath;
+    private final RandomAccessFile file;
+    private final MappedByteBuffer mappedMark;
+    private final byte[] markBytes = new byte[MARK_BYTES];
+    private final ByteBuffer markBuffer = ByteBuffer.wrap(markBytes);
+    private final CRC32C crc = new CRC32C();
+
+    public FileMetadataStore(Path dir, DiskFaultHook faults) throws IOException {
+        this.faults = faults;
+        this.dir = dir;
+        hardStatePath = dir.resolve("promises");
+        file = new RandomAccessFile(hardStatePath.toFile(), "rw");
+        if (file.length() < 2L * SLOT_BYTES) {
+            file.setLength(2L * SLOT_BYTES);
+            Directories.sync(dir);
+        }
+        // A killed process may have left unsynced data, which must be durable before the node acts on it.
+        file.getFD().sync();
+        try (RandomAccessFile markFile =
+                new RandomAccessFile(dir.resolve("mark").toFile(), "rw")) {
+            mappedMark = markFile.getChannel().map(FileChannel.MapMode.READ_WRITE, 0, MARK_BYTES);
+        }
+    }
+
+    @Override
+    public byte @Nullable [] readHardStateSlot(int slot) {
+        try {
+            byte[] slotBytes = new byte[SLOT_BYTES];
+            file.seek((long) slot * SLOT_BYTES);
+            file.readFully(slotBytes);
+            ByteBuffer buffer = ByteBuffer.wrap(slotBytes);
+            int length = buffer.getInt();
+            int expectedCrc = buffer.getInt();
+            if (length <= 0 || length > SLOT_BYTES - 8 || computeCrc(slotBytes, 8, length) != expectedCrc) {
+                return null;
+            }
+            byte[] content = new byte[length];
+            buffer.get(content);
+            return content;
+        } catch (IOException e) {
+            throw new StorageException("can't read " + hardStatePath + ": " + e.getMessage(), e);
+        }
+    }
+
+    @Override
+    public void writeHardStateSlot(int slot, byte[] content) {
+        if (content.length > SLOT_BYTES - 8) {
+            throw new StorageException(hardStatePath + " has no space for this many groups");
+        }
+        byte[] slotBytes = ByteBuffer.allocate(8 + content.length)
+                .putInt(content.length)
+                .putInt(computeCrc(content, 0, content.length))
+                .put(content)
+                .array();
+        try {
+            faults.interceptIo("writePromises", () -> {
+                file.seek((long) slot * SLOT_BYTES);
+                file.write(slotBytes);
+            });
+            faults.interceptIo("syncPromises", () -> file.getFD().sync());
+        } catch (IOException e) {
+            throw new StorageException("can't write " + hardStatePath + ": " + e.getMessage(), e);
+        }
+    }
+
+    @Override
+    public byte @Nullable [] readValue(String name) {
+        try {
+            return Files.readAllBytes(dir.resolve(name));
+        } catch (NoSuchFileException e) {
+            return null;
+        } catch (IOException e) {
+            throw new StorageException("can't read " + dir.resolve(name) + ": " + e.getMessage(), e);
+        }
+    }
+
+    @Override
+    public void writeValue(String name, byte[] content) {
+        Path tempPath = dir.resolve(name + ".new");
+        try {
+            faults.beforeIo("writePromises");
+            try (RandomAccessFile tempFile = new RandomAccessFile(tempPath.toFile(), "rw")) {
+                tempFile.setLength(0);
+                tempFile.write(content);
+                faults.beforeIo("syncPromises");
+                tempFile.getFD().sync();
+            }
+            Files.move(
+                    tempPath, dir.resolve(name), StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+            Directories.sync(dir);
+        } catch (IOException e) {
+            throw new StorageException("can't write " + tempPath + ": " + e.getMessage(), e);
+        }
+    }
+
+    @Override
+    public long readSyncedWalPosition() {
+        mappedMark.get(0, markBytes);
+        return markBuffer.getInt(12) == computeCrc(markBytes, 0, 12) ? markBuffer.getLong(0) : 0;
+    }
+
+    @Override
+    public void recordSyncedWalPosition(long position) {
+        markBuffer.putLong(0, position);
+        markBuffer.putInt(8, 0);
+        markBuffer.putInt(12, computeCrc(markBytes, 0, 12));
+        mappedMark.put(0, markBytes);
+    }
+
+    @Override
+    public void close() {
+        try {
+            file.close();
+        } catch (IOException e) {
+            // A failure to close is harmless, because every write has already been synced.
+        }
+    }
+
+    private int computeCrc(byte[] bytes, int from, int length) {
+        crc.reset();
+        crc.update(bytes, from, length);
+        return (int) crc.getValue();
+    }
+}

@@ -1,0 +1,40 @@
+package kvctl.storage.wal;
+
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Stores the metadata that must survive when the node's logs and tables are lost or rolled back (HAZARDS D4), and that
+ * is therefore outside the storage engine. It consists of two slots for the Raft hard state, the durability mark (the
+ * position up to which the write-ahead log is durable), and small named values.
+ */
+public interface MetadataStore extends AutoCloseable {
+    /** Returns the content of hard state slot 0 or 1, or null if the slot was never written or is unreadable. */
+    byte @Nullable [] readHardStateSlot(int slot);
+
+    /**
+     * Durably replaces the content of one of the two hard state slots. A crash can leave this slot unreadable, but
+     * never the other one.
+     */
+    void writeHardStateSlot(int slot, byte[] content);
+
+    /** Returns the value stored under the name, or null if there is none. */
+    byte @Nullable [] readValue(String name);
+
+    /** Replaces a named value durably and atomically: a crash leaves either the old or the new value. */
+    void writeValue(String name, byte[] content);
+
+    /**
+     * Returns the last position passed to {@link #recordSyncedWalPosition(long)}. After a power failure, the result may be an
+     * older position or 0.
+     */
+    long readSyncedWalPosition();
+
+    /**
+     * Records the position up to which the write-ahead log is durable. The mark survives a process crash, but not
+     * necessarily a power failure.
+     */
+    void recordSyncedWalPosition(long position);
+
+    @Override
+    void close();
+}
