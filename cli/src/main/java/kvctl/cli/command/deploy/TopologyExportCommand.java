@@ -45,7 +45,7 @@ import picocli.CommandLine.Option;
             "  For systemd, on three machines:",
             "    kvctl topology export --format systemd --hosts n1=db1,n2=db2,n3=db3",
             "  For a deployed cluster, after its topology has changed:",
-            "    kvctl topology export -f k8s/topology.yaml --format k8s --existing --out k8s-new"
+            "    kvctl topology export -f topology.yaml --format k8s --existing --out new"
         })
 public final class TopologyExportCommand implements Callable<Integer> {
     private static final String EXISTING_CLUSTER_STEP =
