@@ -107,7 +107,7 @@ final class MembershipIT {
                         .run("-c", address, "node", "remove", "n5", "--yes")
                         .assertSuccess()
                         .err())
-                .contains("n5: { host: 127.0.0.1, port: " + (kvctl.basePort() + 4) + ", removed: true }");
+                .contains("Add 'removed: true' to that entry, and change nothing else in it.");
         assertThat(kvctl.run("status", "--no-header").assertSuccess().out().lines())
                 .hasSize(2);
     }
