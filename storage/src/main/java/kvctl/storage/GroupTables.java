@@ -7,7 +7,7 @@ import kvctl.raft.StateMachine;
 import kvctl.storage.common.DiskWaitTimer;
 import kvctl.storage.common.RowCursor;
 import kvctl.storage.common.RowVisitor;
-import kvctl.storage.engine.StorageEngine;
+import kvctl.storage.engine.Tombstone;
 import kvctl.storage.memtable.SummaryAdjuster;
 import org.jspecify.annotations.Nullable;
 
@@ -177,7 +177,7 @@ public final class GroupTables {
          * @throws IllegalStateException if called outside {@link Storage#applyAtomically}
          */
         public void deleteExisting(byte[] key) {
-            put(key, StorageEngine.TOMBSTONE);
+            put(key, Tombstone.VALUE);
         }
 
         /**

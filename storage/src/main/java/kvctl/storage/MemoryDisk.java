@@ -20,6 +20,7 @@ import kvctl.storage.common.RowCursor;
 import kvctl.storage.engine.EntryCursor;
 import kvctl.storage.engine.MemoryTablesView;
 import kvctl.storage.engine.StorageEngine;
+import kvctl.storage.engine.Tombstone;
 import kvctl.storage.wal.MemoryWalSegments;
 import kvctl.storage.wal.MetadataStore;
 import kvctl.storage.wal.WalSegments;
@@ -401,7 +402,7 @@ public final class MemoryDisk {
 
                 @Override
                 public void write(byte[] key, byte[] value) {
-                    writeRow(table, key, value == StorageEngine.TOMBSTONE ? null : value);
+                    writeRow(table, key, value == Tombstone.VALUE ? null : value);
                 }
             };
         }

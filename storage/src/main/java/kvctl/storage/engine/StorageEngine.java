@@ -13,9 +13,6 @@ import org.jspecify.annotations.Nullable;
  * retries (HAZARDS D8). Neither the engine nor the caller may modify an array after passing or receiving it.
  */
 public interface StorageEngine extends AutoCloseable {
-    /** The value that marks a deleted or missing row. It is compared by identity. */
-    byte[] TOMBSTONE = new byte[0];
-
     /** The name of the small table that holds the node's identity and the metadata of its groups. */
     String META_TABLE = "meta";
 
@@ -98,7 +95,7 @@ public interface StorageEngine extends AutoCloseable {
         /** Returns the length of the key's value, including the batch's writes, or -1 if the row does not exist. */
         int valueLength(byte[] key);
 
-        /** Stores a row, or deletes it if the value is {@link StorageEngine#TOMBSTONE}. */
+        /** Stores a row, or deletes it if the value is {@link Tombstone#VALUE}. */
         void write(byte[] key, byte[] value);
     }
 

@@ -11,11 +11,12 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.BiConsumer;
 import kvctl.storage.engine.StorageEngine;
+import kvctl.storage.engine.Tombstone;
 import org.jspecify.annotations.Nullable;
 
 /**
  * An in-memory write buffer: the changed rows that have not been flushed to the {@link StorageEngine} yet, by table and
- * key. A deleted row has the value {@link StorageEngine#TOMBSTONE}. After its flush, a memtable is cleared and used again.
+ * key. A deleted row has the value {@link Tombstone#VALUE}. After its flush, a memtable is cleared and used again.
  */
 final class Memtable {
     private final RowMap rows;
@@ -82,7 +83,7 @@ final class Memtable {
 
     /** Returns the length of a value from a memtable, or -1 for a tombstone. */
     static int lengthOf(byte[] value) {
-        return value == StorageEngine.TOMBSTONE ? -1 : value.length;
+        return value == Tombstone.VALUE ? -1 : value.length;
     }
 
     /**

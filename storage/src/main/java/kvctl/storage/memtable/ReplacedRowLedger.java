@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.ToIntBiFunction;
 import java.util.function.ToIntFunction;
-import kvctl.storage.engine.StorageEngine;
+import kvctl.storage.engine.Tombstone;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -33,7 +33,7 @@ final class ReplacedRowLedger {
         }
 
         byte[] adjust(byte[] key, byte[] row, ReplacedRows replaced) {
-            return row == StorageEngine.TOMBSTONE || replaced.rows() == 0 ? row : adjuster.subtract(key, row, replaced);
+            return row == Tombstone.VALUE || replaced.rows() == 0 ? row : adjuster.subtract(key, row, replaced);
         }
     }
 

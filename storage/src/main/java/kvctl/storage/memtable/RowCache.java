@@ -34,7 +34,7 @@ final class RowCache {
         evictIfFull();
     }
 
-    /** Returns the cached value of a row, which may be {@code StorageEngine.TOMBSTONE}, or null on a cache miss. */
+    /** Returns the cached value of a row, which may be {@code Tombstone.VALUE}, or null on a cache miss. */
     byte @Nullable [] get(String table, byte[] key, int hash) {
         int row = newer.find(table, key, hash);
         if (row != RowMap.NO_ROW) {

@@ -11,10 +11,10 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import kvctl.storage.engine.StorageEngine;
+import kvctl.storage.engine.Tombstone;
 
 /**
- * A hash map from a table and a key to a value or a {@link StorageEngine#TOMBSTONE}. It copies the rows into a few large arrays, so
+ * A hash map from a table and a key to a value or a {@link Tombstone#VALUE}. It copies the rows into a few large arrays, so
  * the garbage collector's work does not depend on their number. A row is identified by its address in these arrays,
  * which stays valid until {@link #clear}. Rows are never removed individually.
  *
@@ -126,7 +126,7 @@ final class RowMap {
             int address = readField(row, VALUE_ADDRESS);
             System.arraycopy(value, 0, chunkOf(address), offsetOf(address), value.length);
         }
-        writeField(row, VALUE_LENGTH, value == StorageEngine.TOMBSTONE ? -1 : value.length);
+        writeField(row, VALUE_LENGTH, value == Tombstone.VALUE ? -1 : value.length);
     }
 
     byte[] key(int row) {
@@ -139,7 +139,7 @@ final class RowMap {
         int length = valueLength(row);
         int address = readField(row, VALUE_ADDRESS);
         if (length < 0) {
-            return StorageEngine.TOMBSTONE;
+            return Tombstone.VALUE;
         }
         return readField(row, VALUE_CAPACITY) == BY_REFERENCE
                 ? largeValues.get(address)

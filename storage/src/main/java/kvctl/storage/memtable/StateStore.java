@@ -17,6 +17,7 @@ import kvctl.storage.common.RowCursor;
 import kvctl.storage.common.RowVisitor;
 import kvctl.storage.common.StorageConfig;
 import kvctl.storage.engine.StorageEngine;
+import kvctl.storage.engine.Tombstone;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -144,13 +145,13 @@ public final class StateStore {
         byte[] value = findInMemory(table, key, hash);
         if (value == null) {
             transactionBytes += ENGINE_LOOKUP_BYTES;
-            value = Objects.requireNonNullElse(engine.get(table, key), StorageEngine.TOMBSTONE);
+            value = Objects.requireNonNullElse(engine.get(table, key), Tombstone.VALUE);
             if (!ledger.isSummaryTable(table)) {
                 cache.add(table, key, hash, value);
             }
         }
         transactionBytes += value.length;
-        return value == StorageEngine.TOMBSTONE ? null : value;
+        return value == Tombstone.VALUE ? null : value;
     }
 
     /** Returns the length of the key's value in bytes, or -1 if the row does not exist. */
@@ -226,7 +227,7 @@ public final class StateStore {
     public boolean delete(String table, byte[] key) {
         boolean exists = valueLength(table, key) >= 0;
         if (exists) {
-            store(table, key, StorageEngine.TOMBSTONE, false);
+            store(table, key, Tombstone.VALUE, false);
         }
         return exists;
     }

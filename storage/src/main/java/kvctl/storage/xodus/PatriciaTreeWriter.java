@@ -7,6 +7,7 @@ import java.util.Arrays;
 import java.util.List;
 import jetbrains.exodus.log.Log;
 import kvctl.storage.engine.StorageEngine;
+import kvctl.storage.engine.Tombstone;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -104,7 +105,7 @@ final class PatriciaTreeWriter implements StorageEngine.TableWriter {
     public void write(byte[] key, byte[] value) {
         endSegmentIfFull(key);
         boolean exists = valueLength(key) >= 0;
-        if (value != StorageEngine.TOMBSTONE) {
+        if (value != Tombstone.VALUE) {
             markPathModified();
             extendPathTo(key);
             last().node.setValue(value);

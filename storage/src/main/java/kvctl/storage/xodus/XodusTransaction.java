@@ -7,6 +7,7 @@ import jetbrains.exodus.env.StoreConfig;
 import jetbrains.exodus.env.Transaction;
 import jetbrains.exodus.env.TreeRootEnvironment;
 import kvctl.storage.engine.StorageEngine;
+import kvctl.storage.engine.Tombstone;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -125,7 +126,7 @@ final class XodusTransaction implements AutoCloseable {
 
         @Override
         public void write(byte[] key, byte[] value) {
-            if (value == StorageEngine.TOMBSTONE) {
+            if (value == Tombstone.VALUE) {
                 store.delete(txn, new ArrayByteIterable(key));
             } else {
                 store.put(txn, new ArrayByteIterable(key), new ArrayByteIterable(value));

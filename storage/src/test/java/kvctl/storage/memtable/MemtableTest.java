@@ -12,7 +12,7 @@ import java.util.NavigableMap;
 import java.util.Random;
 import java.util.TreeMap;
 import kvctl.storage.engine.EntryCursor;
-import kvctl.storage.engine.StorageEngine;
+import kvctl.storage.engine.Tombstone;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -75,7 +75,7 @@ class MemtableTest {
         for (int step = 0; step < 20_000; step++) {
             byte[] key = randomKey(random);
             int hash = RowMap.hash("a", key);
-            byte[] current = modelOf("a").getOrDefault(key, StorageEngine.TOMBSTONE);
+            byte[] current = modelOf("a").getOrDefault(key, Tombstone.VALUE);
             byte[] cached = cache.get("a", key, hash);
             if (cached == null) {
                 cache.add("a", key, hash, current);
@@ -96,7 +96,7 @@ class MemtableTest {
     private void checkScans(Memtable memtable, String table, byte[] from) {
         List<String> expectedLive = new ArrayList<>();
         modelOf(table).tailMap(from).forEach((key, value) -> {
-            if (value != StorageEngine.TOMBSTONE) {
+            if (value != Tombstone.VALUE) {
                 expectedLive.add(describe(key) + describe(value));
             }
         });
@@ -129,7 +129,7 @@ class MemtableTest {
     private static byte[] randomValue(Random random) {
         int kind = random.nextInt(30);
         if (kind < 4) {
-            return StorageEngine.TOMBSTONE;
+            return Tombstone.VALUE;
         }
         byte[] value = new byte[kind == 4 ? EDGE_SIZES[random.nextInt(EDGE_SIZES.length)] : random.nextInt(200)];
         random.nextBytes(value);
@@ -137,7 +137,7 @@ class MemtableTest {
     }
 
     private static String describe(byte[] bytes) {
-        if (bytes == null || bytes == StorageEngine.TOMBSTONE) {
+        if (bytes == null || bytes == Tombstone.VALUE) {
             return bytes == null ? "unchanged" : "deleted";
         }
         return bytes.length > 8

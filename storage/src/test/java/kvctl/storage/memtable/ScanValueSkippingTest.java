@@ -6,7 +6,7 @@ import java.util.ArrayList;
 import java.util.List;
 import kvctl.storage.common.RowCursor;
 import kvctl.storage.common.RowVisitor;
-import kvctl.storage.engine.StorageEngine;
+import kvctl.storage.engine.Tombstone;
 import org.junit.jupiter.api.Test;
 
 /** Tests that a scan does not ask the engine for values that it will not use, which may be large. */
@@ -14,7 +14,7 @@ class ScanValueSkippingTest {
     @Test
     void valuesOfHiddenRowsAndOfRowsPastTheEndAreNotRead() {
         Memtable changes = new Memtable(new ChunkPool());
-        changes.put("t", new byte[] {1}, RowMap.hash("t", new byte[] {1}), StorageEngine.TOMBSTONE, false);
+        changes.put("t", new byte[] {1}, RowMap.hash("t", new byte[] {1}), Tombstone.VALUE, false);
         changes.put("t", new byte[] {2}, RowMap.hash("t", new byte[] {2}), new byte[] {20}, false);
         List<Byte> readKeys = new ArrayList<>();
         List<Byte> visitedValues = new ArrayList<>();

@@ -24,6 +24,7 @@ import jetbrains.exodus.log.LogConfig;
 import kvctl.storage.DiskFixture;
 import kvctl.storage.common.DiskFaultHook;
 import kvctl.storage.engine.StorageEngine;
+import kvctl.storage.engine.Tombstone;
 
 /**
  * A {@link XodusEngine} together with a model of its rows. The background tasks run only when a test asks for them, so
@@ -105,7 +106,7 @@ final class ModelledEngine implements AutoCloseable {
         Map<String, Value> rows = model.computeIfAbsent(table, name -> new TreeMap<>());
         if (length == DELETE) {
             rows.remove(key);
-            return StorageEngine.TOMBSTONE;
+            return Tombstone.VALUE;
         }
         rows.put(key, new Value(length, ++version));
         return rows.get(key).toBytes();
