@@ -57,7 +57,7 @@ public final class CertificateChains {
                 chain, authorities.stream().filter(each -> !isSelfIssued(each)).toList());
     }
 
-    /** Returns the chain extended by its issuers among the candidates. Of a renewed CA, the latest to expire is used. */
+    /** Returns the chain extended by its issuers among the candidates. If a CA was renewed, the latest expiry wins. */
     static List<X509Certificate> extend(List<X509Certificate> chain, List<X509Certificate> candidates) {
         List<X509Certificate> extended = new ArrayList<>(chain);
         while (!isSelfIssued(last(extended))) {

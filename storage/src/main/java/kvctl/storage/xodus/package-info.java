@@ -9,7 +9,7 @@
  *       {@code PatriciaTreeIterator} read them, with an {@code InnerNodeCache}.
  *   <dt>Files
  *   <dd>{@code XodusLogFiles} writes the files, and {@code VerifiedLogReader} reads them and verifies them with
- *       {@code ChecksumTrailer} and {@code CachePageChecksums}. {@code DurableLogEnd} finds their end after a crash.
+ *       {@code ChecksumTrailer} and {@code CachePageChecksums}. {@code DurableLogEnd} finds the end of the log after a crash.
  *       {@code OpenFileLimit} bounds the number of open files, and {@code FreeSpaceMonitor} measures the disk.
  *   <dt>Cleaner
  *   <dd>{@code XodusCleaner} uses {@code FileUtilization} to make a {@code CleaningPlan}, and runs it as a
