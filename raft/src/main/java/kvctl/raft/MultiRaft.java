@@ -403,6 +403,11 @@ public final class MultiRaft {
         logMemory.compactLogs(nowMs);
     }
 
+    /** Returns true if the last attempt to apply committed entries was put off because the store was full. */
+    public boolean isApplyDeferred() {
+        return nextApplyMs != Long.MIN_VALUE;
+    }
+
     /** Returns true if a replica has entries that are committed and durable locally, but not applied yet. */
     public boolean hasEntriesToApply() {
         for (Replica replica : replicas.values()) {

@@ -305,6 +305,11 @@ public final class NodeCore {
         return raft.hasEntriesToApply();
     }
 
+    /** Returns true if committed entries are waiting for a flush to free memory. */
+    public boolean isApplyDeferred() {
+        return raft.isApplyDeferred();
+    }
+
     /** Returns whether {@link #persistState} has anything to write. */
     public boolean hasUnsavedState() {
         return raft.hasUnsavedState();

@@ -69,6 +69,7 @@ public final class SimKvCluster {
     }
 
     private final Simulation simulation;
+    private final Map<Integer, Long> lastApplyDeferralUs = new TreeMap<>();
     private final Topology topology;
     private final SimNetwork<PeerPacket> network;
     private final FaultCoverageTracker coverageTracker = new FaultCoverageTracker();
@@ -142,6 +143,9 @@ public final class SimKvCluster {
         @Override
         public void onIterationFinished(SimServer server) {
             invariantChecker.checkNode(server);
+            if (server.core().isApplyDeferred()) {
+                lastApplyDeferralUs.put(server.nodeId(), simulation.nowUs());
+            }
             if (!lostWrites.isEmpty() && lostWrites.remove(server.nodeId())) {
                 coverageTracker.onFaultEnded(Fault.Kind.LOST_WRITES);
             }
@@ -390,6 +394,11 @@ public final class SimKvCluster {
             }
         }
         return newest;
+    }
+
+    /** Returns whether backpressure has kept the leader of a shard from applying entries at or after the given time. */
+    boolean hasLeaderDeferredApplySince(int shard, long sinceUs) {
+        return lastApplyDeferralUs.getOrDefault(leaderId(shardMap().shardGroups()[shard]), -1L) >= sinceUs;
     }
 
     /** Returns the latest shard map that any controller replica has applied. */

@@ -37,7 +37,8 @@ final class SimTxnWorkload {
 
     /**
      * The maximum delay with which a follower sees a key expire in a fault-free cluster. The leader expires the key on
-     * time, and followers learn of it with the next heartbeat.
+     * time, and followers learn of it with the next heartbeat. The bound does not hold while backpressure keeps the
+     * leader from applying entries, because it then proposes no further expiry. Reads from the leader have no exception.
      */
     private static final long MAX_FOLLOWER_EXPIRY_LAG_MS = 80;
 
@@ -167,8 +168,10 @@ final class SimTxnWorkload {
         if (!TxnResultChecker.setsTtl(write)) {
             return;
         }
-        long lateMs =
-                spreadsReadsOverReplicas(clients.indexOf(client)) ? MAX_FOLLOWER_EXPIRY_LAG_MS : ROUNDING_TOLERANCE_MS;
+        boolean mayReadFollower = spreadsReadsOverReplicas(clients.indexOf(client));
+        long lateMs = mayReadFollower ? MAX_FOLLOWER_EXPIRY_LAG_MS : ROUNDING_TOLERANCE_MS;
+        long expiryUs = simulation.nowUs() + write.number() * 1000;
+        int shard = Shards.forKey(write.key(), swarm.shards());
         long afterMs = disruptions != FAULTS_ACTIVE
                 ? durationOnSlowestClockMs(write.number()) + lateMs
                 : write.number() + random.nextInt(-20, 20);
@@ -178,7 +181,8 @@ final class SimTxnWorkload {
                     .thenAccept(read -> {
                         boolean isLate = disruptions == restartElectionAndMigrationCount()
                                 && read.answer().value() != null
-                                && read.answer().version() == commit.answer().version();
+                                && read.answer().version() == commit.answer().version()
+                                && !(mayReadFollower && cluster.hasLeaderDeferredApplySince(shard, expiryUs));
                         reportExpiryViolationUnless(
                                 !isLate,
                                 "a key expired late although there was no fault: %s is followed by %s",
