@@ -157,8 +157,9 @@ public final class ShardMapCache {
         }
         nextPollMs = nowMs + (map.moves() > 0 ? MIGRATION_POLL_INTERVAL_MS : POLL_INTERVAL_MS);
         pollCount++;
-        boolean anyNode = pollCount % ANY_NODE_POLL_PERIOD == 0;
-        List<Integer> candidates = nodeIdsToPoll(anyNode);
+        boolean isInMap = map.nodes().stream().anyMatch(node -> node.nodeId() == nodeId);
+        boolean anyNode = isInMap && pollCount % ANY_NODE_POLL_PERIOD == 0;
+        List<Integer> candidates = isInMap ? nodeIdsToPoll(anyNode) : otherNodeIdsInTopology();
         if (!candidates.isEmpty()) {
             int next = anyNode
                     ? pollCount / ANY_NODE_POLL_PERIOD
@@ -173,8 +174,20 @@ public final class ShardMapCache {
         return all.stream().filter(id -> id != nodeId).toList();
     }
 
+    /**
+     * Returns the nodes that an added node polls until it has a map that lists it. Its first map has only the initial
+     * nodes, which may all have been removed.
+     */
+    private List<Integer> otherNodeIdsInTopology() {
+        return topologyNodes.stream()
+                .filter(node -> !node.removed() && node.id() != nodeId)
+                .map(Topology.Node::id)
+                .toList();
+    }
+
     /** Returns the time at which {@link #pollIfDue} must be called next. */
     public long nextPollTimeMs() {
-        return map.nodes().size() == 1 ? Long.MAX_VALUE : nextPollMs;
+        boolean isOnlyNode = map.nodes().size() == 1 && map.nodes().get(0).nodeId() == nodeId;
+        return isOnlyNode ? Long.MAX_VALUE : nextPollMs;
     }
 }
