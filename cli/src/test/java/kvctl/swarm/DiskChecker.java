@@ -22,13 +22,10 @@ final class DiskChecker {
     /** The cleaner, a migration and a snapshot may each copy the data that was already stored. */
     private static final int MAX_COPIES_OF_STORED_DATA = 4;
 
-    /** Each flush and each step of the cleaner also rewrites the values whose keys are prefixes of the keys it changes. */
-    private static final int PREFIX_KEY_FACTOR = 3;
-
     private static final long WRITE_ALLOWANCE_BYTES = 64_000_000;
 
     /** A node counts as idle after this time without a write. It is longer than a node delays a flush. */
-    private static final Duration QUIET_PERIOD = Duration.ofSeconds(12);
+    private static final Duration QUIET_PERIOD = Duration.ofSeconds(35);
 
     /**
      * While a shard has keys with a TTL, its leader advances the shard's clock through the log every few seconds. Such
@@ -112,8 +109,7 @@ final class DiskChecker {
      * values does not hide the amplification of a later one. Only the node that wrote the least counts, because the
      * others may have been catching up. Returns a summary.
      */
-    String checkWriteAmplification(long writtenBytes, KeySpace keySpace) {
-        int factor = keySpace.shape() == KeySpace.Shape.PREFIXES ? PREFIX_KEY_FACTOR : 1;
+    String checkWriteAmplification(long writtenBytes) {
         updateAppendedBytes();
         long highestPercent = 0;
         for (int i = 0; i < baselines.size(); i++) {
@@ -124,9 +120,9 @@ final class DiskChecker {
                     .min()
                     .orElseThrow();
             long byClients = writtenBytes - baseline.acknowledgedBytes();
-            long limit =
-                    factor * (MAX_WRITE_AMPLIFICATION * byClients + MAX_COPIES_OF_STORED_DATA * baseline.liveBytes())
-                            + WRITE_ALLOWANCE_BYTES;
+            long limit = MAX_WRITE_AMPLIFICATION * byClients
+                    + MAX_COPIES_OF_STORED_DATA * baseline.liveBytes()
+                    + WRITE_ALLOWANCE_BYTES;
             highestPercent = Math.max(highestPercent, 100 * byNode / limit);
             if (byNode > limit) {
                 violations.add(

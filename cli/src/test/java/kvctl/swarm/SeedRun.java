@@ -149,7 +149,7 @@ final class SeedRun {
             } else {
                 if (!scenario.layout().isInMemory()) {
                     summary.add(disk.awaitIdle(liveData, options.idleTimeout()));
-                    summary.add(disk.checkWriteAmplification(writtenBytes, scenario.keySpace()));
+                    summary.add(disk.checkWriteAmplification(writtenBytes));
                 }
                 monitor.checkAllNodes();
             }

@@ -141,6 +141,7 @@ class DiskHazardsTest extends DiskFixture {
             storage.save(updateWithEntries(1, List.of(Entry.ofCommand(index, 1, new byte[1 << 20]))));
             applyUpTo(storage, 1, index, 1);
             if (index % 3 == 0) {
+                storage.stateStore().startFlush();
                 storage.runMaintenance(0);
             }
             Storage copy = openStorage(copyAsIfPowerFailed());

@@ -36,6 +36,7 @@ class MemoryDiskTest {
     private final MemoryDisk disk = new MemoryDisk();
 
     private Storage openStorage(MemoryDisk memoryDisk) {
+        memoryDisk.setFreeBytes(0); // With little free space, every maintenance call starts a flush.
         return Storage.openSimulated(memoryDisk, DELHI_IDENTITY, 1, new StorageConfig(1 << 20, 0, 1_000, 512 << 10));
     }
 

@@ -94,6 +94,7 @@ class PowerCutTest {
                                 .setLastApplied(to, log.get(to - 1).term());
                     });
                 } else {
+                    storage.stateStore().startFlush();
                     storage.runMaintenance(0);
                 }
             }

@@ -53,6 +53,7 @@ final class KvFixture {
         this.groupId = groupId;
         this.sessionsPerShard = sessionsPerShard;
         this.initialShards = initialShards;
+        disk.setFreeBytes(0); // With little free space, every maintenance call starts a flush.
         open();
     }
 

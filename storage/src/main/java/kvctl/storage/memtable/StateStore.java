@@ -31,15 +31,6 @@ import org.jspecify.annotations.Nullable;
  */
 public final class StateStore {
 
-    /** Under heavy write load, the memtable is flushed only once per this many calls to {@link #runMaintenance}. */
-    private static final int MAX_FLUSH_DEFERRALS = 8;
-
-    /**
-     * The write load counts as light, so that periodic flushes are not deferred, while the bytes written between two
-     * calls to {@link #runMaintenance} are at most the flush threshold divided by this value.
-     */
-    private static final int LIGHT_LOAD_DIVISOR = 64;
-
     /** A lookup in the engine counts as this many bytes of a transaction, because it may have to read pages. */
     private static final int ENGINE_LOOKUP_BYTES = 1 << 10;
 
@@ -82,7 +73,7 @@ public final class StateStore {
     /** True if the next flush could not start on time, because the previous one was still running. */
     private boolean isFlushOverdue;
 
-    private int flushDeferrals;
+    private final FlushSchedule schedule = new FlushSchedule();
     private long bytesSinceMaintenance;
     private @Nullable BackgroundTask<Integer> maintenanceTask;
 
@@ -217,6 +208,7 @@ public final class StateStore {
 
     private int store(String table, byte[] key, byte[] value, boolean isBlind) {
         int hash = RowMap.hash(table, key);
+        schedule.recordChange(key.length + value.length);
         bytesSinceMaintenance += key.length + value.length;
         transactionBytes += key.length + value.length;
         cache.update(table, key, hash, value);
@@ -225,8 +217,10 @@ public final class StateStore {
 
     /** Deletes a row. Returns false if the row did not exist. */
     public boolean delete(String table, byte[] key) {
-        boolean exists = valueLength(table, key) >= 0;
+        int length = valueLength(table, key);
+        boolean exists = length >= 0;
         if (exists) {
+            schedule.recordChange(length);
             store(table, key, Tombstone.VALUE, false);
         }
         return exists;
@@ -250,6 +244,7 @@ public final class StateStore {
     /** Removes a table and its rows, which stay readable until the next flush. */
     public void dropTable(String table) {
         active.dropTable(table);
+        schedule.expedite();
     }
 
     /** Opens an immutable view of the last commit, restricted to tables whose names start with {@code prefix}. */
@@ -356,15 +351,15 @@ public final class StateStore {
     }
 
     /**
-     * Performs periodic housekeeping: flushes the memtable even if it is not full, and lets the engine reclaim space.
+     * Performs periodic housekeeping: flushes the memtable if the {@link FlushSchedule} says so or disk space is low, and
+     * lets the engine reclaim space.
      */
     public void runMaintenance() {
         updateLentMemory();
         completeFlush(false);
-        boolean isLoadLight = bytesSinceMaintenance <= flushThresholdBytes / LIGHT_LOAD_DIVISOR;
         boolean isIdle = bytesSinceMaintenance <= MAX_IDLE_BYTES;
         bytesSinceMaintenance = 0;
-        if (isLoadLight || ++flushDeferrals >= MAX_FLUSH_DEFERRALS) {
+        if (schedule.endInterval(flushThresholdBytes) || engine.freeBytes() < StorageConfig.LOW_SPACE_THRESHOLD_BYTES) {
             startFlush();
         }
         // End the read transaction, which on an idle node would otherwise pin files that the cleaner has emptied.
@@ -402,7 +397,7 @@ public final class StateStore {
         if (frozen.isEmpty()) {
             return;
         }
-        flushDeferrals = 0;
+        schedule.onFlushStarted();
         onFlushed = checkpointHook.get();
         flushingCount = frozen.size();
         startFlushStage();

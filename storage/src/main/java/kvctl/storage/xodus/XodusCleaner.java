@@ -1,5 +1,6 @@
 package kvctl.storage.xodus;
 
+import static kvctl.storage.common.StorageConfig.LOW_SPACE_THRESHOLD_BYTES;
 import static kvctl.storage.xodus.XodusLogFiles.FILE_BYTES;
 
 import java.util.Arrays;
@@ -26,9 +27,6 @@ import org.jspecify.annotations.Nullable;
  * than the node after it.
  */
 final class XodusCleaner {
-    /** When free disk space falls below this value, the cleaner reclaims space aggressively. */
-    static final long LOW_SPACE_THRESHOLD_BYTES = 128 << 20;
-
     /** The free disk space that a pass does not use. */
     private static final long RESERVED_BYTES = 1 << 20;
 
