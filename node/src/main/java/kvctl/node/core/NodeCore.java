@@ -173,7 +173,7 @@ public final class NodeCore {
                 dependencies.transport());
         this.leaders = new LeaderTracker(self, raft, watermarks, mapCache::shardMap);
         this.reporter = new NodeStatusReporter(dependencies, raft, replicaManager, migrator, leaders);
-        this.views = new ShardSnapshotRegistry(dependencies.random());
+        this.views = new ShardSnapshotRegistry(dependencies.random(), storage);
         this.router =
                 new RequestRouter(new LocalGroups(raft, replicaManager, leaders, reporter, mapCache::shardMap), views);
         router.setNowMs(nowMs);
@@ -408,6 +408,7 @@ public final class NodeCore {
             raft.abortIncomingSnapshots();
         }
         views.closeIdleSnapshots(nowMs);
+        views.closeSnapshotsThatFillDisk(storage.freeBytes() - watermarks.lowWatermarkBytes());
         storage.runMaintenance(nowMs);
         if (watermarks.freeSpaceLevelOf(nodeId) != DiskSpaceTracker.Level.ENOUGH) {
             DiskSpaceTracker.Level requiredLevel = DiskSpaceTracker.Level.values()[

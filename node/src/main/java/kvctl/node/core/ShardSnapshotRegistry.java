@@ -8,19 +8,38 @@ import kvctl.node.kv.ShardSnapshot;
 import kvctl.protocol.Response;
 import kvctl.protocol.Response.Code;
 import kvctl.protocol.Response.Refused;
+import kvctl.storage.Storage;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Holds the point-in-time snapshots of shards (views) that clients read page by page. An open view pins data that has
- * since been overwritten, so the number of views is limited and an idle view is closed (HAZARDS A1, D16).
+ * since been overwritten, so the number of views is limited, and a view is closed when it is idle or keeps too much
+ * disk space (HAZARDS A1, D16).
  */
 final class ShardSnapshotRegistry {
     private static final int MAX_OPEN_VIEWS = 8;
     private static final long IDLE_TIMEOUT_MS = 60_000;
 
+    /** Growth of the storage that never closes a view, so that a node with a full disk can be backed up. */
+    private static final long MIN_GROWTH_BYTES = 16 << 20;
+
     private final RandomGenerator random;
+    private final Storage storage;
     private final Map<Long, OpenSnapshot> openViews = new TreeMap<>();
 
-    private record OpenSnapshot(ShardSnapshot view, long lastReadMs) {}
+    /**
+     * A snapshot that a client is reading.
+     *
+     * @param view null if the view was closed to free disk space, and its reader has not been told yet
+     * @param initialDiskBytes the size of the storage when the snapshot was opened
+     */
+    private record OpenSnapshot(@Nullable ShardSnapshot view, long lastReadMs, long initialDiskBytes) {
+        void close() {
+            if (view != null) {
+                view.close();
+            }
+        }
+    }
 
     /**
      * Creates a registry with no open shard snapshots.
@@ -28,7 +47,8 @@ final class ShardSnapshotRegistry {
      * @param random generates snapshot ids that do not collide with those of other nodes or of earlier runs of this
      *     node
      */
-    ShardSnapshotRegistry(RandomGenerator random) {
+    ShardSnapshotRegistry(RandomGenerator random, Storage storage) {
+        this.storage = storage;
         this.random = random;
     }
 
@@ -47,7 +67,7 @@ final class ShardSnapshotRegistry {
         }
         // The snapshot id is never 0, because a request with id 0 opens a new snapshot.
         long id = random.nextLong() | 1;
-        openViews.put(id, new OpenSnapshot(view, nowMs));
+        openViews.put(id, new OpenSnapshot(view, nowMs, storage.diskUsage().bytes()));
         return readPage(id, new byte[0], nowMs);
     }
 
@@ -60,9 +80,18 @@ final class ShardSnapshotRegistry {
                     "That shard snapshot is no longer open: read the shard again from the beginning.",
                     0);
         }
+        if (found.view() == null) {
+            openViews.remove(id);
+            return new Refused(
+                    Code.CONFLICT,
+                    "The node ended this backup to protect its disk: it could not free old data while the backup was"
+                            + " reading, and new writes had used half of the free space. Run it again with a faster"
+                            + " destination, fewer writes or more free disk space.",
+                    0);
+        }
         Response.Page page = found.view().readPage(from);
         if (page.more()) {
-            openViews.put(id, new OpenSnapshot(found.view(), nowMs));
+            openViews.put(id, new OpenSnapshot(found.view(), nowMs, found.initialDiskBytes()));
         } else {
             found.view().close();
             openViews.remove(id);
@@ -75,14 +104,34 @@ final class ShardSnapshotRegistry {
         openViews.values().removeIf(each -> {
             boolean idle = nowMs - each.lastReadMs() >= IDLE_TIMEOUT_MS;
             if (idle) {
-                each.view().close();
+                each.close();
             }
             return idle;
         });
     }
 
+    /**
+     * Closes each snapshot during whose lifetime the storage has grown by more than the space that remains. No file can
+     * be deleted while a snapshot is open, so a slow reader would otherwise let the writes fill the disk.
+     *
+     * @param remainingBytes the free disk space that writes may still use
+     */
+    void closeSnapshotsThatFillDisk(long remainingBytes) {
+        if (openViews.isEmpty() || !storage.diskUsage().durable()) {
+            return;
+        }
+        long diskBytes = storage.diskUsage().bytes();
+        openViews.replaceAll((id, each) -> {
+            if (diskBytes - each.initialDiskBytes() <= Math.max(MIN_GROWTH_BYTES, remainingBytes)) {
+                return each;
+            }
+            each.close();
+            return new OpenSnapshot(null, each.lastReadMs(), each.initialDiskBytes());
+        });
+    }
+
     void close() {
-        openViews.values().forEach(each -> each.view().close());
+        openViews.values().forEach(OpenSnapshot::close);
         openViews.clear();
     }
 }

@@ -10,6 +10,7 @@ import java.util.SplittableRandom;
 import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
 import kvctl.node.control.ControlMessage;
+import kvctl.node.control.DiskSpaceTracker;
 import kvctl.node.memory.MemoryBudget;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Limits;
@@ -281,6 +282,36 @@ class OverloadTest {
 
         assertThat(appends).allMatch(reply -> await(reply).response instanceof Response.Written);
         assertIterationsWereShort();
+    }
+
+    @Test
+    void D16_slowBackupIsEndedOnceWritesHaveUsedHalfOfTheFreeSpace() {
+        IntStream.range(0, 8).forEach(i -> await(send(put("old" + i, largeValue))));
+        long viewId = ((Response.ViewPage) readBackupPage(0)).viewId();
+        long capacityBytes = storage.diskUsage().bytes() + DiskSpaceTracker.DISK_LOW_WATERMARK_BYTES + 200 * MIB;
+
+        fillDiskUntil(capacityBytes, 110 * MIB);
+        assertThat(readBackupPage(viewId)).isInstanceOf(Response.ViewPage.class);
+
+        fillDiskUntil(capacityBytes, 90 * MIB);
+        assertThat(readBackupPage(viewId))
+                .isInstanceOfSatisfying(
+                        Response.Refused.class,
+                        refused -> assertThat(refused.message()).contains("half of the free space"));
+        assertThat(readBackupPage(0)).as("a new backup").isInstanceOf(Response.ViewPage.class);
+    }
+
+    private Response readBackupPage(long viewId) {
+        return await(send(new Request.ReadView(0, viewId, new byte[0]))).response;
+    }
+
+    /** Writes new keys until only the given space remains above the low watermark. */
+    private void fillDiskUntil(long capacityBytes, long remainingBytes) {
+        while (storage.freeBytes() > DiskSpaceTracker.DISK_LOW_WATERMARK_BYTES + remainingBytes) {
+            await(send(put("new" + seq, largeValue)));
+            disk.setFreeBytes(capacityBytes - storage.diskUsage().bytes());
+            core.runMaintenance(nowMs);
+        }
     }
 
     /** Stores keys that are in no cache, and caches the key {@code small}. */
