@@ -20,6 +20,9 @@ public final class CachePageChecksums {
     /** The limit on the files that have checksums here. They take 4.5 MiB for 4.5 GiB of files. */
     static final int MAX_FILES = 1024;
 
+    /** The limit on further files, which keep their checksums only briefly, for the benefit of sequential reads. */
+    static final int MAX_RECENT_FILES = 32;
+
     /** Marks a missing checksum. A page whose checksum really has this value counts as unknown. */
     private static final int UNKNOWN = 0;
 
@@ -33,9 +36,14 @@ public final class CachePageChecksums {
     /** The checksums by the start address of their file. */
     private final Map<Long, AtomicIntegerArray> files = new ConcurrentHashMap<>();
 
+    private final Map<Long, AtomicIntegerArray> recentFiles = new ConcurrentHashMap<>();
+
     /** Verifies the cache page at {@code position} in a file, whose content starts at {@code bytes[offset]}. */
     Verdict verify(long fileAddress, long position, byte[] bytes, int offset) {
         AtomicIntegerArray checksums = files.get(fileAddress);
+        if (checksums == null) {
+            checksums = recentFiles.get(fileAddress);
+        }
         int expected = checksums == null ? UNKNOWN : checksums.get((int) (position / CACHE_PAGE_BYTES));
         if (expected == UNKNOWN) {
             return Verdict.UNKNOWN;
@@ -53,15 +61,16 @@ public final class CachePageChecksums {
         if (files.size() >= MAX_FILES && !files.containsKey(fileAddress)) {
             files.keySet().stream().findAny().ifPresent(files::remove);
         }
-        checksumsOf(fileAddress).set((int) (position / CACHE_PAGE_BYTES), checksum);
+        checksumsOf(files, fileAddress).set((int) (position / CACHE_PAGE_BYTES), checksum);
     }
 
-    /** Records the checksums of all complete cache pages in {@code verified}, unless the limit on files has been reached. */
+    /** Records the checksums of all complete cache pages in {@code verified}. */
     void recordVerified(long fileAddress, long position, byte[] verified) {
-        if (files.size() >= MAX_FILES && !files.containsKey(fileAddress)) {
-            return;
+        boolean isBeyondLimit = files.size() >= MAX_FILES && !files.containsKey(fileAddress);
+        if (isBeyondLimit && recentFiles.size() >= MAX_RECENT_FILES && !recentFiles.containsKey(fileAddress)) {
+            recentFiles.clear();
         }
-        AtomicIntegerArray checksums = checksumsOf(fileAddress);
+        AtomicIntegerArray checksums = checksumsOf(isBeyondLimit ? recentFiles : files, fileAddress);
         for (int offset = 0; offset + CACHE_PAGE_BYTES <= verified.length; offset += CACHE_PAGE_BYTES) {
             checksums.set(
                     (int) ((position + offset) / CACHE_PAGE_BYTES),
@@ -72,10 +81,11 @@ public final class CachePageChecksums {
     /** Discards the checksums of a file that was deleted or truncated. */
     void removeFile(long fileAddress) {
         files.remove(fileAddress);
+        recentFiles.remove(fileAddress);
     }
 
-    private AtomicIntegerArray checksumsOf(long fileAddress) {
-        return files.computeIfAbsent(
+    private static AtomicIntegerArray checksumsOf(Map<Long, AtomicIntegerArray> byFile, long fileAddress) {
+        return byFile.computeIfAbsent(
                 fileAddress, address -> new AtomicIntegerArray(XodusLogFiles.FILE_BYTES / CACHE_PAGE_BYTES));
     }
 }

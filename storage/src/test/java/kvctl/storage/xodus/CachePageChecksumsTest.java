@@ -30,7 +30,18 @@ class CachePageChecksumsTest {
         checksums.recordWritten(newest, 0, ChecksumTrailer.computeChecksum(page, 0, page.length));
         assertThat(LongStream.rangeClosed(0, newest)
                         .filter(file -> checksums.verify(file, 0, page, 0) == Verdict.INTACT))
-                .hasSize(MAX_FILES)
+                .hasSizeBetween(MAX_FILES, MAX_FILES + CachePageChecksums.MAX_RECENT_FILES)
                 .contains(newest);
+    }
+
+    /** Otherwise a scan would read and verify each large page once for every cache page in it. */
+    @Test
+    void fileBeyondTheLimitKeepsItsChecksumsWhileItIsBeingRead() {
+        for (long file = 0; file < 2L * MAX_FILES; file++) {
+            checksums.recordVerified(file, 0, new byte[2 * CACHE_PAGE_BYTES]);
+            assertThat(checksums.verify(file, CACHE_PAGE_BYTES, page, 0)).isEqualTo(Verdict.INTACT);
+        }
+        checksums.removeFile(2L * MAX_FILES - 1);
+        assertThat(checksums.verify(2L * MAX_FILES - 1, 0, page, 0)).isEqualTo(Verdict.UNKNOWN);
     }
 }
