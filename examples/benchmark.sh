@@ -4,7 +4,7 @@
 #   benchmark.sh ycsb [RECORDS]  kvctl's column of the YCSB table (about 3 minutes; needs a JDK and Maven)
 #   benchmark.sh [comparison]    kvctl's column of the table of small values (about 5 minutes)
 #   benchmark.sh large           puts of large values, with few and with many clients
-#   benchmark.sh size KEYS...    puts and gets on a cluster that holds this many keys
+#   benchmark.sh size KEYS...    starts, gets, puts and a backup on one node with this many values of 1 kB (needs GNU date)
 #   benchmark.sh features        puts with a TTL in every shard, with a watcher, and while a million keys expire
 #   benchmark.sh tls             puts and gets without and with TLS
 #   benchmark.sh distance        bulk commands and large puts with a round trip of 60 ms (needs GNU date)
@@ -14,6 +14,7 @@
 set -eu
 case ${1:-} in
   ycsb) WARMUP=${WARMUP:-10} DURATION=${DURATION:-5} ;;
+  size) WARMUP=${WARMUP:-10} DURATION=${DURATION:-10} ;;
   large) WARMUP=${WARMUP:-4} DURATION=${DURATION:-6} ;;
   distance) WARMUP=${WARMUP:-1} DURATION=${DURATION:-2} ;;
   transfer) WARMUP=${WARMUP:-2} DURATION=${DURATION:-10} ;;
@@ -58,10 +59,6 @@ measure() {
     printf '\t%s' "$(printf '%s\n' "$result" | column "$field" | tail -n 1)"
   done
   printf '\t%s\n' "$(largest_node_mb)"
-}
-
-fill() {
-  "$KVCTL" -q bench --fill --keys "$1" --clients 1024 >/dev/null
 }
 
 # Usage: import_with_ttl PREFIX COUNT TTL_MS
@@ -145,6 +142,25 @@ run_transfer() {
   time_under_load migration 'move 0 g2' migrated
 }
 
+# Usage: time_start NAME. The node counts as started once it has answered a get.
+time_start() {
+  time_command "$1" -e 'start n1' -e 'get bench:0000000001'
+}
+
+run_size() {
+  stop_cluster
+  "$KVCTL" -q cluster up --detach --nodes 1 --base-port "$BASE_PORT" >/dev/null
+  "$KVCTL" -q bench --fill --keys "$1" --value-size 1000 --clients 1024 --timeout 30s >/dev/null
+  "$KVCTL" -q stop n1 >/dev/null
+  time_start "start after a clean stop"
+  sleep $(($1 / 300000)) # The node reads its trees in the background.
+  measure size get 64 "$1" --value-size 1000 --timeout 30s
+  measure size put 64 "$1" --value-size 1000 --timeout 30s
+  "$KVCTL" -q kill n1 >/dev/null
+  time_start "start after a kill"
+  time_command backup backup -
+}
+
 case ${1:-} in
   ycsb) run_ycsb "${2:-200000}"; exit ;;
   distance) run_distance; exit ;;
@@ -160,8 +176,6 @@ case ${1:-comparison} in
     done
     measure shared get 256 100000
     measure separate put 64 100000 --connections 64
-    fill 1000000
-    measure shared put 64 1000000
     ;;
   large)
     for load in 100000:16 1000000:8 1000000:64 4000000:16; do
@@ -172,10 +186,7 @@ case ${1:-comparison} in
   size)
     shift
     for size in "$@"; do
-      new_cluster
-      fill "$size"
-      measure size put 64 "$size"
-      measure size get 64 "$size"
+      run_size "$size"
     done
     ;;
   features)
