@@ -136,11 +136,11 @@ final class LayeringTest {
             XODUS,
             "Xodus is being discontinued, so it must be replaceable without affecting other packages");
 
-    /** The grader inspects messages of any shape. It runs the program host, which has loaded databind already. */
+    /** The program host and the grader inspect messages of any shape. */
     @ArchTest
-    static final ArchRule onlyNodeAndGraderUseJacksonDatabindAndYaml = noClasses()
+    static final ArchRule onlyNodeAndProgramHostUseJacksonDatabindAndYaml = noClasses()
             .that()
-            .resideOutsideOfPackages("kvctl.node..", "kvctl.cli.verify.program")
+            .resideOutsideOfPackages("kvctl.node..", "kvctl.cli.program..")
             .should()
             .dependOnClassesThat(resideInAPackage(JACKSON).and(not(resideInAPackage("com.fasterxml.jackson.core.."))))
             .because("the topology is the only YAML file, and databind would slow the startup of every"
@@ -174,9 +174,9 @@ final class LayeringTest {
             .allowEmptyShould(true);
 
     @ArchTest
-    static final ArchRule onlyNodeUsesNetty = noClasses()
+    static final ArchRule onlyNodeAndProgramHostUseNetty = noClasses()
             .that()
-            .resideOutsideOfPackage("kvctl.node..")
+            .resideOutsideOfPackages("kvctl.node..", "kvctl.cli.program.host", "kvctl.cli.program.tcp")
             .should()
             .dependOnClassesThat()
             .resideInAPackage(NETTY)
@@ -285,23 +285,48 @@ final class LayeringTest {
     @ArchTest
     static final ArchRule cliIsLayered = layeredArchitecture()
             .consideringOnlyDependenciesInLayers()
+            .layer("program")
+            .definedBy("kvctl.cli.program.host", "kvctl.cli.program.tcp", "kvctl.cli.program.process")
             .layer("core")
             .definedBy("kvctl.cli.core..")
             .layer("command")
             .definedBy("kvctl.cli.command..")
             .layer("verify")
-            .definedBy("kvctl.cli.verify..")
+            .definedBy("kvctl.cli.verify..", "kvctl.cli.program.grader")
             .layer("ui")
             .definedBy("kvctl.cli.ui..")
-            .whereLayer("core")
+            .whereLayer("program")
             .mayNotAccessAnyLayer()
+            .whereLayer("core")
+            .mayOnlyAccessLayers("program")
             .whereLayer("command")
-            .mayOnlyAccessLayers("core")
+            .mayOnlyAccessLayers("program", "core")
             .whereLayer("verify")
-            .mayOnlyAccessLayers("core")
+            .mayOnlyAccessLayers("program", "core")
             .whereLayer("ui")
-            .mayOnlyAccessLayers("core", "command")
+            .mayOnlyAccessLayers("program", "core", "command")
             .because("each group of packages must be understandable without the groups above it");
+
+    @ArchTest
+    static final ArchRule programSupportIsLayered = layeredArchitecture()
+            .consideringOnlyDependenciesInLayers()
+            .layer("host")
+            .definedBy("kvctl.cli.program.host")
+            .layer("tcp")
+            .definedBy("kvctl.cli.program.tcp")
+            .layer("process")
+            .definedBy("kvctl.cli.program.process")
+            .layer("grader")
+            .definedBy("kvctl.cli.program.grader")
+            .whereLayer("host")
+            .mayNotAccessAnyLayer()
+            .whereLayer("tcp")
+            .mayOnlyAccessLayers("host")
+            .whereLayer("process")
+            .mayOnlyAccessLayers("host", "tcp")
+            .whereLayer("grader")
+            .mayOnlyAccessLayers("host", "process")
+            .because("the host must work the same in a process of its own and inside the grader");
 
     @ArchTest
     static final ArchRule cliPackagesHaveNoCycles = slices().matching("kvctl.cli.(**)")

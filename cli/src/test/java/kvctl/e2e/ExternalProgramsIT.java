@@ -14,12 +14,13 @@ import java.util.concurrent.FutureTask;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import kvctl.cli.core.monitor.MessageLogReader;
+import kvctl.cli.program.host.ExternalProgramDiagnostic;
+import kvctl.cli.program.host.MessageLogEntry;
+import kvctl.cli.program.host.MessageLogEntry.Outcome;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.local.ProgramHostDir;
 import kvctl.cluster.process.NodeProcessManager;
-import kvctl.node.external.MessageLogEntry;
-import kvctl.node.external.MessageLogEntry.Outcome;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -165,7 +166,7 @@ final class ExternalProgramsIT {
     private void assertProgramBugDiagnosed(String mistake, String diagnostic) throws Exception {
         kvctl.run("put", mistake, "1", "--timeout", "3s");
         await().atMost(TIMEOUT)
-                .until(() -> programHostDir().readDiagnostics(0).stream()
+                .until(() -> ExternalProgramDiagnostic.readOnePerKind(programHostDir(), 0).stream()
                         .anyMatch(each -> each.text().contains(diagnostic)));
     }
 

@@ -69,8 +69,7 @@ public final class NodeMain {
     }
 
     /**
-     * Initializes a process that runs a {@link kvctl.node.external.ExternalProgramHost} instead of a node. Its log goes to
-     * standard output.
+     * Initializes a process that hosts external programs instead of a node. Its log goes to standard error.
      */
     public static void initExternalProgramHost() {
         speedUpNettyStartup();

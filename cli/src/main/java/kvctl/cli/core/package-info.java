@@ -1,5 +1,5 @@
 /**
  * Infrastructure that all commands share: the shell state, option parsing, command syntax, output formatting and
- * cluster monitoring. It depends on no other part of {@code kvctl.cli}.
+ * cluster monitoring. Within {@code kvctl.cli} it depends only on {@code program}.
  */
 package kvctl.cli.core;

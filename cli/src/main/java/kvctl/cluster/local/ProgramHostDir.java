@@ -7,13 +7,7 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.util.ArrayList;
-import java.util.Comparator;
-import java.util.LinkedHashMap;
-import java.util.List;
-import java.util.Map;
 import java.util.Optional;
-import kvctl.node.external.ExternalProgramDiagnostic;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,9 +20,9 @@ import org.jspecify.annotations.Nullable;
  *                          NODE.start           request to start the node; the host deletes it when done
  *                          NODE.exit            pid and exit code of the node's last exited process
  *                          checks               number of the last consistency check
- *                          messages-N.tsv       {@link kvctl.node.external.MaelstromMessageLog}
- *                          ports.properties     {@link kvctl.node.external.tcp.ProgramPortAllocator}
- *                          remarks.tsv          {@link ExternalProgramDiagnostic}
+ *                          messages-N.tsv       the messages between the programs
+ *                          ports.properties     the ports assigned to the programs
+ *                          remarks.tsv          warnings about the behavior of the programs
  * </pre>
  */
 public record ProgramHostDir(Path root) {
@@ -103,26 +97,5 @@ public record ProgramHostDir(Path root) {
                 return next;
             }
         }
-    }
-
-    /**
-     * Returns the diagnostics about the external programs in chronological order, one per kind. For Raft rule
-     * violations the first is returned, because later ones follow from it. For every other kind the latest is returned.
-     *
-     * @param sinceMs the earliest time to include, in milliseconds since the epoch
-     */
-    public List<ExternalProgramDiagnostic> readDiagnostics(long sinceMs) {
-        Map<ExternalProgramDiagnostic.Kind, ExternalProgramDiagnostic> byKind = new LinkedHashMap<>();
-        for (ExternalProgramDiagnostic diagnostic : ExternalProgramDiagnostic.readAll(root)) {
-            if (diagnostic.atMs() >= sinceMs) {
-                byKind.merge(
-                        diagnostic.kind(),
-                        diagnostic,
-                        (first, later) -> later.kind() == ExternalProgramDiagnostic.Kind.RAFT ? first : later);
-            }
-        }
-        List<ExternalProgramDiagnostic> sorted = new ArrayList<>(byKind.values());
-        sorted.sort(Comparator.comparingLong(ExternalProgramDiagnostic::atMs));
-        return sorted;
     }
 }

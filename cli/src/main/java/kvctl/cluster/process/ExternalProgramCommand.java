@@ -14,7 +14,6 @@ import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import kvctl.cluster.local.ClusterDir;
-import kvctl.node.external.MessageLogEntry;
 import kvctl.node.topology.Topology;
 import org.jspecify.annotations.Nullable;
 
@@ -25,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  * @param workingDir the directory in which the command runs
  */
 public record ExternalProgramCommand(String line, String workingDir) {
-    static final String HINT_SEPARATOR = "\nhint: ";
+    public static final String HINT_SEPARATOR = "\nhint: ";
 
     /**
      * Matches a placeholder such as <code>{name}</code>. A preceding dollar sign is captured too, because it makes the
@@ -132,7 +131,7 @@ public record ExternalProgramCommand(String line, String workingDir) {
      * @param wasReady whether the program had become ready to accept requests
      * @param log the last lines that the program wrote to standard error
      */
-    String describeExit(String node, int code, boolean wasReady, List<String> log) {
+    public String describeExit(String node, int code, boolean wasReady, List<String> log) {
         String cause = wasReady ? null : diagnoseProgramFiles(code);
         if (cause != null) {
             return node + " can't run: " + (cause.contains(HINT_SEPARATOR) ? cause : cause + ".");
@@ -152,7 +151,7 @@ public record ExternalProgramCommand(String line, String workingDir) {
     }
 
     private static String toPrintableExcerpt(String text) {
-        return MessageLogEntry.toPrintable(text.strip(), MAX_EXCERPT_CHARS);
+        return ProgramText.toPrintable(text.strip(), MAX_EXCERPT_CHARS);
     }
 
     /**

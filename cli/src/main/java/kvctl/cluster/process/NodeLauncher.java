@@ -32,7 +32,7 @@ public final class NodeLauncher {
      * servers kill the whole process group of a script, which would include a detached cluster that the script started.
      * macOS has no {@code setsid} command, so Perl is the fallback.
      */
-    static final String NEW_SESSION_SCRIPT = "trap '' INT HUP TSTP; "
+    public static final String NEW_SESSION_SCRIPT = "trap '' INT HUP TSTP; "
             + "command -v setsid >/dev/null && exec setsid \"$@\"; "
             + "command -v perl >/dev/null && exec perl -MPOSIX -e 'POSIX::setsid(); exec @ARGV' \"$@\"; "
             + "exec \"$@\"";
@@ -178,7 +178,7 @@ public final class NodeLauncher {
         return ProcessRef.of(process.pid()).orElse(new ProcessRef(process.pid(), 0, ""));
     }
 
-    static void recordProcessStart(ClusterDir dir, String node, Process process) throws IOException {
+    public static void recordProcessStart(ClusterDir dir, String node, Process process) throws IOException {
         ProcessRef ref = toProcessRef(process);
         long nowMs = System.currentTimeMillis();
         dir.write(

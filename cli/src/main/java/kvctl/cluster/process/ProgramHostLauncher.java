@@ -19,6 +19,9 @@ import kvctl.text.UserException;
  * launching the host first if it is not running. The caller must hold the cluster's lock.
  */
 final class ProgramHostLauncher {
+    /** The host is part of the CLI, which this library must not depend on, so its main class is given by name. */
+    private static final String MAIN_CLASS = "kvctl.cli.program.process.ProgramHostMain";
+
     private static final long POLL_INTERVAL_MS = 5;
     private static final long START_TIMEOUT_MS = 60_000;
     private static final long EXIT_TIMEOUT_MS = 10_000;
@@ -73,7 +76,7 @@ final class ProgramHostLauncher {
             // Delete start requests left by an interrupted command.
             Files.deleteIfExists(hostDir.startRequestFile(node.name()));
         }
-        List<String> main = List.of("-cp", NodeJar.current().toString(), ProgramHostMain.class.getName());
+        List<String> main = List.of("-cp", NodeJar.current().toString(), MAIN_CLASS);
         ProcessBuilder builder = new ProcessBuilder("/bin/sh", "-c", NodeLauncher.NEW_SESSION_SCRIPT, "sh");
         builder.command().addAll(jvmCommand);
         builder.command().addAll(main);

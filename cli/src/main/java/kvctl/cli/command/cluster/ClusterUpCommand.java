@@ -13,6 +13,7 @@ import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
+import kvctl.cli.program.host.ExternalProgramDiagnostic;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.KvctlHome;
 import kvctl.cluster.local.Launch;
@@ -428,8 +429,7 @@ final class ClusterUpCommand implements Callable<Integer> {
                         : "      kvctl" + option + " check run --nemesis "
                                 + (topology.program().keepsData() ? "kill," : "") + "partition");
         shell.printInfo("      kvctl cluster down " + dir.name());
-        ProgramHostDir.forCluster(dir)
-                .readDiagnostics(0)
+        ExternalProgramDiagnostic.readOnePerKind(ProgramHostDir.forCluster(dir), 0)
                 .forEach(diagnostic -> shell.console().printErr(diagnostic.text()));
     }
 

@@ -8,6 +8,7 @@ import java.util.OptionalInt;
 import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
+import kvctl.cli.program.host.ExternalProgramDiagnostic;
 import kvctl.cluster.local.Launch;
 import kvctl.cluster.local.NodeRun.State;
 import kvctl.cluster.local.ProcessRef;
@@ -15,7 +16,6 @@ import kvctl.cluster.local.ProgramHostDir;
 import kvctl.cluster.process.NodeProcessManager;
 import kvctl.cluster.process.NodeWatcher;
 import kvctl.cluster.process.StartedProcess;
-import kvctl.node.external.ExternalProgramDiagnostic;
 import kvctl.node.topology.Topology;
 import kvctl.text.Durations;
 import org.jspecify.annotations.Nullable;
@@ -83,8 +83,8 @@ final class ForegroundClusterSession {
         try {
             long lastReportedMs = System.currentTimeMillis();
             while (!signals.awaitSignal(POLL_INTERVAL_MS)) {
-                for (ExternalProgramDiagnostic diagnostic :
-                        ProgramHostDir.forCluster(plan.dir()).readDiagnostics(lastReportedMs + 1)) {
+                for (ExternalProgramDiagnostic diagnostic : ExternalProgramDiagnostic.readOnePerKind(
+                        ProgramHostDir.forCluster(plan.dir()), lastReportedMs + 1)) {
                     shell.printInfo(diagnostic.formatWithTime());
                     lastReportedMs = diagnostic.atMs();
                 }

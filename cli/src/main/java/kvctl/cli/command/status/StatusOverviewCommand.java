@@ -21,6 +21,7 @@ import kvctl.cli.core.shell.HelpPrinter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.Target;
 import kvctl.cli.core.syntax.CliText;
+import kvctl.cli.program.host.ExternalProgramDiagnostic;
 import kvctl.cluster.local.ProgramHostDir;
 import kvctl.cluster.view.ClusterView;
 import kvctl.cluster.view.QuorumLoss;
@@ -122,8 +123,7 @@ public final class StatusOverviewCommand implements Callable<Integer> {
             shell.printInfo(CertificateExpiry.formatSummary(certificateExpiries, System.currentTimeMillis()));
         }
         if (ProgramHostDir.existsIn(target.dir())) {
-            ProgramHostDir.forCluster(target.dir())
-                    .readDiagnostics(0)
+            ExternalProgramDiagnostic.readOnePerKind(ProgramHostDir.forCluster(target.dir()), 0)
                     .forEach(remark -> shell.printInfo(remark.formatWithTime()));
         }
     }

@@ -8,12 +8,12 @@ import java.time.format.DateTimeParseException;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import kvctl.cli.program.host.ExternalProgramDiagnostic;
+import kvctl.cli.program.host.MessageLogEntry;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
 import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.local.ProgramHostDir;
-import kvctl.node.external.ExternalProgramDiagnostic;
-import kvctl.node.external.MessageLogEntry;
 import kvctl.text.UserException;
 
 /**

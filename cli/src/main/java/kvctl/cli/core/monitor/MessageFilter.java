@@ -3,7 +3,7 @@ package kvctl.cli.core.monitor;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Predicate;
-import kvctl.node.external.MessageLogEntry;
+import kvctl.cli.program.host.MessageLogEntry;
 
 /**
  * Selects logged messages by participant and type.

@@ -1,9 +1,9 @@
 package kvctl.cli.core.monitor;
 
 import java.util.List;
-import kvctl.node.external.ExternalProgramDiagnostic;
-import kvctl.node.external.MessageLogEntry;
-import kvctl.node.external.MessageLogEntry.Outcome;
+import kvctl.cli.program.host.ExternalProgramDiagnostic;
+import kvctl.cli.program.host.MessageLogEntry;
+import kvctl.cli.program.host.MessageLogEntry.Outcome;
 import kvctl.text.Bytes;
 
 /** Formats logged messages for the terminal and the web UI. All results are escaped, so they are safe to print. */

@@ -12,8 +12,8 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Predicate;
-import kvctl.node.external.MaelstromMessageLog;
-import kvctl.node.external.MessageLogEntry;
+import kvctl.cli.program.host.MaelstromMessageLog;
+import kvctl.cli.program.host.MessageLogEntry;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -7,9 +7,9 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import kvctl.cli.program.host.ExternalProgramDiagnostic;
+import kvctl.cli.program.host.MessageLogEntry;
 import kvctl.cluster.local.ProgramHostDir;
-import kvctl.node.external.ExternalProgramDiagnostic;
-import kvctl.node.external.MessageLogEntry;
 
 /**
  * Tails the message log of a cluster whose nodes run a user's external program, and reduces it to a summary that is
@@ -60,7 +60,7 @@ final class MessageLogSummarizer {
         return new MessageTrafficSummary(
                 List.copyOf(sent),
                 perSecond,
-                hostDir.readDiagnostics(0).stream()
+                ExternalProgramDiagnostic.readOnePerKind(hostDir, 0).stream()
                         .map(MessageLogSummarizer::toWarning)
                         .toList());
     }

@@ -15,6 +15,7 @@ import java.util.stream.Collectors;
 import kvctl.cli.core.output.KeyTextCodec;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.cli.core.syntax.InvisibleCharacters;
+import kvctl.cli.program.host.ExternalProgramDiagnostic;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.client.KvLock;
@@ -30,7 +31,6 @@ import kvctl.cluster.view.ClusterView;
 import kvctl.cluster.view.NetworkPartitions;
 import kvctl.cluster.view.Poll;
 import kvctl.cluster.view.QuorumLoss;
-import kvctl.node.external.ExternalProgramDiagnostic;
 import kvctl.protocol.Change;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.KeyEvent;
@@ -518,8 +518,9 @@ public final class ClusterConnection implements AutoCloseable {
     private String recentProgramWarnings() {
         return !ProgramHostDir.existsIn(target.dir())
                 ? ""
-                : ProgramHostDir.forCluster(target.dir())
-                        .readDiagnostics(System.currentTimeMillis() - MAX_WARNING_AGE_MS)
+                : ExternalProgramDiagnostic.readOnePerKind(
+                                ProgramHostDir.forCluster(target.dir()),
+                                System.currentTimeMillis() - MAX_WARNING_AGE_MS)
                         .stream()
                         .map(ExternalProgramDiagnostic::formatWithTime)
                         .collect(Collectors.joining("\n"));

@@ -15,10 +15,10 @@ import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.Target;
+import kvctl.cli.program.host.ExternalProgramDiagnostic;
+import kvctl.cli.program.host.MessageLogEntry;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.ProgramHostDir;
-import kvctl.node.external.ExternalProgramDiagnostic;
-import kvctl.node.external.MessageLogEntry;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
 

@@ -8,9 +8,9 @@ import kvctl.cli.core.monitor.MessageFormatter;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.TextWidth;
-import kvctl.node.external.ExternalProgramDiagnostic;
-import kvctl.node.external.MessageLogEntry;
-import kvctl.node.external.MessageLogEntry.Outcome;
+import kvctl.cli.program.host.ExternalProgramDiagnostic;
+import kvctl.cli.program.host.MessageLogEntry;
+import kvctl.cli.program.host.MessageLogEntry.Outcome;
 
 /**
  * Renders messages as a sequence diagram for a terminal. Each message is one line, with an arrow from the sender's

@@ -20,10 +20,10 @@ import kvctl.cli.core.monitor.MessageFilter;
 import kvctl.cli.core.monitor.MessageFormatter;
 import kvctl.cli.core.monitor.MessageLogReader;
 import kvctl.cli.core.output.JsonWriter;
+import kvctl.cli.program.host.ExternalProgramDiagnostic;
+import kvctl.cli.program.host.MessageLogEntry;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.ProgramHostDir;
-import kvctl.node.external.ExternalProgramDiagnostic;
-import kvctl.node.external.MessageLogEntry;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
 

@@ -15,13 +15,13 @@ import kvctl.cli.core.monitor.MessageLogReader;
 import kvctl.cli.core.output.TextWidth;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
+import kvctl.cli.program.host.ExternalProgramDiagnostic;
+import kvctl.cli.program.host.MessageLogEntry;
 import kvctl.cli.verify.workload.ClusterTimeline;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.ProgramHostDir;
 import kvctl.cluster.local.StoredTopology;
 import kvctl.cluster.process.ExternalProgramCommand;
-import kvctl.node.external.ExternalProgramDiagnostic;
-import kvctl.node.external.MessageLogEntry;
 import kvctl.node.topology.HttpFormat;
 import kvctl.node.topology.Topology;
 import org.jspecify.annotations.Nullable;
@@ -82,7 +82,7 @@ final class ExternalProgramReporter {
     }
 
     private @Nullable ExternalProgramDiagnostic findDiagnosticSinceStart(ExternalProgramDiagnostic.Kind kind) {
-        return hostDir.readDiagnostics(startMs).stream()
+        return ExternalProgramDiagnostic.readOnePerKind(hostDir, startMs).stream()
                 .filter(diagnostic -> diagnostic.kind() == kind)
                 .findFirst()
                 .orElse(null);
@@ -109,7 +109,9 @@ final class ExternalProgramReporter {
      */
     void printDiagnostics(
             Verdict verdict, ExternalProgramDiagnostic raftViolation, ConsistencyCheckRun.Recording recording) {
-        Stream.concat(hostDir.readDiagnostics(0).stream(), hostDir.readDiagnostics(startMs).stream())
+        Stream.concat(
+                        ExternalProgramDiagnostic.readOnePerKind(hostDir, 0).stream(),
+                        ExternalProgramDiagnostic.readOnePerKind(hostDir, startMs).stream())
                 .distinct()
                 .filter(diagnostic -> !diagnostic.formatWithTime().equals(verdict.reason()))
                 .forEach(diagnostic -> shell.printInfo(

@@ -19,7 +19,7 @@ import kvctl.client.Reads;
 import kvctl.client.Result;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.StoredTopology;
-import kvctl.node.external.MessageLogEntry;
+import kvctl.cluster.process.ProgramText;
 import kvctl.node.topology.HttpFormat;
 import kvctl.node.topology.HttpPaths;
 import kvctl.node.topology.Program;
@@ -204,7 +204,7 @@ final class HttpResponseProbe {
     }
 
     private static String describe(String response) {
-        String text = MessageLogEntry.toPrintable(response.replace("\n", "\\n"), MAX_QUOTED_CHARS);
+        String text = ProgramText.toPrintable(response.replace("\n", "\\n"), MAX_QUOTED_CHARS);
         return text.isEmpty() ? "returned an empty value." : "returned '" + text + "'.";
     }
 
@@ -239,7 +239,7 @@ final class HttpResponseProbe {
     /** Returns the topology line with which {@code response} is read as a missing key, or null if there is none. */
     static @Nullable String suggestMissingValueSetting(String key, String response) {
         String text = response.strip().replace(key, HttpPaths.KEY);
-        boolean isUsable = text.equals(MessageLogEntry.toPrintable(text, MAX_QUOTED_CHARS))
+        boolean isUsable = text.equals(ProgramText.toPrintable(text, MAX_QUOTED_CHARS))
                 && !AMBIGUOUS_MISSING_VALUE.matcher(text).find();
         return isUsable ? "missing_value: " + quoteForYaml(text) : null;
     }

@@ -7,8 +7,8 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import kvctl.cli.core.monitor.MessageLogReader;
+import kvctl.cli.program.host.MessageLogEntry;
 import kvctl.cli.verify.workload.ResponseCounts;
-import kvctl.node.external.MessageLogEntry;
 import org.jspecify.annotations.Nullable;
 
 /**

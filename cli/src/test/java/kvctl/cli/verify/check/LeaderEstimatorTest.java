@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
 import java.util.stream.Stream;
-import kvctl.node.external.MessageLogEntry;
-import kvctl.node.external.MessageLogEntry.Outcome;
+import kvctl.cli.program.host.MessageLogEntry;
+import kvctl.cli.program.host.MessageLogEntry.Outcome;
 import org.junit.jupiter.api.Test;
 
 /** Tests how the leader of an external program is inferred from its messages. */

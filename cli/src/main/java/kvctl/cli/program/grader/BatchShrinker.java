@@ -1,0 +1,87 @@
+package kvctl.cli.program.grader;
+
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.function.BiPredicate;
+import java.util.function.Function;
+import java.util.stream.IntStream;
+import kvctl.cli.program.grader.Schedule.Step;
+
+/**
+ * Removes the steps that a failing schedule does not need: whole episodes, then rounds, and then single steps. An
+ * execution takes seconds but little CPU time, so the candidates are tested in batches that can run concurrently.
+ */
+final class BatchShrinker {
+    private final Function<List<Schedule>, Set<Schedule>> findFailing;
+
+    /**
+     * Creates a shrinker.
+     *
+     * @param findFailing executes a batch and returns the schedules that failed; it ends the shrinking by returning
+     *     none
+     */
+    BatchShrinker(Function<List<Schedule>, Set<Schedule>> findFailing) {
+        this.findFailing = findFailing;
+    }
+
+    Schedule shrink(Schedule failing) {
+        List<BiPredicate<Step, Step>> boundaries = List.of(
+                (previous, next) -> previous instanceof Schedule.Inspect && next instanceof Schedule.Elect,
+                (previous, next) -> next.startsRound(),
+                (previous, next) -> true);
+        Schedule shortest = failing;
+        for (BiPredicate<Step, Step> isBoundary : boundaries) {
+            Schedule before;
+            do {
+                before = shortest;
+                shortest = removeParts(before, split(before, isBoundary));
+            } while (!shortest.equals(before));
+        }
+        return shortest;
+    }
+
+    /** Finds the parts that can be removed one at a time, and then removes as many of them together as possible. */
+    private Schedule removeParts(Schedule failing, List<Set<Integer>> parts) {
+        Set<Schedule> stillFailing = new HashSet<>(findFailing.apply(
+                parts.stream().map(part -> without(failing, part)).toList()));
+        List<Schedule> combinations = new ArrayList<>();
+        Set<Integer> removed = new HashSet<>();
+        for (Set<Integer> part : parts) {
+            if (stillFailing.contains(without(failing, part))) {
+                removed.addAll(part);
+                combinations.add(0, without(failing, removed));
+            }
+        }
+        combinations.removeAll(stillFailing);
+        stillFailing.addAll(findFailing.apply(combinations));
+        return stillFailing.stream()
+                .min(Comparator.comparingInt(schedule -> schedule.steps().size()))
+                .orElse(failing);
+    }
+
+    /** Returns the step indexes of each part, last first. */
+    private static List<Set<Integer>> split(Schedule schedule, BiPredicate<Step, Step> isBoundary) {
+        List<Set<Integer>> parts = new ArrayList<>();
+        for (int i = 0; i < schedule.steps().size(); i++) {
+            if (i == 0
+                    || isBoundary.test(
+                            schedule.steps().get(i - 1), schedule.steps().get(i))) {
+                parts.add(0, new HashSet<>());
+            }
+            parts.get(0).add(i);
+        }
+        return parts;
+    }
+
+    private static Schedule without(Schedule schedule, Set<Integer> indexes) {
+        return new Schedule(
+                schedule.nodeCount(),
+                IntStream.range(0, schedule.steps().size())
+                        .filter(index -> !indexes.contains(index))
+                        .mapToObj(schedule.steps()::get)
+                        .toList());
+    }
+}

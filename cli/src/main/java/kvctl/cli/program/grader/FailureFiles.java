@@ -1,0 +1,71 @@
+package kvctl.cli.program.grader;
+
+import static kvctl.cluster.process.ExternalProgramCommand.shellQuote;
+
+import java.io.IOException;
+import java.io.Writer;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import kvctl.check.HistoryFormat;
+import kvctl.cli.core.monitor.MessageFormatter;
+import kvctl.cli.core.monitor.MessageLogReader;
+import kvctl.cli.program.grader.ScenarioExecution.Step;
+import kvctl.cli.program.host.ExternalProgramDiagnostic;
+import kvctl.cli.program.process.EmbeddedProgramCluster;
+
+/** Saves the evidence of a failed scenario. */
+final class FailureFiles {
+    private FailureFiles() {}
+
+    /**
+     * Writes the files, replacing those of an earlier failure.
+     *
+     * @param rerunCommand the shell command that runs the scenario again
+     */
+    static void write(Path directory, ScenarioExecution execution, String rerunCommand) throws IOException {
+        List<String> script =
+                new ArrayList<>(List.of("#!/bin/sh", "# " + execution.failure().getMessage(), "#"));
+        execution.steps().forEach(step -> script.add("# " + formatStep(step)));
+        script.add("cd " + shellQuote(Path.of("").toAbsolutePath().toString()) + " && exec " + rerunCommand);
+        Files.write(directory.resolve("rerun.sh"), script).toFile().setExecutable(true);
+        try (Writer out = Files.newBufferedWriter(directory.resolve("history.json"))) {
+            HistoryFormat.JSON.write(execution.history(), out);
+        }
+        EmbeddedProgramCluster cluster = execution.cluster();
+        writeMessages(directory, execution.steps(), cluster.messageLogDir());
+        // An earlier failure of the search may have had more nodes.
+        try (DirectoryStream<Path> oldLogs = Files.newDirectoryStream(directory, "n[0-9].log")) {
+            for (Path log : oldLogs) {
+                Files.delete(log);
+            }
+        }
+        for (String node : cluster.nodes()) {
+            if (Files.exists(cluster.logFile(node))) {
+                Files.copy(cluster.logFile(node), directory.resolve(node + ".log"));
+            }
+        }
+    }
+
+    /** Writes the messages and the steps in chronological order. */
+    private static void writeMessages(Path directory, List<Step> steps, Path messageLogDir) throws IOException {
+        List<Map.Entry<Long, String>> lines = new ArrayList<>();
+        steps.forEach(step -> lines.add(Map.entry(step.atMs(), "== " + formatStep(step))));
+        new MessageLogReader(messageLogDir)
+                .readForward(
+                        0,
+                        message ->
+                                lines.add(Map.entry(message.loggedUs() / 1000, MessageFormatter.formatLine(message))));
+        lines.sort(Map.Entry.comparingByKey());
+        Files.write(
+                directory.resolve("messages.txt"),
+                lines.stream().map(Map.Entry::getValue).toList());
+    }
+
+    private static String formatStep(Step step) {
+        return ExternalProgramDiagnostic.formatTimeOfDay(step.atMs()) + "  " + step.text();
+    }
+}

@@ -1,0 +1,104 @@
+package kvctl.cli.program.process;
+
+import java.io.File;
+import java.io.FileInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Lists the processes in Linux's {@code /proc} file system. The grader searches for the processes of its nodes many
+ * times per second, so a listing that closely follows another one reads the files of new processes only. Thread-safe.
+ */
+final class ProcessTable {
+    static final boolean IS_AVAILABLE = new File("/proc/self/stat").exists();
+
+    /** The longest interval between two listings in which a pid is assumed not to be freed and used again. */
+    private static final long MAX_CACHE_AGE_NS = TimeUnit.SECONDS.toNanos(2);
+
+    /** The highest pid of a parent whose children may be kernel threads, which have no environment. */
+    private static final long KERNEL_THREAD_PARENT_PID = 2;
+
+    private final String variablePrefix;
+    private Map<Long, Entry> cache = Map.of();
+    private long lastListingNs = System.nanoTime();
+
+    /**
+     * A process as it was when it was first listed.
+     *
+     * @param startTicks the start time in clock ticks since boot
+     * @param variable the process's {@code NAME=value} entry for the table's environment variable, which is empty if it
+     *     has none, or null if its environment could not be read
+     */
+    record Entry(
+            long pid,
+            long parentPid,
+            long sessionId,
+            long startTicks,
+            @Nullable String variable) {}
+
+    ProcessTable(String variableName) {
+        this.variablePrefix = variableName + "=";
+    }
+
+    synchronized List<Entry> list() {
+        Map<Long, Entry> previous = System.nanoTime() - lastListingNs < MAX_CACHE_AGE_NS ? cache : Map.of();
+        cache = new HashMap<>();
+        lastListingNs = System.nanoTime();
+        List<Entry> entries = new ArrayList<>();
+        String[] names = new File("/proc").list();
+        for (String name : names == null ? new String[0] : names) {
+            if (Character.isDigit(name.charAt(0))) {
+                long pid = Long.parseLong(name);
+                Entry entry = previous.containsKey(pid) ? previous.get(pid) : read(pid);
+                if (entry != null) {
+                    entries.add(entry);
+                }
+                // The environment is briefly unreadable during an exec.
+                if (entry != null && (entry.variable() != null || entry.parentPid() <= KERNEL_THREAD_PARENT_PID)) {
+                    cache.put(pid, entry);
+                }
+            }
+        }
+        return entries;
+    }
+
+    /** Returns whether an entry's pid still belongs to the same process. */
+    boolean isCurrent(Entry entry) {
+        Entry current = read(entry.pid());
+        return current != null && current.startTicks() == entry.startTicks();
+    }
+
+    /** Reads a process's files, and returns null if the process does not exist. */
+    private @Nullable Entry read(long pid) {
+        String stat = readFile(pid, "stat");
+        // The fields are counted from the end of the command name, which may contain spaces.
+        String[] fields = stat.substring(stat.lastIndexOf(')') + 1).split(" ", 22);
+        if (fields.length < 22) {
+            return null;
+        }
+        String environment = readFile(pid, "environ");
+        String variable = Arrays.stream(environment.split("\0", -1))
+                .filter(entry -> entry.startsWith(variablePrefix))
+                .findFirst()
+                .orElse(environment.isEmpty() ? null : "");
+        return new Entry(
+                pid, Long.parseLong(fields[2]), Long.parseLong(fields[4]), Long.parseLong(fields[20]), variable);
+    }
+
+    /** Returns the content of a process's file, or an empty string if the process is gone or is another user's. */
+    private static String readFile(long pid, String name) {
+        try (InputStream in = new FileInputStream("/proc/" + pid + "/" + name)) {
+            return new String(in.readNBytes(Integer.MAX_VALUE), StandardCharsets.ISO_8859_1);
+        } catch (IOException e) {
+            return "";
+        }
+    }
+}

@@ -1,0 +1,221 @@
+package kvctl.cli.program.process;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.util.HashSet;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.UUID;
+import java.util.concurrent.TimeUnit;
+import kvctl.cluster.local.ProcessRef;
+import kvctl.cluster.process.ExternalProgramCommand;
+import kvctl.cluster.process.NodeLauncher;
+import kvctl.cluster.view.Poll;
+
+/**
+ * The process tree of one run of an external program. The root process leads its own session and process group. The
+ * tree consists of the root and its descendants. On Linux it also includes descendants whose parent has exited, which
+ * are recognized by their session or by an inherited environment variable that is unique to the run.
+ *
+ * <p>A guard shell sends the signals that Java cannot send, so that no process is forked per signal. The guard also
+ * kills the tree when its pipe from this JVM is closed, which the operating system does however this JVM exits. This
+ * class is thread-safe.
+ */
+final class ProgramProcessTree {
+    private static final String RUN_ID_VARIABLE = "KVCTL_RUN_ID";
+
+    /**
+     * The guard's script, whose argument is the run's environment entry. The first input line is the pid of the root.
+     * Each further line has a signal name and its targets, and is acknowledged with an empty line. The search at the
+     * end of the input is repeated because a process may fork before it is killed.
+     */
+    private static final String GUARD_SCRIPT = """
+            trap '' PIPE
+            exec 2>/dev/null
+            read -r root
+            while read -r signal targets; do
+                for target in $targets; do kill -s "$signal" -- "$target"; done
+                echo
+            done
+            [ -z "$root" ] || kill -s KILL -- "-$root"
+            for attempt in 1 2 3 4 5 6 7 8 9 10; do
+                files=$(
+                    grep -lF "$1" /proc/[0-9]*/environ
+                    [ -z "$root" ] || grep -lE "[)] [^Z] [0-9]+ [0-9]+ $root [^)]*\\$" /proc/[0-9]*/stat
+                )
+                [ -n "$files" ] || break
+                for file in $files; do
+                    file=${file#/proc/}
+                    kill -s KILL -- "-${file%/*}"
+                    kill -s KILL "${file%/*}"
+                done
+            done
+            """;
+
+    private static final ProcessTable PROCESS_TABLE = new ProcessTable(RUN_ID_VARIABLE);
+    private static final long EXIT_TIMEOUT_MS = 5_000;
+    private static final long POLL_INTERVAL_MS = 1;
+
+    /** The time after which {@link #pause} searches for new processes, which is too expensive to do on every call. */
+    private static final long REFRESH_INTERVAL_NS = TimeUnit.SECONDS.toNanos(5);
+
+    private final String runIdEntry;
+    private final Process guard;
+    private final Process root;
+
+    /** The processes found so far. A handle includes the start time, so it never refers to a reused pid. */
+    private final Set<ProcessHandle> members = new LinkedHashSet<>();
+
+    private long nextRefreshNs = System.nanoTime();
+    private boolean isClosed;
+
+    /**
+     * Starts the guard and then the program.
+     *
+     * @param mergesOutput whether standard error is merged into standard output
+     */
+    ProgramProcessTree(ExternalProgramCommand command, Map<String, String> environment, boolean mergesOutput)
+            throws IOException {
+        String runId = UUID.randomUUID().toString();
+        this.runIdEntry = RUN_ID_VARIABLE + "=" + runId;
+        ProcessBuilder program = processBuilderInNewSession(
+                "cd -- \"$1\" && exec /bin/sh -c \"$2\"", command.workingDir(), command.line());
+        program.environment().putAll(environment);
+        program.environment().put(RUN_ID_VARIABLE, runId);
+        this.guard = processBuilderInNewSession(GUARD_SCRIPT, runIdEntry).start();
+        try {
+            this.root = program.redirectErrorStream(mergesOutput).start();
+            writeToGuard(Long.toString(root.pid()));
+        } catch (IOException e) {
+            guard.getOutputStream().close();
+            throw e;
+        }
+
+        members.add(root.toHandle());
+    }
+
+    private static ProcessBuilder processBuilderInNewSession(String script, String... arguments) {
+        ProcessBuilder builder =
+                new ProcessBuilder("/bin/sh", "-c", NodeLauncher.NEW_SESSION_SCRIPT, "sh", "/bin/sh", "-c", script);
+        builder.command().add("sh");
+        builder.command().addAll(List.of(arguments));
+        return builder;
+    }
+
+    Process root() {
+        return root;
+    }
+
+    /** Sends SIGSTOP to the known processes and to the process groups that they lead. */
+    synchronized void pause() throws IOException {
+        if (members.removeIf(member -> !member.isAlive()) || System.nanoTime() - nextRefreshNs >= 0) {
+            refresh();
+        }
+        sendSignal("STOP");
+    }
+
+    /** Sends SIGCONT to the known processes and to the process groups that they lead. */
+    synchronized void resume() throws IOException {
+        members.removeIf(member -> !member.isAlive());
+        sendSignal("CONT");
+    }
+
+    /** Sends SIGKILL to all processes, without waiting for them to exit. */
+    synchronized void kill() {
+        refresh(); // The search comes first, because a process loses its children when it exits.
+        try {
+            sendSignal("KILL");
+        } catch (IOException e) {
+            members.forEach(ProcessHandle::destroyForcibly); // The guard has exited.
+        }
+    }
+
+    /** Kills all processes, waits for a limited time until they have exited, and terminates the guard. */
+    synchronized void close() throws IOException, InterruptedException {
+        if (!members.stream().allMatch(ProgramProcessTree::hasExited)) {
+            kill();
+        }
+        boolean haveAllExited = Poll.until(EXIT_TIMEOUT_MS, POLL_INTERVAL_MS, () -> {
+            // Search after the known processes have exited, because until then they can fork during the search.
+            if (!members.stream().allMatch(ProgramProcessTree::hasExited)) {
+                return false;
+            }
+            kill();
+            return members.stream().allMatch(ProgramProcessTree::hasExited);
+        });
+        isClosed = true;
+        members.clear();
+        if (haveAllExited && ProcessTable.IS_AVAILABLE) {
+            guard.toHandle().destroyForcibly(); // The guard's own search would find nothing.
+        }
+        guard.getOutputStream().close();
+        guard.waitFor();
+    }
+
+    /** Returns true if the process is gone or a zombie. Its files and ports are open until its last thread exits. */
+    private static boolean hasExited(ProcessHandle process) {
+        return !process.isAlive()
+                || ProcessRef.of(process.pid())
+                        .map(ref -> ref.life() == ProcessRef.Life.GONE && ref.isStill())
+                        .orElse(true);
+    }
+
+    /** Searches for new processes of the tree, and forgets those that no longer exist. */
+    synchronized void refresh() {
+        if (isClosed) {
+            return;
+        }
+        members.removeIf(member -> !member.isAlive());
+        if (ProcessTable.IS_AVAILABLE) {
+            addMembersFromProcFileSystem();
+        } else {
+            members.addAll(members.stream().flatMap(ProcessHandle::descendants).toList());
+        }
+        nextRefreshNs = System.nanoTime() + REFRESH_INTERVAL_NS;
+    }
+
+    private void addMembersFromProcFileSystem() {
+        Set<Long> pids = new HashSet<>();
+        members.forEach(member -> pids.add(member.pid()));
+        List<ProcessTable.Entry> candidates = PROCESS_TABLE.list();
+        // Once the root has been reaped, a process with its pid is unrelated, and so is that process's session.
+        boolean isRootPidReused =
+                !pids.contains(root.pid()) && candidates.stream().anyMatch(each -> each.pid() == root.pid());
+        for (int previousCount = -1; previousCount != pids.size(); ) {
+            previousCount = pids.size();
+            for (ProcessTable.Entry candidate : candidates) {
+                boolean isMember = runIdEntry.equals(candidate.variable())
+                        || pids.contains(candidate.parentPid())
+                        || (candidate.sessionId() == root.pid() && !isRootPidReused);
+                if (isMember && !pids.contains(candidate.pid()) && PROCESS_TABLE.isCurrent(candidate)) {
+                    pids.add(candidate.pid());
+                    ProcessHandle.of(candidate.pid()).ifPresent(members::add);
+                }
+            }
+        }
+    }
+
+    /**
+     * Signals each member and the process group with the same id, and returns once the signals have been sent. Such a
+     * group can only have been created by the member, and includes the children that it has forked since the search.
+     */
+    private void sendSignal(String name) throws IOException {
+        if (members.isEmpty()) {
+            return;
+        }
+        StringBuilder line = new StringBuilder(name);
+        members.forEach(
+                member -> line.append(" -").append(member.pid()).append(' ').append(member.pid()));
+        writeToGuard(line.toString());
+        if (guard.getInputStream().read() < 0) {
+            throw new IOException("the shell that sends signals to process " + root.pid() + " has exited");
+        }
+    }
+
+    private void writeToGuard(String line) throws IOException {
+        guard.getOutputStream().write((line + "\n").getBytes(StandardCharsets.US_ASCII));
+        guard.getOutputStream().flush();
+    }
+}
