@@ -1,0 +1,76 @@
+package kvctl.cli.command.status;
+
+import kvctl.cli.core.monitor.NodeState;
+import kvctl.cluster.view.ClusterView;
+import kvctl.cluster.view.WipedNodeDetector;
+import kvctl.protocol.BuildInfo;
+import kvctl.protocol.NodeStatus;
+import kvctl.protocol.ShardMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The summary of one node that {@code status} shows in all of its formats. Values that only the node itself can report
+ * are null if it does not respond.
+ */
+record NodeRow(
+        NodeState state,
+        @Nullable Long pid,
+        String address,
+        int groupsLed,
+        int groupsHeld,
+        @Nullable Long term,
+        @Nullable Long commit,
+        @Nullable Long applied,
+        @Nullable Long lag,
+        @Nullable Long dataBytes,
+        @Nullable Integer livePercent) {
+    static NodeRow forNode(ClusterView view, ClusterView.Node node) {
+        ShardMap.Node place = node.info();
+        String address = place.host() + ":" + place.port();
+        if (!node.isUp()) {
+            int groupsHeld = (int) view.map().groups().stream()
+                    .filter(group -> group.nodeIds().contains(place.nodeId()))
+                    .count();
+            NodeState state = NodeState.ofFailure(node.problem());
+            return new NodeRow(state, null, address, 0, groupsHeld, null, null, null, null, null, null);
+        }
+        long term = 0;
+        long commit = 0;
+        long applied = 0;
+        long lag = 0;
+        int groupsLed = 0;
+        for (NodeStatus.Replica replica : node.status().replicas()) {
+            term = Math.max(term, replica.term());
+            commit += replica.commitIndex();
+            applied += replica.lastApplied();
+            ClusterView.Node leader = view.leader(replica.groupId());
+            if (node.equals(leader)) {
+                groupsLed++;
+            } else if (leader != null) {
+                lag += Math.max(0, leader.replica(replica.groupId()).commitIndex() - replica.lastApplied());
+            }
+        }
+        NodeStatus.Store store = node.status().store();
+        boolean wiped = WipedNodeDetector.isWiped(node.status());
+        boolean isNew = WipedNodeDetector.isAwaitingBootstrap(node.status());
+        return new NodeRow(
+                wiped ? NodeState.WIPED : isNew ? NodeState.NEW : store.isFull() ? NodeState.FULL : NodeState.UP,
+                node.status().pid(),
+                address,
+                groupsLed,
+                node.status().replicas().size(),
+                term,
+                commit,
+                applied,
+                wiped ? null : lag,
+                store.lasts() ? node.status().dataBytes() : store.bytes(),
+                store.livePercent());
+    }
+
+    /**
+     * Returns the version number without the build suffix, which is what scripts expect in the {@code version} field.
+     */
+    static @Nullable String versionNumber(@Nullable String build) {
+        return build == null ? null : BuildInfo.parse(build).version();
+    }
+}

@@ -1,0 +1,147 @@
+package kvctl.cli.command.status;
+
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+import kvctl.cli.core.monitor.NodeState;
+import kvctl.cli.core.output.Color;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.CliText;
+import kvctl.cluster.view.ClusterView;
+import kvctl.protocol.NodeStatus;
+import kvctl.protocol.Role;
+import kvctl.protocol.ShardMap;
+
+/** Prints the nodes for {@code status}, as a table for people or as records for scripts. */
+final class NodeStatusPrinter {
+    /** A longer list of group names in the ROLE column is replaced by a count, so that the table fits 80 columns. */
+    private static final int MAX_GROUP_LIST_LENGTH = 18;
+
+    private final Shell shell;
+
+    NodeStatusPrinter(Shell shell) {
+        this.shell = shell;
+    }
+
+    void printTable(ClusterView view, Map<Integer, String> versions) {
+        try (RowWriter rows = shell.openRowWriter(
+                "status",
+                Column.ofText("node"),
+                Column.ofText("state"),
+                Column.ofText("role"),
+                Column.ofText("behind"),
+                Column.ofInteger("pid").asOptional(),
+                Column.ofText("addr").withHeading("ADDRESS"),
+                Column.ofByteSize("data_bytes", "DATA").asOptional(),
+                Column.ofText("version").asOptional())) {
+            for (ClusterView.Node node : view.nodes()) {
+                NodeRow row = NodeRow.forNode(view, node);
+                long lag = row.lag() == null ? 0 : row.lag();
+                rows.writeRow(
+                        rowColors(row),
+                        node.info().name(),
+                        row.state().text(),
+                        node.isUp() ? describeRole(view, node) : null,
+                        lag == 0 ? null : lag + (lag == 1 ? " entry" : " entries"),
+                        row.pid(),
+                        row.address(),
+                        row.dataBytes(),
+                        versions.get(node.info().nodeId()));
+            }
+        }
+    }
+
+    /** Returns the groups that a responding node leads or, if there are none, the roles of its replicas. */
+    private static String describeRole(ClusterView view, ClusterView.Node node) {
+        List<String> leads = groupNamesByReplicaRole(view, node).get(0);
+        if (!leads.isEmpty()) {
+            String names = String.join(", ", leads);
+            return "leader of "
+                    + (names.length() <= MAX_GROUP_LIST_LENGTH ? names : CliText.formatCount(leads.size(), "group"));
+        }
+        String roles = node.status().replicas().stream()
+                .map(replica -> replica.is(Role.LEADER) ? "old leader" : replica.role())
+                .distinct()
+                .collect(Collectors.joining(", "));
+        return roles.isEmpty() ? "in no group" : roles;
+    }
+
+    /** Prints one row per node in a machine-readable format. */
+    void printRecords(ClusterView view, Map<Integer, String> versions) {
+        try (RowWriter rows = shell.openRowWriter("status", recordColumns())) {
+            for (ClusterView.Node node : view.nodes()) {
+                NodeRow row = NodeRow.forNode(view, node);
+                List<Object> cells = new ArrayList<>(Arrays.asList(
+                        node.info().name(),
+                        row.state().text(),
+                        row.pid(),
+                        row.address(),
+                        row.groupsLed() + "/" + row.groupsHeld(),
+                        row.term(),
+                        row.commit(),
+                        row.applied(),
+                        row.lag(),
+                        row.dataBytes(),
+                        row.livePercent()));
+                cells.addAll(groupNamesByReplicaRole(view, node));
+                String version = versions.get(node.info().nodeId());
+                cells.addAll(Arrays.asList(NodeRow.versionNumber(version), version));
+                rows.writeRow(rowColors(row), cells.toArray());
+            }
+        }
+    }
+
+    /**
+     * Returns three lists: the groups that the node leads, those in which it follows the leader, and those in which it
+     * does not follow the current leader.
+     */
+    private static List<List<String>> groupNamesByReplicaRole(ClusterView view, ClusterView.Node node) {
+        List<String> leads = new ArrayList<>();
+        List<String> follows = new ArrayList<>();
+        List<String> notFollowing = new ArrayList<>();
+        for (ShardMap.Group group : view.groups()) {
+            NodeStatus.Replica replica = node.replica(group.groupId());
+            if (replica != null) {
+                int leaderId = view.leaderId(group.groupId());
+                String staleState = node.describeReplicaNotFollowingLeader(group.groupId(), leaderId);
+                if (staleState != null) {
+                    notFollowing.add(staleState);
+                } else if (leaderId != 0) {
+                    (leaderId == node.info().nodeId() ? leads : follows).add(group.name());
+                }
+            }
+        }
+        return List.of(leads, follows, notFollowing);
+    }
+
+    /** Returns the machine-readable columns. New ones go last, because scripts address columns by position. */
+    private static Column[] recordColumns() {
+        return new Column[] {
+            Column.ofText("node"),
+            Column.ofText("state"),
+            Column.ofInteger("pid"),
+            Column.ofText("addr"),
+            Column.ofText("groups"),
+            Column.ofInteger("term"),
+            Column.ofInteger("commit"),
+            Column.ofInteger("applied"),
+            Column.ofInteger("lag"),
+            Column.ofByteSize("data_bytes", "DATA"),
+            Column.ofInteger("live_percent"),
+            Column.ofText("leads"),
+            Column.ofText("follows"),
+            Column.ofText("apart"),
+            Column.ofText("version"),
+            Column.ofText("build")
+        };
+    }
+
+    private static List<Color> rowColors(NodeRow row) {
+        Color name = row.groupsLed() > 0 ? Color.BOLD : Color.PLAIN;
+        return List.of(name, row.state() == NodeState.UP ? Color.GREEN : Color.RED);
+    }
+}
