@@ -64,14 +64,14 @@ public final class ClusterTeardown {
     public void cleanUpAfterCase() {
         context.setIgnoreStopRequests(true);
         try {
-            context.healFaultsAndRestartNodes();
+            context.faults().healFaultsAndRestartNodes();
             context.stopWorkloads();
             String[] problem = {null};
             boolean healthy = context.awaitCondition(
                     () -> (problem[0] = healFaultsAndCheckHealth()) == null,
                     context.scaleHangTimeoutMs(HEALTH_TIMEOUT_MS));
             context.assertCondition(healthy, "a healthy cluster after the case", problem[0]);
-            context.clearFaultRecords();
+            context.faults().clearFaultRecords();
             removeTestGroups(true);
             deleteKeys();
         } finally {
@@ -106,7 +106,7 @@ public final class ClusterTeardown {
      * @return a description of the remaining problem, or null if there is none
      */
     private @Nullable String healFaultsAndCheckHealth() {
-        context.tryHealFaults();
+        context.faults().tryHealFaults();
         ClusterView view;
         try {
             view = context.awaitResponse(
@@ -115,7 +115,7 @@ public final class ClusterTeardown {
             return e.getMessage();
         }
         List<String> remainingFaults = view.faultIds().stream()
-                .filter(context.activeFaultIds()::contains)
+                .filter(context.faults().activeFaultIds()::contains)
                 .toList();
         return remainingFaults.isEmpty()
                 ? view.unhealthyReason()
@@ -128,7 +128,8 @@ public final class ClusterTeardown {
         String[] testGroups = context.controller().fetchConfiguration(0).groups().stream()
                 .map(Configuration.Group::name)
                 .filter(name -> name.startsWith(TestContext.GROUP_NAME_PREFIX)
-                        && !(keepSharedGroups && context.reusedGroupNames().contains(name)))
+                        && !(keepSharedGroups
+                                && context.controller().reusedGroupNames().contains(name)))
                 .toArray(String[]::new);
         if (testGroups.length > 0) {
             context.controller()

@@ -64,6 +64,6 @@ public final class FaultHandle {
     }
 
     public void heal() {
-        context.heal(this);
+        context.faults().heal(this);
     }
 }

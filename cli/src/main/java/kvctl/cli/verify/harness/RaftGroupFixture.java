@@ -56,7 +56,7 @@ public final class RaftGroupFixture {
     public RaftGroupFixture(TestContext context, Configuration.Group group) {
         this.context = context;
         this.group = group;
-        this.nodes = group.nodeIds().stream().map(context::nodeName).toList();
+        this.nodes = group.nodeIds().stream().map(context.nodes()::nodeName).toList();
         int[] owners = context.controller().fetchConfiguration(0).shardGroups();
         this.shardId = IntStream.range(0, owners.length)
                 .filter(shard -> owners[shard] == group.groupId())
@@ -129,7 +129,7 @@ public final class RaftGroupFixture {
     NodeStatus.Replica replicaStatus(String node) {
         NodeStatus.Replica[] found = {null};
         boolean exists = context.awaitCondition(
-                () -> (found[0] = replicaStatus(context.awaitNodeStatus(List.of(node)), node)) != null,
+                () -> (found[0] = replicaStatus(context.nodes().awaitNodeStatus(List.of(node)), node)) != null,
                 context.scaleHangTimeoutMs(ELECTION_TIMEOUT_MS));
         context.assertCondition(exists, "a replica of " + group.name() + " at " + node, "none");
         return found[0];
@@ -140,7 +140,7 @@ public final class RaftGroupFixture {
      * term. Members that did not respond to the status poll are ignored.
      */
     private List<String> reachableLeaders(Survey survey) {
-        List<String> leading = membersExcept(context.unreachableNodes()).stream()
+        List<String> leading = membersExcept(context.faults().unreachableNodes()).stream()
                 .filter(node -> {
                     NodeStatus.Replica replica = replicaStatus(survey, node);
                     return replica != null && isLeader(replica);
@@ -180,7 +180,7 @@ public final class RaftGroupFixture {
         long[] term = {0};
         boolean elected = context.awaitCondition(
                 () -> {
-                    Survey survey = context.pollAllNodes();
+                    Survey survey = context.nodes().pollAllNodes();
                     List<String> leading = reachableLeaders(survey);
                     found[0] = leading.size() == 1 ? leading.get(0) : null;
                     term[0] = found[0] == null
@@ -192,7 +192,8 @@ public final class RaftGroupFixture {
         long ms = context.msSince(sinceNs);
         context.assertCondition(
                 elected,
-                "one leader among " + joinWithCommas(membersExcept(context.unreachableNodes())) + " within "
+                "one leader among "
+                        + joinWithCommas(membersExcept(context.faults().unreachableNodes())) + " within "
                         + Durations.format(limitMs),
                 describeRoles());
         context.assertWithinLimit("leader", ms, limitMs);
@@ -207,16 +208,18 @@ public final class RaftGroupFixture {
      */
     public void assertNoLeader() {
         boolean none = context.awaitCondition(
-                () -> membersExcept(context.unreachableNodes()).stream()
+                () -> membersExcept(context.faults().unreachableNodes()).stream()
                         .noneMatch(node -> isLeader(replicaStatus(node))),
                 context.scaleHangTimeoutMs(ELECTION_TIMEOUT_MS));
         context.assertCondition(none, "no leader without a majority", describeRoles());
-        context.logStep("no leader among %s, as expected", joinWithCommas(membersExcept(context.unreachableNodes())));
+        context.logStep(
+                "no leader among %s, as expected",
+                joinWithCommas(membersExcept(context.faults().unreachableNodes())));
     }
 
     /** Describes the role and term that each member reports, for use in failure messages. */
     String describeRoles() {
-        Survey survey = context.pollAllNodes();
+        Survey survey = context.nodes().pollAllNodes();
         return joinWithCommas(nodes.stream()
                 .map(node -> {
                     NodeStatus.Replica replica = replicaStatus(survey, node);
@@ -255,8 +258,10 @@ public final class RaftGroupFixture {
                         return true;
                     }
                     // A leadership transfer fails while the group has no leader, so it is retried.
-                    CompletableFuture<Result> transfer =
-                            context.client().admin().transferLeadershipAsync(group.groupId(), context.nodeId(node));
+                    CompletableFuture<Result> transfer = context.client()
+                            .admin()
+                            .transferLeadershipAsync(
+                                    group.groupId(), context.nodes().nodeId(node));
                     context.awaitCondition(transfer::isDone, LOSSY_REQUEST_TIMEOUT_MS);
                     return false;
                 },
@@ -320,7 +325,7 @@ public final class RaftGroupFixture {
     }
 
     int countReplicasThatApplied(long index) {
-        Survey survey = context.pollAllNodes();
+        Survey survey = context.nodes().pollAllNodes();
         return (int) nodes.stream()
                 .map(node -> replicaStatus(survey, node))
                 .filter(replica -> replica != null && replica.lastApplied() >= index)
@@ -328,7 +333,7 @@ public final class RaftGroupFixture {
     }
 
     private String describeAppliedIndexes() {
-        Survey survey = context.pollAllNodes();
+        Survey survey = context.nodes().pollAllNodes();
         return joinWithCommas(nodes.stream()
                 .map(node -> {
                     NodeStatus.Replica replica = replicaStatus(survey, node);
@@ -408,12 +413,12 @@ public final class RaftGroupFixture {
         faults.add(createLinkCutFault(targets.stream()
                 .map(node -> new FaultSpec.Links(List.of(node), membersExcept(node)))
                 .toList()));
-        return context.injectFaults(
-                "isolate " + joinWithCommas(targets), details, targets, faults.toArray(FaultSpec[]::new));
+        return context.faults()
+                .injectFaults("isolate " + joinWithCommas(targets), details, targets, faults.toArray(FaultSpec[]::new));
     }
 
     private FaultSpec createLinkCutFault(List<FaultSpec.Links> links) {
-        return FaultSpec.of("cut", links, "", Fault.Cut::new, context::nodeId);
+        return FaultSpec.of("cut", links, "", Fault.Cut::new, context.nodes()::nodeId);
     }
 
     /** Cuts all links between two sets of nodes. Returns null if either set is empty. */
@@ -422,11 +427,12 @@ public final class RaftGroupFixture {
             return null;
         }
         List<String> isolated = left.size() < right.size() ? left : right;
-        return context.injectFaults(
-                "partition " + joinWithCommas(left) + " | " + joinWithCommas(right),
-                "",
-                isolated,
-                createLinkCutFault(List.of(new FaultSpec.Links(left, right))));
+        return context.faults()
+                .injectFaults(
+                        "partition " + joinWithCommas(left) + " | " + joinWithCommas(right),
+                        "",
+                        isolated,
+                        createLinkCutFault(List.of(new FaultSpec.Links(left, right))));
     }
 
     /**
@@ -442,37 +448,44 @@ public final class RaftGroupFixture {
      * replies, while this one delays a third of all messages.
      */
     public FaultHandle injectMessageReordering() {
-        return context.injectNetworkFaults(
-                "long reordering",
-                ": a third of the messages are delayed by up to 2.2 s",
-                nodes,
-                runningNodes -> List.of(createLinkFault(
-                        context,
-                        runningNodes,
-                        "reorder",
-                        "33% --within 2200ms",
-                        (from, to) -> new Fault.Reorder(from, to, 3_300, 2_200))));
+        return context.faults()
+                .injectNetworkFaults(
+                        "long reordering",
+                        ": a third of the messages are delayed by up to 2.2 s",
+                        nodes,
+                        runningNodes -> List.of(createLinkFault(
+                                context,
+                                runningNodes,
+                                "reorder",
+                                "33% --within 2200ms",
+                                (from, to) -> new Fault.Reorder(from, to, 3_300, 2_200))));
     }
 
     static FaultHandle injectDelayAndLoss(TestContext context, List<String> nodes) {
-        return context.injectNetworkFaults(
-                "unreliable network",
-                " between " + joinWithCommas(nodes) + ": 0 to 26 ms delay, 10 % loss",
-                nodes,
-                runningNodes -> List.of(
-                        createLinkFault(
-                                context,
-                                runningNodes,
-                                "delay",
-                                "13ms --jitter 13ms",
-                                (from, to) -> new Fault.Delay(from, to, 13, 13)),
-                        createLinkFault(
-                                context, runningNodes, "drop", "10%", (from, to) -> new Fault.Drop(from, to, 1_000))));
+        return context.faults()
+                .injectNetworkFaults(
+                        "unreliable network",
+                        " between " + joinWithCommas(nodes) + ": 0 to 26 ms delay, 10 % loss",
+                        nodes,
+                        runningNodes -> List.of(
+                                createLinkFault(
+                                        context,
+                                        runningNodes,
+                                        "delay",
+                                        "13ms --jitter 13ms",
+                                        (from, to) -> new Fault.Delay(from, to, 13, 13)),
+                                createLinkFault(
+                                        context,
+                                        runningNodes,
+                                        "drop",
+                                        "10%",
+                                        (from, to) -> new Fault.Drop(from, to, 1_000))));
     }
 
     private static FaultSpec createLinkFault(
             TestContext context, List<String> nodes, String faultName, String amount, FaultSpec.Rule rule) {
-        return FaultSpec.of(faultName, List.of(new FaultSpec.Links(nodes, nodes)), amount, rule, context::nodeId);
+        return FaultSpec.of(
+                faultName, List.of(new FaultSpec.Links(nodes, nodes)), amount, rule, context.nodes()::nodeId);
     }
 
     /**

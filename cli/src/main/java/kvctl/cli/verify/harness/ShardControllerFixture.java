@@ -1,6 +1,9 @@
 package kvctl.cli.verify.harness;
 
+import java.util.Arrays;
+import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Set;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.protocol.Change;
@@ -17,6 +20,7 @@ public final class ShardControllerFixture {
     private static final long RETRY_BACKOFF_MS = 15;
 
     private final TestContext context;
+    private final Set<String> sharedGroups = new LinkedHashSet<>();
 
     ShardControllerFixture(TestContext context) {
         this.context = context;
@@ -60,7 +64,7 @@ public final class ShardControllerFixture {
     }
 
     Configuration joinGroup(String group, List<String> nodes) {
-        List<Integer> ids = nodes.stream().map(context::nodeId).toList();
+        List<Integer> ids = nodes.stream().map(context.nodes()::nodeId).toList();
         return applyAndLogChange(
                 "join " + group + " " + RaftGroupFixture.joinWithCommas(nodes),
                 new Change.Join(List.of(new Change.NewGroup(group, ids, 1))));
@@ -138,5 +142,42 @@ public final class ShardControllerFixture {
                 finished,
                 "all shard migrations to finish",
                 "some are still moving after " + Durations.format(context.msSince(startNs)));
+    }
+
+    /**
+     * Returns a fixture for a Raft group with the given number of servers, or for a smaller group if the cluster has
+     * too few nodes. An existing group is used if one fits. Otherwise, a new group joins and stays for the rest of the
+     * run.
+     */
+    public RaftGroupFixture findOrCreateGroup(int servers) {
+        int maxSize = (context.nodes().names().size() - 1) / 2 * 2 + 1;
+        int size = Math.min(servers, maxSize);
+        Configuration current = fetchConfiguration(0);
+        List<Integer> owners = Arrays.stream(current.shardGroups()).boxed().toList();
+        List<Configuration.Group> candidates = current.groups().stream()
+                .filter(group -> group.nodeIds().size() == size && owners.contains(group.groupId()))
+                .toList();
+        RaftGroupFixture fixture;
+        if (candidates.isEmpty()) {
+            if (context.nodes().fetchShardMap().steering().needsResume()) {
+                throw new CaseSkippedException(ClusterRequirements.MIGRATIONS_PAUSED_REASON);
+            }
+            String groupName = TestContext.GROUP_NAME_PREFIX + size;
+            sharedGroups.add(groupName);
+            fixture = new RaftGroupFixture(
+                    context,
+                    joinGroup(groupName, context.nodes().names().subList(0, size))
+                            .group(groupName));
+        } else {
+            fixture = new RaftGroupFixture(context, candidates.get(0));
+        }
+        String sizeNote = size < servers ? " (" + servers + " servers in the original suite)" : "";
+        context.logStep("%s on %s%s", fixture.name(), RaftGroupFixture.joinWithCommas(fixture.nodes()), sizeNote);
+        return fixture;
+    }
+
+    /** Returns the names of the added groups that test cases share and that are removed only at the end of the run. */
+    Set<String> reusedGroupNames() {
+        return sharedGroups;
     }
 }

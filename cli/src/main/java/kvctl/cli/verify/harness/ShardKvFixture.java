@@ -47,8 +47,8 @@ public final class ShardKvFixture {
      */
     public FaultHandle makeNetworkUnreliable() {
         clients = RaftGroupFixture.createColocatedClients(
-                context, context.nodes(), context.nodes().size());
-        return RaftGroupFixture.injectDelayAndLoss(context, context.nodes());
+                context, context.nodes().names(), context.nodes().names().size());
+        return RaftGroupFixture.injectDelayAndLoss(context, context.nodes().names());
     }
 
     /** Returns the clients that workloads should use. */
@@ -66,7 +66,7 @@ public final class ShardKvFixture {
      * Each group has three nodes if the cluster is large enough, and one node otherwise.
      */
     public static ShardKvFixture withDisjointGroups(TestContext context) {
-        List<String> all = context.nodesWithControllersLast();
+        List<String> all = context.nodes().nodesWithControllersLast();
         for (int servers : new int[] {SERVERS_PER_GROUP, 1}) {
             List<List<String>> sets = IntStream.range(0, GROUP_COUNT)
                     .mapToObj(group -> IntStream.range(0, servers)
@@ -86,17 +86,17 @@ public final class ShardKvFixture {
     }
 
     private static boolean canKillWithoutQuorumLoss(TestContext context, List<String> set) {
-        ShardMap map = context.fetchShardMap();
+        ShardMap map = context.nodes().fetchShardMap();
         return map.groups().stream()
                 .allMatch(group -> group.nodeIds().stream()
-                                .filter(id -> set.contains(context.nodeName(id)))
+                                .filter(id -> set.contains(context.nodes().nodeName(id)))
                                 .count()
                         <= (group.nodeIds().size() - 1) / 2);
     }
 
     /** Creates a fixture whose groups have three nodes each, two of which are shared by all groups. */
     public static ShardKvFixture withOverlappingGroups(TestContext context) {
-        List<String> all = context.nodes();
+        List<String> all = context.nodes().names();
         return new ShardKvFixture(
                 context,
                 IntStream.range(0, GROUP_COUNT)
@@ -120,7 +120,7 @@ public final class ShardKvFixture {
         List<Change.NewGroup> all = IntStream.of(groups)
                 .mapToObj(group -> new Change.NewGroup(
                         groupName(group),
-                        nodes(group).stream().map(context::nodeId).toList(),
+                        nodes(group).stream().map(context.nodes()::nodeId).toList(),
                         1))
                 .toList();
         String text = IntStream.of(groups)
@@ -135,11 +135,11 @@ public final class ShardKvFixture {
     }
 
     public void killGroups(int... groups) {
-        context.killNodes(members(groups));
+        context.faults().killNodes(members(groups));
     }
 
     public void startGroups(int... groups) {
-        context.startNodes(members(groups));
+        context.faults().startNodes(members(groups));
     }
 
     private Set<String> members(int... groups) {

@@ -2,9 +2,7 @@ package kvctl.cli.verify.harness;
 
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Collection;
-import java.util.Comparator;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
@@ -13,24 +11,19 @@ import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.function.BooleanSupplier;
-import java.util.function.Function;
 import java.util.random.RandomGenerator;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.client.Result;
 import kvctl.cluster.Cluster;
-import kvctl.cluster.FaultSpec;
-import kvctl.cluster.view.Survey;
-import kvctl.protocol.Configuration;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Shards;
 import kvctl.text.Durations;
-import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The interface through which a test case controls the cluster: clients, assertions, fault injection, node processes
- * and group changes. It hides whether the nodes are real processes or simulated.
+ * The context of a test case: its clients, assertions and clock, and the fixtures for nodes, faults and group changes.
+ * It hides whether the nodes are real processes or simulated.
  *
  * <p>This class is used by a single thread. An interrupted case stops the next time that it waits.
  */
@@ -38,16 +31,8 @@ public final class TestContext {
     /** The name prefix of all groups that test cases add to the cluster. */
     public static final String GROUP_NAME_PREFIX = "verify-";
 
-    private static final int STATUS_POLL_TIMEOUT_MS = 400;
     private static final long POLL_INTERVAL_MS = 15;
     private static final long REQUEST_TIMEOUT_MS = 10_000;
-    private static final long NODE_START_TIMEOUT_MS = 180_000;
-
-    /** The time within which a running node must respond to a status poll, even on a heavily loaded machine. */
-    private static final long NODE_RESPONSE_TIMEOUT_MS = 20_000;
-
-    private static final int STATUS_REQUEST_TIMEOUT_MS = 2_000;
-    private static final long HEAL_TIMEOUT_MS = 10_000;
 
     /** A future that never completes. Waiting for it with a timeout lets real or virtual time pass. */
     private static final CompletableFuture<?> NEVER = new CompletableFuture<>();
@@ -58,12 +43,11 @@ public final class TestContext {
     private final BooleanSupplier stopRequested;
     private final ShardMap initialShardMap;
     private final KvClient client;
+    private final NodeFixture nodes;
+    private final FaultFixture faults;
     private final ShardControllerFixture controller;
     private final List<KvClient> clients = new ArrayList<>();
     private final List<Runnable> cleanupActions = new ArrayList<>();
-    private final List<FaultHandle> faultHandles = new ArrayList<>();
-    private final Set<String> killedNodes = new LinkedHashSet<>();
-    private final Set<String> sharedGroups = new LinkedHashSet<>();
     private final Set<String> extraKeys = new LinkedHashSet<>();
     private final String keyPrefix;
     private RandomGenerator random = new SplittableRandom(0);
@@ -93,6 +77,8 @@ public final class TestContext {
         this.initialShardMap = cluster.map();
         this.keyPrefix = "verify:" + Long.toString(options.runId(), 36) + ":";
         this.client = cluster.client(null, scaleHangTimeoutMs(REQUEST_TIMEOUT_MS));
+        this.nodes = new NodeFixture(this, initialShardMap);
+        this.faults = new FaultFixture(this);
         this.controller = new ShardControllerFixture(this);
     }
 
@@ -286,130 +272,27 @@ public final class TestContext {
         uninterruptible = enabled;
     }
 
-    // --- cluster state ---
-
-    /** Returns the names of all nodes, in the order of the topology. */
-    public List<String> nodes() {
-        return initialShardMap.nodes().stream().map(ShardMap.Node::name).toList();
-    }
-
-    public int nodeId(String node) {
-        return initialShardMap.nodeId(node);
-    }
-
-    public String nodeName(int id) {
-        return initialShardMap.nodes().stream()
-                .filter(each -> each.nodeId() == id)
-                .findFirst()
-                .orElseThrow()
-                .name();
-    }
-
-    /**
-     * Returns the names of all nodes, with the members of the controller group last so that they are least likely to be
-     * killed.
-     */
-    public List<String> nodesWithControllersLast() {
-        List<Integer> controllers = initialShardMap.group(ShardMap.CONTROLLER).nodeIds();
-        return initialShardMap.nodes().stream()
-                .sorted(Comparator.comparing(node -> controllers.contains(node.nodeId())))
-                .map(ShardMap.Node::name)
-                .toList();
-    }
+    // --- the cluster and its fixtures ---
 
     public int shardCount() {
         return initialShardMap.shardGroups().length;
-    }
-
-    /** Polls all nodes once for their current status. */
-    public Survey pollAllNodes() {
-        return cluster.look(nodes(), STATUS_POLL_TIMEOUT_MS);
-    }
-
-    /**
-     * Polls the given running nodes until all of them have reported their status.
-     *
-     * @throws CaseFailedException if one of the nodes does not respond in time
-     */
-    Survey awaitNodeStatus(Collection<String> names) {
-        Survey[] survey = {null};
-        boolean answered = awaitCondition(
-                () -> {
-                    survey[0] = cluster.look(names, STATUS_REQUEST_TIMEOUT_MS);
-                    return survey[0].answers().keySet().containsAll(names);
-                },
-                scaleHangTimeoutMs(NODE_RESPONSE_TIMEOUT_MS));
-        assertCondition(
-                answered,
-                "a response from " + RaftGroupFixture.joinWithCommas(names),
-                "responses only from "
-                        + RaftGroupFixture.joinWithCommas(survey[0].answers().keySet()));
-        return survey[0];
-    }
-
-    /**
-     * Fetches the current shard map, as known to the nodes that respond.
-     *
-     * @throws CaseFailedException if no node responds in time
-     */
-    public ShardMap fetchShardMap() {
-        ShardMap[] map = {null};
-        boolean known = awaitCondition(
-                () -> (map[0] = pollAllNodes().map()) != null, scaleHangTimeoutMs(NODE_RESPONSE_TIMEOUT_MS));
-        assertCondition(known, "a response from a node", "none");
-        return map[0];
     }
 
     public Cluster cluster() {
         return cluster;
     }
 
+    public NodeFixture nodes() {
+        return nodes;
+    }
+
+    public FaultFixture faults() {
+        return faults;
+    }
+
     /** Returns the fixture for querying and changing the shard configuration. */
     public ShardControllerFixture controller() {
         return controller;
-    }
-
-    /** Returns the nodes that the current test case has killed or cut off. */
-    public Set<String> unreachableNodes() {
-        Set<String> unreachable = new LinkedHashSet<>(killedNodes);
-        faultHandles.forEach(handle -> unreachable.addAll(handle.isolatedNodes()));
-        return unreachable;
-    }
-
-    /**
-     * Returns a fixture for a Raft group with the given number of servers, or for a smaller group if the cluster has
-     * too few nodes. An existing group is used if one fits. Otherwise, a new group joins and stays for the rest of the
-     * run.
-     */
-    public RaftGroupFixture findOrCreateGroup(int servers) {
-        int maxSize = (nodes().size() - 1) / 2 * 2 + 1;
-        int size = Math.min(servers, maxSize);
-        Configuration current = controller.fetchConfiguration(0);
-        List<Integer> owners = Arrays.stream(current.shardGroups()).boxed().toList();
-        List<Configuration.Group> candidates = current.groups().stream()
-                .filter(group -> group.nodeIds().size() == size && owners.contains(group.groupId()))
-                .toList();
-        RaftGroupFixture fixture;
-        if (candidates.isEmpty()) {
-            if (fetchShardMap().steering().needsResume()) {
-                throw new CaseSkippedException(ClusterRequirements.MIGRATIONS_PAUSED_REASON);
-            }
-            String groupName = GROUP_NAME_PREFIX + size;
-            sharedGroups.add(groupName);
-            fixture = new RaftGroupFixture(
-                    this,
-                    controller.joinGroup(groupName, nodes().subList(0, size)).group(groupName));
-        } else {
-            fixture = new RaftGroupFixture(this, candidates.get(0));
-        }
-        String sizeNote = size < servers ? " (" + servers + " servers in the original suite)" : "";
-        logStep("%s on %s%s", fixture.name(), RaftGroupFixture.joinWithCommas(fixture.nodes()), sizeNote);
-        return fixture;
-    }
-
-    /** Returns the names of the added groups that test cases share and that are removed only at the end of the run. */
-    Set<String> reusedGroupNames() {
-        return sharedGroups;
     }
 
     // --- clients ---
@@ -502,169 +385,6 @@ public final class TestContext {
                 .count();
     }
 
-    // --- faults ---
-
-    /**
-     * Injects faults, logs them as a step, and returns a handle for healing them.
-     *
-     * @param description a readable summary of the faults, which is logged followed by {@code details}
-     * @param isolatedNodes the nodes that the faults cut off
-     */
-    FaultHandle injectFaults(String description, String details, List<String> isolatedNodes, FaultSpec... faults) {
-        return trackAndInjectFaults(
-                new FaultHandle(this, description, isolatedNodes, List.of(), all -> List.of(faults)), details);
-    }
-
-    /**
-     * Injects message faults between nodes that may be killed later. The faults are injected again when one of the
-     * nodes restarts.
-     *
-     * @param faults creates the faults for the nodes that are running
-     */
-    FaultHandle injectNetworkFaults(
-            String description, String details, List<String> nodes, Function<List<String>, List<FaultSpec>> faults) {
-        return trackAndInjectFaults(new FaultHandle(this, description, List.of(), nodes, faults), details);
-    }
-
-    private FaultHandle trackAndInjectFaults(FaultHandle handle, String details) {
-        faultHandles.add(handle);
-        injectFaultsOnRunningNodes(handle);
-        logStep("%s%s", handle.description(), details);
-        return handle;
-    }
-
-    private void injectFaultsOnRunningNodes(FaultHandle handle) {
-        List<String> runningNodes = handle.affectedNodes().stream()
-                .filter(node -> !killedNodes.contains(node))
-                .toList();
-        if (!handle.affectedNodes().isEmpty() && runningNodes.size() < 2) {
-            return;
-        }
-        for (FaultSpec fault : handle.createFaults(runningNodes)) {
-            throwIfStopRequested();
-            long seed = random.nextInt(1_000_000);
-            assertActionSucceeds(
-                    "'" + fault.text() + "'", () -> handle.activeFaults().add(cluster.make(fault, seed)));
-        }
-    }
-
-    /** Heals the faults of a handle and logs the step. Test cases call this through {@link FaultHandle#heal}. */
-    void heal(FaultHandle handle) {
-        healWithRetries(handle);
-        faultHandles.remove(handle);
-        logStep("heal: %s", handle.description());
-    }
-
-    /** Heals each active fault of the handle, retrying because a busy node may miss the request. */
-    private void healWithRetries(FaultHandle handle) {
-        while (!handle.activeFaults().isEmpty()) {
-            Cluster.ActiveFault fault = handle.activeFaults().get(0);
-            String[] problem = {""};
-            boolean healed = awaitCondition(
-                    () -> (problem[0] = runAndGetErrorMessage(fault::heal)) == null,
-                    scaleHangTimeoutMs(HEAL_TIMEOUT_MS));
-            assertCondition(healed, "'kvctl heal " + fault.id() + "' to succeed", problem[0]);
-            handle.activeFaults().remove(0);
-        }
-    }
-
-    /** Returns the ids of all active faults that the current test case has injected. */
-    Set<String> activeFaultIds() {
-        Set<String> ids = new LinkedHashSet<>();
-        faultHandles.forEach(handle -> handle.activeFaults().forEach(fault -> ids.add(fault.id())));
-        return ids;
-    }
-
-    /** Runs an action and returns its error message, or null if it succeeded. */
-    private static @Nullable String runAndGetErrorMessage(Runnable action) {
-        try {
-            action.run();
-            return null;
-        } catch (UserException | KvException e) {
-            return e.getMessage();
-        }
-    }
-
-    private void assertActionSucceeds(String description, Runnable action) {
-        throwIfStopRequested();
-        String problem = runAndGetErrorMessage(action);
-        assertCondition(problem == null, description + " to succeed", problem);
-    }
-
-    /**
-     * Makes one best-effort attempt to heal the faults of the current test case and to restart the nodes that it
-     * killed.
-     */
-    void healFaultsAndRestartNodes() {
-        tryHealFaults();
-        // Starting a node that is already running fails with a conflict, which is ignored.
-        killedNodes.forEach(node -> runAndGetErrorMessage(() -> cluster.start(List.of(node))));
-    }
-
-    /**
-     * Sends a heal request for every active fault and ignores errors. It can be repeated, because a busy node may have
-     * missed the previous request.
-     */
-    void tryHealFaults() {
-        faultHandles.forEach(handle -> handle.activeFaults().forEach(fault -> runAndGetErrorMessage(fault::heal)));
-    }
-
-    // --- processes ---
-
-    /** Kills the given nodes and returns the time of the kill, measured by {@link #nowNs}. */
-    public long killNodes(Collection<String> nodes) {
-        long killedAtNs = nowNs();
-        killedNodes.addAll(nodes);
-        assertActionSucceeds("'kill " + String.join(" ", nodes) + "'", () -> cluster.kill(nodes));
-        logStep("kill -9 %s", RaftGroupFixture.joinWithCommas(nodes));
-        return killedAtNs;
-    }
-
-    /**
-     * Starts the given nodes and waits until they respond. The original MIT 6.5840 tests set no time limit for this, so
-     * the timeout is generous.
-     */
-    public void startNodes(Collection<String> nodes) {
-        if (nodes.isEmpty()) {
-            return;
-        }
-        long startNs = nowNs();
-        assertActionSucceeds("'start " + String.join(" ", nodes) + "'", () -> cluster.start(nodes));
-        boolean up = awaitCondition(
-                () -> pollAllNodes().answers().keySet().containsAll(nodes), scaleHangTimeoutMs(NODE_START_TIMEOUT_MS));
-        assertCondition(
-                up,
-                RaftGroupFixture.joinWithCommas(nodes) + " to respond after the start",
-                "no response in " + Durations.format(scaleHangTimeoutMs(NODE_START_TIMEOUT_MS)));
-        killedNodes.removeAll(nodes);
-        for (FaultHandle handle : faultHandles) {
-            // Delay and drop faults are held by the sending node and are lost when its process exits.
-            if (nodes.stream().anyMatch(handle.affectedNodes()::contains)) {
-                healWithRetries(handle);
-                injectFaultsOnRunningNodes(handle);
-            }
-        }
-        logStep("start %s: ready after %s", RaftGroupFixture.joinWithCommas(nodes), Durations.format(msSince(startNs)));
-    }
-
-    /** Waits until every replica of every node knows its leader. */
-    public void awaitAllLeadersKnown() {
-        boolean known = awaitCondition(
-                () -> {
-                    Survey survey = pollAllNodes();
-                    return nodes().stream().allMatch(survey::joined);
-                },
-                scaleHangTimeoutMs(NODE_START_TIMEOUT_MS));
-        assertCondition(
-                known,
-                "a leader for every replica",
-                "not within " + Durations.format(scaleHangTimeoutMs(NODE_START_TIMEOUT_MS)));
-    }
-
-    public Set<String> killedNodes() {
-        return Set.copyOf(killedNodes);
-    }
-
     // --- cleanup after a case ---
 
     /**
@@ -677,12 +397,6 @@ public final class TestContext {
         awaitCondition(() -> client.inFlight() == 0, 2 * scaleHangTimeoutMs(REQUEST_TIMEOUT_MS));
         clients.forEach(KvClient::close);
         clients.clear();
-    }
-
-    /** Clears the record of injected faults and killed nodes after the teardown has healed and restarted them. */
-    void clearFaultRecords() {
-        faultHandles.clear();
-        killedNodes.clear();
     }
 
     public void close() {

@@ -116,13 +116,13 @@ public final class ConsistencyDemos {
     private void showStaleRead() {
         String leader = fixture.awaitLeader();
         String follower = fixture.membersExcept(leader).stream()
-                .filter(node -> context.pollAllNodes().leads(node).isEmpty())
+                .filter(node -> context.nodes().pollAllNodes().leads(node).isEmpty())
                 .findFirst()
                 .orElse(fixture.membersExcept(leader).get(0));
         putWithQuorumAck(OLD_VALUE);
         // Use a separate client, because a client never reads a value older than its own writes.
         KvClient reader = context.newClient(context.scaleHangTimeoutMs(SHORT_TIMEOUT_MS));
-        Reads reads = Reads.STALE.from(context.nodeId(follower));
+        Reads reads = Reads.STALE.from(context.nodes().nodeId(follower));
         context.awaitCondition(
                 () -> OLD_VALUE.equals(valueText(readDemoKey(reader, reads))),
                 context.scaleHangTimeoutMs(SHORT_TIMEOUT_MS));
@@ -159,7 +159,7 @@ public final class ConsistencyDemos {
             client.setRequestTimeout(Duration.ofMillis(SHORT_TIMEOUT_MS));
             CompletableFuture<Result> put = sendOnceNodeIsIsolated(
                     client,
-                    context.nodeId(leader),
+                    context.nodes().nodeId(leader),
                     () -> client.with(Ack.LEADER).putAsync(TestContext.toBytes(key), TestContext.toBytes(NEW_VALUE)));
             cut = fixture.isolate(List.of(leader), ": for a moment it still acts as the leader");
             Result response = context.await(put.exceptionally(error -> null), "put");
@@ -172,7 +172,7 @@ public final class ConsistencyDemos {
         fixture.awaitLeader(cut.injectedAtNs());
         readAndAssertValue(Reads.LINEARIZABLE, "get " + key, OLD_VALUE, "others never had " + NEW_VALUE);
         cut.heal();
-        Reads reads = Reads.LINEARIZABLE.from(context.nodeId(leader));
+        Reads reads = Reads.LINEARIZABLE.from(context.nodes().nodeId(leader));
         readAndAssertValue(reads, "get " + key + " --from " + leader, OLD_VALUE, leader + " has it, too");
     }
 
@@ -185,11 +185,12 @@ public final class ConsistencyDemos {
             putWithQuorumAck(OLD_VALUE);
             leader = fixture.awaitLeader();
             KvClient reader = context.newClient(context.scaleHangTimeoutMs(LONG_TIMEOUT_MS));
-            Reads reads = Reads.LEASE.from(context.nodeId(leader));
+            Reads reads = Reads.LEASE.from(context.nodes().nodeId(leader));
             readDemoKey(reader, reads);
             reader.setRequestTimeout(Duration.ofMillis(SHORT_TIMEOUT_MS));
             FaultSpec slowClock = new FaultSpec(
-                    "clock " + leader + " rate 0.01", List.of(new Fault.ClockRate(context.nodeId(leader), 10)));
+                    "clock " + leader + " rate 0.01",
+                    List.of(new Fault.ClockRate(context.nodes().nodeId(leader), 10)));
             cut = fixture.isolate(
                     List.of(leader), ", with " + slowClock.text() + ": its lease lasts 100 times longer", slowClock);
             fixture.awaitLeader(cut.injectedAtNs());
@@ -221,7 +222,7 @@ public final class ConsistencyDemos {
         if (cut != null) {
             context.logStep("%s stepped down too early; trying again", leader);
             cut.heal();
-            context.awaitAllLeadersKnown();
+            context.nodes().awaitAllLeadersKnown();
         }
     }
 
@@ -266,7 +267,7 @@ public final class ConsistencyDemos {
     }
 
     private void logCommand(String command, String response) {
-        context.logStep("%s  %s", padCommand(command, key, context.nodes()), response);
+        context.logStep("%s  %s", padCommand(command, key, context.nodes().names()), response);
     }
 
     /** Pads a command to the width of the longest command that a demo prints, so that the responses line up. */

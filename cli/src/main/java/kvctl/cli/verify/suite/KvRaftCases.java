@@ -179,7 +179,7 @@ public final class KvRaftCases {
 
     private static void runWorkloadCase(
             TestContext context, int clients, int servers, Set<WorkloadVariation> conditions) {
-        RaftGroupFixture group = context.findOrCreateGroup(servers);
+        RaftGroupFixture group = context.controller().findOrCreateGroup(servers);
         if (conditions.contains(WorkloadVariation.SNAPSHOT)) {
             RaftSnapshotCases.forceSnapshotOnAllMembers(group);
         }
@@ -255,7 +255,7 @@ public final class KvRaftCases {
     // --- cases with their own implementation ---
 
     private static void testSequentialAppendSpeed(TestContext context) {
-        RaftGroupFixture group = context.findOrCreateGroup(3);
+        RaftGroupFixture group = context.controller().findOrCreateGroup(3);
         byte[] key = group.keyInGroup("x");
         long startNs = context.nowNs();
         for (int i = 0; i < 1_000; i++) {
@@ -267,7 +267,7 @@ public final class KvRaftCases {
     }
 
     private static void testAppendsToOneKeyOnUnreliableNetwork(TestContext context) {
-        RaftGroupFixture group = context.findOrCreateGroup(3);
+        RaftGroupFixture group = context.controller().findOrCreateGroup(3);
         FaultHandle networkFaults = group.makeNetworkUnreliable();
         AppendWorkload workload =
                 new AppendWorkload(context, 5, group.workloadClients(5, true), List.of(group.keyInGroup("one")), 0, 0);
@@ -279,7 +279,7 @@ public final class KvRaftCases {
     }
 
     private static void testMinorityPartitionAcceptsNoWrites(TestContext context) {
-        RaftGroupFixture group = context.findOrCreateGroup(5);
+        RaftGroupFixture group = context.controller().findOrCreateGroup(5);
         byte[] key = group.keyInGroup("a0");
         context.put(key, "13");
         String leader = group.awaitLeader();
@@ -310,7 +310,7 @@ public final class KvRaftCases {
     }
 
     private static void testLaggingFollowerCatchesUpFromSnapshot(TestContext context) {
-        RaftGroupFixture group = context.findOrCreateGroup(3);
+        RaftGroupFixture group = context.controller().findOrCreateGroup(3);
         byte[] key = group.keyInGroup("b");
         String laggingNode = group.memberAfter(group.awaitLeader(), 1);
         List<String> others = group.membersExcept(laggingNode);

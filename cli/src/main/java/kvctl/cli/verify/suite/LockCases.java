@@ -65,7 +65,7 @@ public final class LockCases {
     }
 
     private static void runLockCase(TestContext context, int clients, boolean unreliable) {
-        RaftGroupFixture group = context.findOrCreateGroup(3);
+        RaftGroupFixture group = context.controller().findOrCreateGroup(3);
         FaultHandle networkFaults = unreliable ? group.makeNetworkUnreliable() : null;
         List<KvClient> connections = group.workloadClients(clients, unreliable);
         LockCases cases = new LockCases(context, group.keyInGroup("lock"));

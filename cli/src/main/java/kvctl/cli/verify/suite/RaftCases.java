@@ -168,7 +168,7 @@ public final class RaftCases {
     // --- elections ---
 
     private static void testInitialElection(TestContext context) {
-        RaftGroupFixture group = context.findOrCreateGroup(3);
+        RaftGroupFixture group = context.controller().findOrCreateGroup(3);
         group.awaitLeader();
         context.sleep(50);
         long term = group.awaitCommonTerm();
@@ -183,7 +183,7 @@ public final class RaftCases {
     }
 
     private static void testReElection(TestContext context) {
-        RaftGroupFixture group = context.findOrCreateGroup(3);
+        RaftGroupFixture group = context.controller().findOrCreateGroup(3);
         FaultHandle first = group.isolate(group.awaitLeader());
         group.awaitLeader(first.injectedAtNs());
         first.heal();
@@ -199,7 +199,7 @@ public final class RaftCases {
     }
 
     private static void testElectionsWhileRandomNodesAreIsolated(TestContext context) {
-        RaftGroupFixture group = context.findOrCreateGroup(7);
+        RaftGroupFixture group = context.controller().findOrCreateGroup(7);
         group.awaitLeader();
         for (int round = 0; round < context.chooseQuickOrFull(3, 9); round++) {
             FaultHandle cut = group.isolate(group.randomMembers(group.size() - group.majoritySize()));
@@ -212,7 +212,7 @@ public final class RaftCases {
     // --- log replication ---
 
     private static void testWritesGetConsecutiveLogIndexes(TestContext context) {
-        RaftGroupFixture group = context.findOrCreateGroup(3);
+        RaftGroupFixture group = context.controller().findOrCreateGroup(3);
         String leader = group.awaitLeader();
         long index = group.writeAndAwaitApplied(group.size());
         long term = group.termOf(leader);
@@ -230,7 +230,7 @@ public final class RaftCases {
     }
 
     private static void testFollowerFailure(TestContext context) {
-        RaftGroupFixture group = context.findOrCreateGroup(3);
+        RaftGroupFixture group = context.controller().findOrCreateGroup(3);
         group.writeAndAwaitApplied(group.size());
         String leader = group.awaitLeader();
         FaultHandle firstCut = group.isolate(group.memberAfter(leader, 1));
@@ -248,7 +248,7 @@ public final class RaftCases {
     }
 
     private static void testLeaderFailure(TestContext context) {
-        RaftGroupFixture group = context.findOrCreateGroup(3);
+        RaftGroupFixture group = context.controller().findOrCreateGroup(3);
         group.writeAndAwaitApplied(group.size());
         String first = group.awaitLeader();
         group.isolate(first);
@@ -264,7 +264,7 @@ public final class RaftCases {
     }
 
     private static void testIsolatedFollowerCatchesUp(TestContext context) {
-        RaftGroupFixture group = context.findOrCreateGroup(3);
+        RaftGroupFixture group = context.controller().findOrCreateGroup(3);
         group.writeAndAwaitApplied(group.size());
         FaultHandle isolation = group.isolate(group.memberAfter(group.awaitLeader(), 1));
         group.writeAndAwaitApplied(group.size() - 1);
@@ -279,7 +279,7 @@ public final class RaftCases {
     }
 
     private static void testNoCommitWithoutMajority(TestContext context) {
-        RaftGroupFixture group = context.findOrCreateGroup(5);
+        RaftGroupFixture group = context.controller().findOrCreateGroup(5);
         long index = group.writeAndAwaitApplied(group.size());
         String leader = group.awaitLeader();
         List<String> cut = IntStream.range(1, group.majoritySize() + 1)
@@ -299,7 +299,7 @@ public final class RaftCases {
     }
 
     private static void testConcurrentWritesGetDistinctLogIndexes(TestContext context) {
-        RaftGroupFixture group = context.findOrCreateGroup(3);
+        RaftGroupFixture group = context.controller().findOrCreateGroup(3);
         for (int attempt = 1; attempt <= 5; attempt++) {
             long term = group.termOf(group.awaitLeader());
             // These are appends, because concurrent puts may share a log entry.
@@ -320,7 +320,7 @@ public final class RaftCases {
     }
 
     private static void testOldLeaderRejoinsWithUncommittedEntries(TestContext context) {
-        RaftGroupFixture group = context.findOrCreateGroup(3);
+        RaftGroupFixture group = context.controller().findOrCreateGroup(3);
         group.writeAndAwaitApplied(group.size());
         String first = group.awaitLeader();
         FaultHandle firstCut = group.isolate(first);
@@ -350,7 +350,7 @@ public final class RaftCases {
      * leader, the remaining majority, and a new majority with nodes from both.
      */
     private static void testDivergedLogsAreRepairedQuickly(TestContext context) {
-        RaftGroupFixture group = context.findOrCreateGroup(5);
+        RaftGroupFixture group = context.controller().findOrCreateGroup(5);
         int entries = 50;
         group.writeAndAwaitApplied(group.size());
         String first = group.awaitLeader();
@@ -380,31 +380,31 @@ public final class RaftCases {
     // --- persistence ---
 
     private static void testRestartsOfAllNodesThenLeaderThenFollower(TestContext context) {
-        RaftGroupFixture group = context.findOrCreateGroup(3);
+        RaftGroupFixture group = context.controller().findOrCreateGroup(3);
         group.writeAndAwaitApplied(group.size());
         killAndRestart(context, group.nodes());
         group.writeAndAwaitApplied(group.size());
         killAndRestart(context, List.of(group.awaitLeader()));
         group.writeAndAwaitApplied(group.size());
         String second = group.awaitLeader();
-        context.killNodes(List.of(second));
+        context.faults().killNodes(List.of(second));
         group.writeAndAwaitApplied(group.size() - 1);
-        context.startNodes(List.of(second));
+        context.faults().startNodes(List.of(second));
         group.writeAndAwaitApplied(group.size());
         String third = group.memberAfter(group.awaitLeader(), 1);
-        context.killNodes(List.of(third));
+        context.faults().killNodes(List.of(third));
         group.writeAndAwaitApplied(group.size() - 1);
-        context.startNodes(List.of(third));
+        context.faults().startNodes(List.of(third));
         group.writeAndAwaitApplied(group.size());
     }
 
     static void killAndRestart(TestContext context, List<String> nodes) {
-        context.killNodes(nodes);
-        context.startNodes(nodes);
+        context.faults().killNodes(nodes);
+        context.faults().startNodes(nodes);
     }
 
     private static void testAlternatingRestartsOfMinorityAndMajority(TestContext context) {
-        RaftGroupFixture group = context.findOrCreateGroup(5);
+        RaftGroupFixture group = context.controller().findOrCreateGroup(5);
         for (int round = 0; round < context.chooseQuickOrFull(1, 5); round++) {
             group.writeAndAwaitApplied(group.size());
             String leader = group.awaitLeader();
@@ -412,40 +412,41 @@ public final class RaftCases {
             List<String> followers = IntStream.rangeClosed(1, minoritySize)
                     .mapToObj(i -> group.memberAfter(leader, i))
                     .toList();
-            context.killNodes(followers);
+            context.faults().killNodes(followers);
             group.writeAndAwaitApplied(group.majoritySize());
             List<String> rest = group.membersExcept(followers);
-            context.killNodes(rest);
-            context.startNodes(followers);
+            context.faults().killNodes(rest);
+            context.faults().startNodes(followers);
             context.sleep(context.chooseQuickOrFull(200, 1_000));
-            context.startNodes(rest.subList(rest.size() - 1, rest.size()));
+            context.faults().startNodes(rest.subList(rest.size() - 1, rest.size()));
             group.writeAndAwaitApplied(group.majoritySize());
-            context.startNodes(rest.subList(0, rest.size() - 1));
+            context.faults().startNodes(rest.subList(0, rest.size() - 1));
         }
         group.writeAndAwaitApplied(group.size());
     }
 
     private static void testMajorityCrashesWhileMinorityLags(TestContext context) {
-        RaftGroupFixture group = context.findOrCreateGroup(3);
+        RaftGroupFixture group = context.controller().findOrCreateGroup(3);
         group.writeAndAwaitApplied(group.size());
         String leader = group.awaitLeader();
         List<String> stale = IntStream.range(0, group.size() - group.majoritySize())
                 .mapToObj(i -> group.memberAfter(leader, 2 + i))
                 .toList();
-        context.killNodes(stale);
+        context.faults().killNodes(stale);
         group.writeAndAwaitApplied(group.majoritySize());
         List<String> rest = group.membersExcept(stale);
-        context.killNodes(rest);
+        context.faults().killNodes(rest);
         List<String> returning = new ArrayList<>(stale);
         returning.add(leader);
-        context.startNodes(returning);
+        context.faults().startNodes(returning);
         group.writeAndAwaitApplied(group.majoritySize());
-        context.startNodes(rest.stream().filter(node -> !node.equals(leader)).toList());
+        context.faults()
+                .startNodes(rest.stream().filter(node -> !node.equals(leader)).toList());
         group.writeAndAwaitApplied(group.size());
     }
 
     private static void testRepeatedLeaderCrashesAsInFigure8(TestContext context) {
-        RaftGroupFixture group = context.findOrCreateGroup(5);
+        RaftGroupFixture group = context.controller().findOrCreateGroup(5);
         group.writeAndAwaitApplied(group.size());
         AppendWorkload workload = createWorkload(context, group, false);
         workload.start();
@@ -454,14 +455,14 @@ public final class RaftCases {
         for (int round = 0; round < context.chooseQuickOrFull(4, 40); round++) {
             String leader = group.awaitLeader(sinceNs);
             context.sleep(context.random().nextInt(context.random().nextInt(10) == 0 ? 500 : 13));
-            sinceNs = context.killNodes(List.of(leader));
+            sinceNs = context.faults().killNodes(List.of(leader));
             down.add(leader);
             if (group.size() - down.size() < group.majoritySize()) {
-                context.startNodes(List.of(down.remove(context.random().nextInt(down.size()))));
+                context.faults().startNodes(List.of(down.remove(context.random().nextInt(down.size()))));
                 sinceNs = context.nowNs();
             }
         }
-        context.startNodes(down);
+        context.faults().startNodes(down);
         workload.stop();
         group.writeAndAwaitApplied(group.size());
         workload.checkHistory();
@@ -475,7 +476,7 @@ public final class RaftCases {
     }
 
     private static void testAgreementOnUnreliableNetwork(TestContext context) {
-        RaftGroupFixture group = context.findOrCreateGroup(5);
+        RaftGroupFixture group = context.controller().findOrCreateGroup(5);
         FaultHandle networkFaults = group.makeNetworkUnreliable();
         int rounds = context.chooseQuickOrFull(10, 49);
         List<CompletableFuture<Result>> parallel = new ArrayList<>();
@@ -494,7 +495,7 @@ public final class RaftCases {
     }
 
     private static void testFigure8OnUnreliableNetwork(TestContext context) {
-        RaftGroupFixture group = context.findOrCreateGroup(5);
+        RaftGroupFixture group = context.controller().findOrCreateGroup(5);
         group.writeAndAwaitApplied(group.size());
         List<FaultHandle> networkFaults = new ArrayList<>(List.of(group.makeNetworkUnreliable()));
         AppendWorkload workload = createWorkload(context, group, true);
@@ -505,7 +506,7 @@ public final class RaftCases {
             if (round == rounds / 5) {
                 networkFaults.add(group.injectMessageReordering());
             }
-            cuts.add(group.isolate(group.membersExcept(context.unreachableNodes())
+            cuts.add(group.isolate(group.membersExcept(context.faults().unreachableNodes())
                     .get(context.random().nextInt(group.size() - cuts.size()))));
             context.sleep(context.random().nextInt(500));
             if (group.size() - cuts.size() < group.majoritySize()) {
@@ -520,31 +521,36 @@ public final class RaftCases {
     }
 
     private static void testWritesDuringRandomCrashesAndIsolation(TestContext context, boolean unreliable) {
-        RaftGroupFixture group = context.findOrCreateGroup(5);
+        RaftGroupFixture group = context.controller().findOrCreateGroup(5);
         FaultHandle networkFaults = unreliable ? group.makeNetworkUnreliable() : null;
         AppendWorkload workload = createWorkload(context, group, unreliable);
         workload.start();
         List<FaultHandle> cuts = new ArrayList<>();
         for (int round = 0; round < context.chooseQuickOrFull(6, 20); round++) {
-            List<String> reachable = group.membersExcept(context.unreachableNodes());
+            List<String> reachable = group.membersExcept(context.faults().unreachableNodes());
             if (context.random().nextInt(10) < 2 && reachable.size() > 1) {
                 cuts.add(group.isolate(reachable.get(context.random().nextInt(reachable.size()))));
             }
             if (context.random().nextInt(10) < 5) {
-                context.startNodes(
-                        context.killedNodes().stream().sorted().limit(1).toList());
+                context.faults()
+                        .startNodes(context.faults().killedNodes().stream()
+                                .sorted()
+                                .limit(1)
+                                .toList());
                 if (!cuts.isEmpty()) {
                     cuts.remove(0).heal();
                 }
             }
-            reachable = group.membersExcept(context.unreachableNodes());
+            reachable = group.membersExcept(context.faults().unreachableNodes());
             if (context.random().nextInt(10) < 2 && reachable.size() > 1) {
-                context.killNodes(List.of(reachable.get(context.random().nextInt(reachable.size()))));
+                context.faults()
+                        .killNodes(List.of(reachable.get(context.random().nextInt(reachable.size()))));
             }
             context.sleep(700);
         }
         cuts.forEach(FaultHandle::heal);
-        context.startNodes(context.killedNodes().stream().sorted().toList());
+        context.faults()
+                .startNodes(context.faults().killedNodes().stream().sorted().toList());
         if (networkFaults != null) {
             networkFaults.heal();
         }

@@ -72,7 +72,7 @@ final class RaftSnapshotCases {
      * checks that this member has a snapshot and serves the correct values.
      */
     private static void testSnapshotInstall(TestContext context, boolean cut, boolean crash, boolean unreliable) {
-        RaftGroupFixture group = context.findOrCreateGroup(3);
+        RaftGroupFixture group = context.controller().findOrCreateGroup(3);
         for (int round = 0; round < context.chooseQuickOrFull(1, 3); round++) {
             group.writeAndAwaitApplied(group.size());
             FaultHandle networkFaults = unreliable ? group.makeNetworkUnreliable() : null;
@@ -81,7 +81,7 @@ final class RaftSnapshotCases {
             writeKeys(context, group, "before-" + round, 0);
             FaultHandle isolation = cut ? group.isolate(victim) : null;
             if (crash) {
-                context.killNodes(List.of(victim));
+                context.faults().killNodes(List.of(victim));
             }
             writeKeys(context, group, "meanwhile-" + round, KEY_COUNT / 2);
             long lastWriteIndex = group.writeAndAwaitApplied(cut || crash ? group.majoritySize() : group.size());
@@ -89,7 +89,7 @@ final class RaftSnapshotCases {
             if (cut) {
                 isolation.heal();
             } else if (crash) {
-                context.startNodes(List.of(victim));
+                context.faults().startNodes(List.of(victim));
             }
             group.writeAndAwaitApplied(group.size());
             long firstLogIndex = group.firstLogIndex(victim);
@@ -135,7 +135,7 @@ final class RaftSnapshotCases {
     }
 
     private static void testAllNodesCrashAfterSnapshot(TestContext context) {
-        RaftGroupFixture group = context.findOrCreateGroup(3);
+        RaftGroupFixture group = context.controller().findOrCreateGroup(3);
         writeKeys(context, group, "known", 0);
         group.forceLogCompaction(group.nodes(), group.writeAndAwaitApplied(group.size()));
         for (int round = 0; round < context.chooseQuickOrFull(1, 5); round++) {
@@ -149,7 +149,7 @@ final class RaftSnapshotCases {
     }
 
     private static void testWriteBetweenRestartsFromSnapshotSurvives(TestContext context) {
-        RaftGroupFixture group = context.findOrCreateGroup(3);
+        RaftGroupFixture group = context.controller().findOrCreateGroup(3);
         byte[] key = group.keyInGroup("init");
         StringBuilder expected = new StringBuilder();
         for (int i = 0; i < 11; i++) {

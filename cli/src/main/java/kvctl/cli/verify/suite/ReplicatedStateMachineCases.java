@@ -83,7 +83,7 @@ public final class ReplicatedStateMachineCases {
     }
 
     private static void testSequentialIncrements(TestContext context) {
-        RaftGroupFixture group = context.findOrCreateGroup(3);
+        RaftGroupFixture group = context.controller().findOrCreateGroup(3);
         byte[] key = group.keyInGroup("counter");
         long version = 0;
         for (int i = 1; i <= 10; i++) {
@@ -99,7 +99,7 @@ public final class ReplicatedStateMachineCases {
     }
 
     private static void testConcurrentIncrements(TestContext context) {
-        RaftGroupFixture group = context.findOrCreateGroup(3);
+        RaftGroupFixture group = context.controller().findOrCreateGroup(3);
         byte[] key = group.keyInGroup("counter");
         incrementConcurrently(context, key, 50);
         assertCounterEquals(context, key, 50);
@@ -126,7 +126,7 @@ public final class ReplicatedStateMachineCases {
     }
 
     private static void testLeaderFailure(TestContext context) {
-        RaftGroupFixture group = context.findOrCreateGroup(3);
+        RaftGroupFixture group = context.controller().findOrCreateGroup(3);
         byte[] key = group.keyInGroup("counter");
         context.append(key, "x");
         FaultHandle cut = group.isolate(group.awaitLeader());
@@ -140,7 +140,7 @@ public final class ReplicatedStateMachineCases {
     }
 
     private static void testIsolatedLeaderRespondsOnlyAfterReconnect(TestContext context) {
-        RaftGroupFixture group = context.findOrCreateGroup(3);
+        RaftGroupFixture group = context.controller().findOrCreateGroup(3);
         group.writeAndAwaitApplied(group.size());
         String leader = group.awaitLeader();
         FaultHandle cut = group.isolate(leader);
@@ -172,7 +172,7 @@ public final class ReplicatedStateMachineCases {
     }
 
     private static void testLogIsReplayedAfterRestart(TestContext context) {
-        RaftGroupFixture group = context.findOrCreateGroup(3);
+        RaftGroupFixture group = context.controller().findOrCreateGroup(3);
         byte[] key = group.keyInGroup("counter");
         incrementConcurrently(context, key, COMMAND_COUNT);
         RaftCases.killAndRestart(context, group.nodes());
@@ -182,13 +182,13 @@ public final class ReplicatedStateMachineCases {
     }
 
     private static void testPendingCommandsReturnWhenAllNodesAreKilled(TestContext context) {
-        RaftGroupFixture group = context.findOrCreateGroup(3);
+        RaftGroupFixture group = context.controller().findOrCreateGroup(3);
         KvClient client = context.newColocatedClient(group.awaitLeader(), 5_000);
         byte[] key = group.keyInGroup("counter");
         List<CompletableFuture<Result>> commands = IntStream.range(0, COMMAND_COUNT)
                 .mapToObj(i -> client.appendAsync(key, TestContext.toBytes("x")))
                 .toList();
-        context.killNodes(group.nodes());
+        context.faults().killNodes(group.nodes());
         long startNs = context.nowNs();
         context.awaitCondition(
                 () -> commands.stream().allMatch(CompletableFuture::isDone),
@@ -199,7 +199,7 @@ public final class ReplicatedStateMachineCases {
         context.assertWithinLimit("end", context.msSince(startNs), context.scaleTimeLimitMs(SHUTDOWN_LIMIT_MS));
         long succeeded = TestContext.countSuccessfulFutures(commands);
         context.logStep("all %d returned, %d of them succeeded", COMMAND_COUNT, succeeded);
-        context.startNodes(group.nodes());
+        context.faults().startNodes(group.nodes());
         group.awaitLeader();
         String value = context.get(key);
         int length = value == null ? 0 : value.length();
@@ -211,13 +211,13 @@ public final class ReplicatedStateMachineCases {
     }
 
     private static void testAppendsStayLinearizableAcrossRestart(TestContext context) {
-        RaftGroupFixture group = context.findOrCreateGroup(3);
+        RaftGroupFixture group = context.controller().findOrCreateGroup(3);
         AppendWorkload workload =
                 new AppendWorkload(context, 5, List.of(context.client()), createPerClientKeys(group), 0, 0);
         workload.start();
         workload.awaitMoreAppends(COMMAND_COUNT / 5);
-        context.killNodes(group.nodes());
-        context.startNodes(group.nodes());
+        context.faults().killNodes(group.nodes());
+        context.faults().startNodes(group.nodes());
         workload.awaitMoreAppends(COMMAND_COUNT / 5);
         workload.stop();
         workload.checkHistory();
@@ -230,7 +230,7 @@ public final class ReplicatedStateMachineCases {
     }
 
     private static void testCounterIsRestoredFromSnapshot(TestContext context) {
-        RaftGroupFixture group = context.findOrCreateGroup(3);
+        RaftGroupFixture group = context.controller().findOrCreateGroup(3);
         byte[] key = group.keyInGroup("counter");
         incrementConcurrently(context, key, COMMAND_COUNT);
         group.forceLogCompaction(group.nodes(), group.writeAndAwaitApplied(group.size()));

@@ -96,10 +96,10 @@ public final class ShardControllerCases {
 
     /** Defines a new group on three consecutive nodes, which are chosen by the hash of the group's name suffix. */
     private Change.NewGroup createGroupDefinition(String suffix) {
-        List<String> nodes = context.nodes();
+        List<String> nodes = context.nodes().names();
         int first = Math.floorMod(suffix.hashCode(), nodes.size());
         List<Integer> ids = IntStream.range(first, first + Math.min(3, nodes.size()))
-                .mapToObj(i -> context.nodeId(nodes.get(i % nodes.size())))
+                .mapToObj(i -> context.nodes().nodeId(nodes.get(i % nodes.size())))
                 .toList();
         return new Change.NewGroup(groupName(suffix), ids, 1);
     }
@@ -195,14 +195,15 @@ public final class ShardControllerCases {
     }
 
     private void testPastConfigurationsSurviveRestarts() {
-        List<String> members =
-                controllerGroup().nodeIds().stream().map(context::nodeName).toList();
+        List<String> members = controllerGroup().nodeIds().stream()
+                .map(context.nodes()::nodeName)
+                .toList();
         for (String node : members.size() < 3 ? List.<String>of() : members) {
-            context.killNodes(List.of(node));
+            context.faults().killNodes(List.of(node));
             assertPastConfigurationsUnchanged();
             context.logStep("without %s: all %d configurations are unchanged", node, history.size());
-            context.startNodes(List.of(node));
-            context.awaitAllLeadersKnown();
+            context.faults().startNodes(List.of(node));
+            context.nodes().awaitAllLeadersKnown();
         }
         assertPastConfigurationsUnchanged();
     }
@@ -299,20 +300,21 @@ public final class ShardControllerCases {
         }
         String[] leader = {null};
         boolean known = context.awaitCondition(
-                () -> (leader[0] = context.pollAllNodes().leader(controller)) != null,
+                () -> (leader[0] = context.nodes().pollAllNodes().leader(controller)) != null,
                 context.scaleHangTimeoutMs(NEW_LEADER_LIMIT_MS));
         context.assertCondition(known, "a leader of the controller", "none");
         String oldLeader = leader[0];
         long startNs = context.nowNs();
-        context.killNodes(List.of(oldLeader));
+        context.faults().killNodes(List.of(oldLeader));
         boolean elected = context.awaitCondition(
-                () -> context.pollAllNodes().leader(controller) != null, context.scaleTimeLimitMs(NEW_LEADER_LIMIT_MS));
+                () -> context.nodes().pollAllNodes().leader(controller) != null,
+                context.scaleTimeLimitMs(NEW_LEADER_LIMIT_MS));
         context.assertCondition(elected, "another leader of the controller", "none");
         long ms = context.msSince(startNs);
         assertPastConfigurationsUnchanged();
         context.assertWithinLimit("leader", ms, context.scaleTimeLimitMs(NEW_LEADER_LIMIT_MS));
         context.logStep(
                 "%s led the controller; %d ms later another node does, with the same configurations", oldLeader, ms);
-        context.startNodes(List.of(oldLeader));
+        context.faults().startNodes(List.of(oldLeader));
     }
 }

@@ -213,7 +213,7 @@ public final class ShardKvCases {
         fixture.joinGroups(1);
         for (int miss = 0; miss < 2; miss++) {
             List<String> missing = List.of(fixture.nodes(0).get(miss));
-            context.killNodes(missing);
+            context.faults().killNodes(missing);
             if (miss == 0) {
                 fixture.joinGroups(2);
                 fixture.leaveGroups(1);
@@ -225,8 +225,8 @@ public final class ShardKvCases {
                 fixture.leaveGroups(2);
             }
             fixture.assertValuesThenAppend();
-            context.startNodes(missing);
-            context.awaitAllLeadersKnown();
+            context.faults().startNodes(missing);
+            context.nodes().awaitAllLeadersKnown();
             fixture.assertValuesThenAppend();
         }
     }
@@ -355,9 +355,9 @@ public final class ShardKvCases {
         int[] owners = context.controller().fetchConfiguration(0).shardGroups();
         bytes[0] = 0;
         bytes[1] = 0;
-        for (String node : context.nodes()) {
-            for (ShardStatus status :
-                    context.await(context.client().admin().shardsAsync(context.nodeId(node)), "shards of " + node)) {
+        for (String node : context.nodes().names()) {
+            for (ShardStatus status : context.await(
+                    context.client().admin().shardsAsync(context.nodes().nodeId(node)), "shards of " + node)) {
                 if (IntStream.of(shards).anyMatch(shard -> shard == status.shardId())) {
                     bytes[owners[status.shardId()] == status.groupId() ? 0 : 1] += status.bytes();
                 }
@@ -403,7 +403,7 @@ public final class ShardKvCases {
         fixture.leaveGroups(0, 2);
         boolean migrated = context.awaitCondition(
                 () -> {
-                    int[] owners = context.fetchShardMap().shardGroups();
+                    int[] owners = context.nodes().fetchShardMap().shardGroups();
                     return migrating.stream().allMatch(shard -> owners[shard] != sourceGroupId);
                 },
                 context.scaleHangTimeoutMs(10_000));

@@ -289,9 +289,10 @@ public final class VerifyCommand implements Callable<Integer> {
 
     static ClusterRequirements.ClusterCapabilities detectCapabilities(SystemUnderTest cluster, TestContext context) {
         Set<ClusterRequirements.Capability> capabilities = EnumSet.noneOf(ClusterRequirements.Capability.class);
-        List<String> nodes = context.nodes();
+        List<String> nodes = context.nodes().names();
         if (nodes.size() > 1) {
-            Fault probe = new Fault.Delay(context.nodeId(nodes.get(0)), context.nodeId(nodes.get(1)), 1, 0);
+            Fault probe = new Fault.Delay(
+                    context.nodes().nodeId(nodes.get(0)), context.nodes().nodeId(nodes.get(1)), 1, 0);
             try {
                 context.cluster()
                         .make(new FaultSpec("delay " + nodes.get(0) + ">" + nodes.get(1) + " 1ms", List.of(probe)), 0)

@@ -60,7 +60,7 @@ public final class VersionedPutCases {
     }
 
     private static void testPutRequiresCurrentVersion(TestContext context) {
-        RaftGroupFixture group = context.findOrCreateGroup(3);
+        RaftGroupFixture group = context.controller().findOrCreateGroup(3);
         byte[] key = group.keyInGroup("k");
         Result absent = putWithExpectedVersion(context, key, 7, "no");
         context.assertSafety(
@@ -86,7 +86,7 @@ public final class VersionedPutCases {
     }
 
     private static void testConcurrentPuts(TestContext context) {
-        RaftGroupFixture group = context.findOrCreateGroup(3);
+        RaftGroupFixture group = context.controller().findOrCreateGroup(3);
         RandomKeyWorkload workload = new RandomKeyWorkload(
                 context,
                 group.workloadClients(CLIENT_COUNT, false),
@@ -100,7 +100,7 @@ public final class VersionedPutCases {
     }
 
     private static void testRetriedPutsApplyOnceOnUnreliableNetwork(TestContext context) {
-        RaftGroupFixture group = context.findOrCreateGroup(3);
+        RaftGroupFixture group = context.controller().findOrCreateGroup(3);
         FaultHandle networkFaults = group.makeNetworkUnreliable();
         List<KvClient> clients = group.workloadClients(group.size(), true);
         byte[] key = group.keyInGroup("k");

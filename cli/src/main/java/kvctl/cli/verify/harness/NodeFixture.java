@@ -1,0 +1,109 @@
+package kvctl.cli.verify.harness;
+
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.List;
+import kvctl.cluster.view.Survey;
+import kvctl.protocol.ShardMap;
+import kvctl.text.Durations;
+
+/** Gives test cases the names of the cluster's nodes, and polls the nodes for their status. */
+public final class NodeFixture {
+    static final long NODE_START_TIMEOUT_MS = 180_000;
+
+    private static final int STATUS_POLL_TIMEOUT_MS = 400;
+    private static final int STATUS_REQUEST_TIMEOUT_MS = 2_000;
+
+    /** The time within which a running node must respond to a status poll, even on a heavily loaded machine. */
+    private static final long NODE_RESPONSE_TIMEOUT_MS = 20_000;
+
+    private final TestContext context;
+    private final ShardMap initialShardMap;
+
+    NodeFixture(TestContext context, ShardMap initialShardMap) {
+        this.context = context;
+        this.initialShardMap = initialShardMap;
+    }
+
+    /** Returns the names of all nodes, in the order of the topology. */
+    public List<String> names() {
+        return initialShardMap.nodes().stream().map(ShardMap.Node::name).toList();
+    }
+
+    public int nodeId(String node) {
+        return initialShardMap.nodeId(node);
+    }
+
+    public String nodeName(int id) {
+        return initialShardMap.nodes().stream()
+                .filter(each -> each.nodeId() == id)
+                .findFirst()
+                .orElseThrow()
+                .name();
+    }
+
+    /**
+     * Returns the names of all nodes, with the members of the controller group last so that they are least likely to be
+     * killed.
+     */
+    public List<String> nodesWithControllersLast() {
+        List<Integer> controllers = initialShardMap.group(ShardMap.CONTROLLER).nodeIds();
+        return initialShardMap.nodes().stream()
+                .sorted(Comparator.comparing(node -> controllers.contains(node.nodeId())))
+                .map(ShardMap.Node::name)
+                .toList();
+    }
+
+    /** Polls all nodes once for their current status. */
+    public Survey pollAllNodes() {
+        return context.cluster().look(names(), STATUS_POLL_TIMEOUT_MS);
+    }
+
+    /**
+     * Polls the given running nodes until all of them have reported their status.
+     *
+     * @throws CaseFailedException if one of the nodes does not respond in time
+     */
+    Survey awaitNodeStatus(Collection<String> names) {
+        Survey[] survey = {null};
+        boolean answered = context.awaitCondition(
+                () -> {
+                    survey[0] = context.cluster().look(names, STATUS_REQUEST_TIMEOUT_MS);
+                    return survey[0].answers().keySet().containsAll(names);
+                },
+                context.scaleHangTimeoutMs(NODE_RESPONSE_TIMEOUT_MS));
+        context.assertCondition(
+                answered,
+                "a response from " + RaftGroupFixture.joinWithCommas(names),
+                "responses only from "
+                        + RaftGroupFixture.joinWithCommas(survey[0].answers().keySet()));
+        return survey[0];
+    }
+
+    /**
+     * Fetches the current shard map, as known to the nodes that respond.
+     *
+     * @throws CaseFailedException if no node responds in time
+     */
+    public ShardMap fetchShardMap() {
+        ShardMap[] map = {null};
+        boolean known = context.awaitCondition(
+                () -> (map[0] = pollAllNodes().map()) != null, context.scaleHangTimeoutMs(NODE_RESPONSE_TIMEOUT_MS));
+        context.assertCondition(known, "a response from a node", "none");
+        return map[0];
+    }
+
+    /** Waits until every replica of every node knows its leader. */
+    public void awaitAllLeadersKnown() {
+        boolean known = context.awaitCondition(
+                () -> {
+                    Survey survey = pollAllNodes();
+                    return names().stream().allMatch(survey::joined);
+                },
+                context.scaleHangTimeoutMs(NODE_START_TIMEOUT_MS));
+        context.assertCondition(
+                known,
+                "a leader for every replica",
+                "not within " + Durations.format(context.scaleHangTimeoutMs(NODE_START_TIMEOUT_MS)));
+    }
+}
