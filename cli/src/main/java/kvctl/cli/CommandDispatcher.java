@@ -9,7 +9,7 @@ import java.util.OptionalInt;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
-import kvctl.cli.command.cluster.LocalNodeProcessControl;
+import kvctl.cli.command.launch.LocalNodeProcessControl;
 import kvctl.cli.command.repl.Repl;
 import kvctl.cli.command.script.ScriptRunner;
 import kvctl.cli.core.options.TildeExpansion;

@@ -7,7 +7,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import kvctl.cli.command.cluster.ClusterLock;
+import kvctl.cli.command.launch.ClusterLock;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.StoredTopology;
 import kvctl.node.topology.Topology;

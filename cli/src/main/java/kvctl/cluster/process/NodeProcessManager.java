@@ -20,6 +20,9 @@ import kvctl.node.topology.Topology;
  * a crash.
  */
 public final class NodeProcessManager {
+    /** How long commands wait for a node to stop gracefully before they kill it. */
+    public static final long STOP_TIMEOUT_MS = 10_000;
+
     private static final long POLL_INTERVAL_MS = 10;
 
     /**

@@ -19,7 +19,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Stream;
 import kvctl.cli.Main;
-import kvctl.cli.command.cluster.ClusterLock;
+import kvctl.cli.command.launch.ClusterLock;
 import kvctl.cli.core.output.Console;
 import kvctl.node.topology.Topology;
 import kvctl.text.UserException;

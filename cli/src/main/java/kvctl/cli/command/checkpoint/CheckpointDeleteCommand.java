@@ -2,7 +2,7 @@ package kvctl.cli.command.checkpoint;
 
 import java.io.IOException;
 import java.util.concurrent.Callable;
-import kvctl.cli.command.cluster.ClusterLock;
+import kvctl.cli.command.launch.ClusterLock;
 import kvctl.cli.core.output.ConfirmPrompt;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.local.Checkpoint;

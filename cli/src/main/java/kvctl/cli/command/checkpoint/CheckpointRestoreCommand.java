@@ -4,10 +4,11 @@ import java.io.IOException;
 import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.Callable;
-import kvctl.cli.command.cluster.ClusterLock;
-import kvctl.cli.command.cluster.ClusterStartPlan;
-import kvctl.cli.command.cluster.LocalNodeStarter;
+import kvctl.cli.command.launch.ClusterLock;
+import kvctl.cli.command.launch.ClusterStartPlan;
+import kvctl.cli.command.launch.LocalNodeStarter;
 import kvctl.cli.command.node.NodeProcessCommand;
+import kvctl.cli.core.options.TopologyFiles;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.ConfirmPrompt;
 import kvctl.cli.core.output.RowWriter;
@@ -168,7 +169,7 @@ final class CheckpointRestoreCommand implements Callable<Integer> {
             // port.
             return Topology.parse("topology.yaml", topology.toYaml());
         } catch (TopologyException e) {
-            throw ClusterStartPlan.toConfigError(e);
+            throw TopologyFiles.toConfigError(e);
         }
     }
 }

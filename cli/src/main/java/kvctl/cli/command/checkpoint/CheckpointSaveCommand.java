@@ -10,7 +10,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
-import kvctl.cli.command.cluster.ClusterLock;
+import kvctl.cli.command.launch.ClusterLock;
 import kvctl.cli.command.node.NodeAddCommand;
 import kvctl.cli.command.node.NodeProcessCommand;
 import kvctl.cli.core.options.LiveClusterInfo;

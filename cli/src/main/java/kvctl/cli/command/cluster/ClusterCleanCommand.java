@@ -13,6 +13,7 @@ import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import kvctl.cli.command.launch.ClusterLock;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.ConfirmPrompt;
 import kvctl.cli.core.output.RowWriter;
@@ -129,7 +130,7 @@ final class ClusterCleanCommand implements Callable<Integer> {
     private static void stopProcess(long pid) throws IOException {
         ProcessRef process = ProcessRef.of(pid).orElse(null);
         if (process != null) {
-            NodeProcessManager.stopOrphanProcess(process, ClusterDownCommand.STOP_TIMEOUT_MS);
+            NodeProcessManager.stopOrphanProcess(process, NodeProcessManager.STOP_TIMEOUT_MS);
         }
     }
 

@@ -6,6 +6,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
+import kvctl.cli.command.launch.ClusterLock;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.ConfirmPrompt;
 import kvctl.cli.core.output.RowWriter;
@@ -37,8 +38,6 @@ import picocli.CommandLine.Parameters;
             "    kvctl cluster down --all"
         })
 public final class ClusterDownCommand implements Callable<Integer> {
-    public static final long STOP_TIMEOUT_MS = 10_000;
-
     private final Shell shell;
 
     @Parameters(
@@ -127,7 +126,7 @@ public final class ClusterDownCommand implements Callable<Integer> {
         List<String> alive = manager.filterAlive(
                 dir.endpoints().nodes().stream().map(Endpoints.Node::name).toList());
         dir.forgetLaunch();
-        int killed = manager.stop(alive, STOP_TIMEOUT_MS).size();
+        int killed = manager.stop(alive, NodeProcessManager.STOP_TIMEOUT_MS).size();
         manager.stopProgramHost();
         if (purge) {
             dir.delete();

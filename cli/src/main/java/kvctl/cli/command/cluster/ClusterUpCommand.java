@@ -5,7 +5,13 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
-import java.util.stream.Collectors;
+import kvctl.cli.command.certs.NodeCertificates;
+import kvctl.cli.command.launch.ClusterLock;
+import kvctl.cli.command.launch.ClusterStartPlan;
+import kvctl.cli.command.launch.LocalNodeStarter;
+import kvctl.cli.command.launch.StartupProgressPrinter;
+import kvctl.cli.command.topology.TopologyDiff;
+import kvctl.cli.command.topology.UnappliedChanges;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.RowWriter;
@@ -20,7 +26,6 @@ import kvctl.cluster.local.Launch;
 import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.local.ProgramHostDir;
 import kvctl.cluster.local.StoredTopology;
-import kvctl.cluster.process.ExternalProgramCommand;
 import kvctl.cluster.process.NodeLauncher;
 import kvctl.cluster.process.NodeProcessManager;
 import kvctl.cluster.process.NodeStartupCoordinator;
@@ -336,7 +341,7 @@ final class ClusterUpCommand implements Callable<Integer> {
             throw new UserException(e.code(), e.getMessage() + separator + ALL_STOPPED_MESSAGE, e.hint(), e);
         } finally {
             if (!ready) {
-                manager.stop(plan.nodeNames(), ClusterDownCommand.STOP_TIMEOUT_MS);
+                manager.stop(plan.nodeNames(), NodeProcessManager.STOP_TIMEOUT_MS);
                 manager.stopProgramHost();
                 plan.dir().forgetLaunch();
                 if (signals.exitCode() != 0) {
@@ -451,16 +456,11 @@ final class ClusterUpCommand implements Callable<Integer> {
                                 .map(Topology.Group::name)
                                 .toList(),
                         plan.dir().dataDir(node.name()).toString(),
-                        quoteForShell(launcher.commandLine(plan.topology(), node)));
+                        CliText.quoteForShell(launcher.commandLine(plan.topology(), node)));
             }
             rows.writeTrailingField("cluster", plan.dir().name());
         }
         return 0;
-    }
-
-    /** Joins arguments into a command line, quoted so that a shell parses it back into the same arguments. */
-    static String quoteForShell(List<String> args) {
-        return args.stream().map(ExternalProgramCommand::shellQuote).collect(Collectors.joining(" "));
     }
 
     private NodeLauncher createNodeLauncher(ClusterStartPlan plan, Launch launch) {

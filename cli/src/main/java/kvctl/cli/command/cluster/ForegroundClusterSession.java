@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
+import kvctl.cli.command.launch.ClusterStartPlan;
 import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
@@ -111,7 +112,7 @@ final class ForegroundClusterSession {
         List<String> alive = manager.filterAlive(plan.nodeNames());
         if (!alive.isEmpty()) {
             shell.printInfo("Stopping " + String.join(", ", alive) + " ...");
-            List<String> killed = manager.stop(alive, ClusterDownCommand.STOP_TIMEOUT_MS);
+            List<String> killed = manager.stop(alive, NodeProcessManager.STOP_TIMEOUT_MS);
             String killedSuffix = killed.isEmpty() ? "" : " (" + String.join(", ", killed) + " had to be killed)";
             long tookMs = (System.nanoTime() - startNs) / 1_000_000;
             shell.printInfo("Stopped in " + Durations.format(tookMs) + killedSuffix + ". Data is kept in "
@@ -125,7 +126,7 @@ final class ForegroundClusterSession {
     }
 
     private void awaitProcessExits() {
-        long deadlineNs = System.nanoTime() + ClusterDownCommand.STOP_TIMEOUT_MS * 1_000_000;
+        long deadlineNs = System.nanoTime() + NodeProcessManager.STOP_TIMEOUT_MS * 1_000_000;
         processes
                 .values()
                 .forEach(process -> process.awaitExitCode(Math.max(0, deadlineNs - System.nanoTime()) / 1_000_000));

@@ -2,7 +2,7 @@ package kvctl.cli.command.node;
 
 import java.io.IOException;
 import java.util.concurrent.Callable;
-import kvctl.cli.command.cluster.LocalNodeStarter;
+import kvctl.cli.command.launch.LocalNodeStarter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CommandTable;
 import kvctl.cluster.local.ClusterDir;

@@ -4,11 +4,10 @@ import java.io.IOException;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
-import kvctl.cli.command.cluster.ClusterDownCommand;
-import kvctl.cli.command.cluster.ClusterLock;
-import kvctl.cli.command.cluster.ClusterStartPlan;
-import kvctl.cli.command.cluster.LocalNodeStarter;
+import kvctl.cli.command.launch.ClusterLock;
+import kvctl.cli.command.launch.LocalNodeStarter;
 import kvctl.cli.core.options.NodeSelector;
+import kvctl.cli.core.options.TopologyFiles;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.KvException;
 import kvctl.cluster.local.ClusterDir;
@@ -147,7 +146,7 @@ final class LocalMembershipManager {
         if (node != null) {
             saveTopology(topology.removing(node.id()));
         }
-        new NodeProcessManager(dir).stop(List.of(name), ClusterDownCommand.STOP_TIMEOUT_MS);
+        new NodeProcessManager(dir).stop(List.of(name), NodeProcessManager.STOP_TIMEOUT_MS);
         dir.forgetNode(name);
     }
 
@@ -187,7 +186,7 @@ final class LocalMembershipManager {
         try {
             return Topology.parse("topology", next.toYaml());
         } catch (TopologyException e) {
-            throw ClusterStartPlan.toConfigError(e);
+            throw TopologyFiles.toConfigError(e);
         }
     }
 

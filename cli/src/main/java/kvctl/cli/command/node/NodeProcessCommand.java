@@ -12,12 +12,12 @@ import java.util.TreeMap;
 import java.util.concurrent.Callable;
 import java.util.random.RandomGenerator;
 import java.util.stream.Collectors;
-import kvctl.cli.command.cluster.ClusterLock;
-import kvctl.cli.command.cluster.ClusterStartPlan;
-import kvctl.cli.command.cluster.LocalNodeStarter;
-import kvctl.cli.command.cluster.UnappliedChanges;
+import kvctl.cli.command.launch.ClusterLock;
+import kvctl.cli.command.launch.LocalNodeStarter;
+import kvctl.cli.command.topology.UnappliedChanges;
 import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.options.NodeSelector;
+import kvctl.cli.core.options.TopologyFiles;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
@@ -198,7 +198,7 @@ public final class NodeProcessCommand implements Callable<Integer> {
         try {
             return StoredTopology.read(dir);
         } catch (TopologyException e) {
-            throw ClusterStartPlan.toConfigError(e);
+            throw TopologyFiles.toConfigError(e);
         }
     }
 

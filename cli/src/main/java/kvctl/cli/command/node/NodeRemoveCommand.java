@@ -3,7 +3,7 @@ package kvctl.cli.command.node;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.Callable;
-import kvctl.cli.command.cluster.LocalNodeStarter;
+import kvctl.cli.command.launch.LocalNodeStarter;
 import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;

@@ -4,9 +4,8 @@ import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
-import kvctl.cli.command.cluster.ClusterDownCommand;
-import kvctl.cli.command.cluster.LocalNodeStarter;
-import kvctl.cli.command.cluster.NodeSecurityCheck;
+import kvctl.cli.command.certs.NodeSecurityCheck;
+import kvctl.cli.command.launch.LocalNodeStarter;
 import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.ConfirmPrompt;
@@ -76,7 +75,7 @@ final class NodeReplaceCommand implements Callable<Integer> {
                     cluster.dir(),
                     cluster.topology(),
                     List.of(cluster.topology().node(node.nodeId())));
-            new NodeProcessManager(cluster.dir()).stop(List.of(name), ClusterDownCommand.STOP_TIMEOUT_MS);
+            new NodeProcessManager(cluster.dir()).stop(List.of(name), NodeProcessManager.STOP_TIMEOUT_MS);
             cluster.dir().forgetNode(name);
             cluster.startNode(cluster.topology().node(node.nodeId()), waitMs);
             return 0;

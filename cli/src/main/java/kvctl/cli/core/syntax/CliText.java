@@ -2,6 +2,8 @@ package kvctl.cli.core.syntax;
 
 import java.util.Collection;
 import java.util.List;
+import java.util.stream.Collectors;
+import kvctl.cluster.process.ExternalProgramCommand;
 import kvctl.text.Bytes;
 import org.jspecify.annotations.Nullable;
 
@@ -169,5 +171,10 @@ public final class CliText {
             }
         }
         return d[a.length()][b.length()];
+    }
+
+    /** Joins arguments into a command line, quoted so that a shell parses it back into the same arguments. */
+    public static String quoteForShell(List<String> args) {
+        return args.stream().map(ExternalProgramCommand::shellQuote).collect(Collectors.joining(" "));
     }
 }

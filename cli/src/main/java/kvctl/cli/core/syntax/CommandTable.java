@@ -71,7 +71,7 @@ public final class CommandTable {
               list        reads    command.cluster.ClusterListCommand               : clusters list / ls
               use         reads    command.cluster.ClusterUseCommand                : use switch connect / switch select
               logs        reads    command.node.LogsCommand                        : logs tail / log tail
-              certs       writes   command.cluster.CertsCommand
+              certs       writes   command.certs.CertsCommand
               clean       changes  command.cluster.ClusterCleanCommand
               verify      reads    command.backup.VerifyReplicasCommand
             repl          reads    command.repl.ReplCommand                  person

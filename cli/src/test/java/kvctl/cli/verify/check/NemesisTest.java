@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.function.Consumer;
 import kvctl.cli.CommandDispatcher;
 import kvctl.cli.FakeNodeTestBase;
-import kvctl.cli.command.cluster.LocalNodeProcessControl;
+import kvctl.cli.command.launch.LocalNodeProcessControl;
 import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.verify.workload.FaultLog;

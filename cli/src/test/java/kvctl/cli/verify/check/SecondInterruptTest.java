@@ -9,7 +9,7 @@ import java.util.Map;
 import kvctl.cli.CommandDispatcher;
 import kvctl.cli.FakeNode;
 import kvctl.cli.TestConsole;
-import kvctl.cli.command.cluster.LocalNodeProcessControl;
+import kvctl.cli.command.launch.LocalNodeProcessControl;
 import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.StopSignalHandler;

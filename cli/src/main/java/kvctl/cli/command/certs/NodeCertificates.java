@@ -1,4 +1,4 @@
-package kvctl.cli.command.cluster;
+package kvctl.cli.command.certs;
 
 import java.io.IOException;
 import java.net.InetAddress;
@@ -123,7 +123,7 @@ public final class NodeCertificates {
     }
 
     /** Issues the missing or outdated certificates of a local cluster, if it uses TLS and the CA's key is available. */
-    static void update(Shell shell, Topology topology) throws IOException {
+    public static void update(Shell shell, Topology topology) throws IOException {
         if (topology.service().tls().isEmpty()) {
             return;
         }

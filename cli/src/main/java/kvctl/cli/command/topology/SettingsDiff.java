@@ -1,7 +1,6 @@
-package kvctl.cli.command.cluster;
+package kvctl.cli.command.topology;
 
 import java.io.IOException;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -9,6 +8,12 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
+import kvctl.cli.command.certs.NodeCertificates;
+import kvctl.cli.command.certs.NodeSecurityCheck;
+import kvctl.cli.command.launch.ClusterLock;
+import kvctl.cli.command.launch.ClusterStartPlan;
+import kvctl.cli.command.launch.LocalNodeStarter;
+import kvctl.cli.core.options.TopologyFiles;
 import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.local.ClusterDir;
@@ -86,23 +91,12 @@ final class SettingsDiff {
         values.put("ack", service.ack());
         values.put("redis", service.redis());
         values.put("answer_within", service.answerMs());
-        values.put("tls", realPath(service.tls()));
-        values.put("tokens", realPath(service.tokens()));
+        values.put("tls", TopologyFiles.realPath(service.tls()));
+        values.put("tokens", TopologyFiles.realPath(service.tokens()));
         values.put("names", Set.copyOf(service.names()));
         values.put("program", Optional.ofNullable(service.program()));
         topology.present().forEach(each -> values.put(ADDRESS_PREFIX + each.name(), each.address()));
         return values;
-    }
-
-    /** Resolves the symbolic links in a directory setting, unless the setting is empty or the directory is missing. */
-    static String realPath(String directory) {
-        try {
-            return directory.isEmpty()
-                    ? directory
-                    : Path.of(directory).toRealPath().toString();
-        } catch (IOException e) {
-            return directory;
-        }
     }
 
     /** Returns whether a restarted node could not connect to those that still have the old settings. */
@@ -183,7 +177,7 @@ final class SettingsDiff {
         try {
             Topology.parse(dir.topologyFile().getFileName().toString(), target.toYaml());
         } catch (TopologyException e) {
-            throw ClusterStartPlan.toConfigError(e);
+            throw TopologyFiles.toConfigError(e);
         }
         NodeCertificates.update(shell, target);
         NodeSecurityCheck.run(dir, target, nodes);

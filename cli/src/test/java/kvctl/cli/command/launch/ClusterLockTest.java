@@ -1,4 +1,4 @@
-package kvctl.cli.command.cluster;
+package kvctl.cli.command.launch;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

@@ -1,4 +1,4 @@
-package kvctl.cli.command.cluster;
+package kvctl.cli.command.launch;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -9,6 +9,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
+import kvctl.cli.command.certs.NodeSecurityCheck;
+import kvctl.cli.core.options.TopologyFiles;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Launch;
 import kvctl.cluster.local.ProgramHostDir;
@@ -54,7 +56,7 @@ public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existi
      * @param program the external program that the nodes run; only used without a topology file
      * @param firstNodeNumber the number in the name of the program's first node
      */
-    record ClusterUpOptions(
+    public record ClusterUpOptions(
             @Nullable Path file,
             @Nullable String name,
             @Nullable Integer nodes,
@@ -82,7 +84,7 @@ public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existi
      *
      * @throws UserException if the request contradicts itself, the topology file or the cluster's existing data
      */
-    static ClusterStartPlan fromRequest(Path home, ClusterUpOptions request) {
+    public static ClusterStartPlan fromRequest(Path home, ClusterUpOptions request) {
         if (request.file() != null
                 && (request.nodes() != null || request.groups() != null || request.basePort() != null)) {
             throw UserException.usage(
@@ -113,13 +115,13 @@ public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existi
                 // The cluster has no data, so its set of nodes can change without losing anything.
                 return new ClusterStartPlan(dir, topology, true);
             }
-            if (existing && !hasSameDataLayout(topology, stored) && !TopologyDiff.isAlreadyApplied(dir, topology)) {
+            if (existing && !hasSameDataLayout(topology, stored) && !isAlreadyApplied(dir, topology)) {
                 throw new TopologyMismatch(home, dir, stored, topology).toException(request);
             }
             return new ClusterStartPlan(
                     dir, existing ? mergeStoredMembersWithSettings(stored, topology) : topology, existing);
         } catch (TopologyException e) {
-            throw toConfigError(e);
+            throw TopologyFiles.toConfigError(e);
         }
     }
 
@@ -191,16 +193,12 @@ public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existi
                 topology.placement());
     }
 
-    public static UserException toConfigError(TopologyException e) {
-        return new UserException(ExitCode.CONFIG, e.getMessage(), null, e);
-    }
-
     /**
      * Returns whether two topologies have the same shard count, placement, storage type, groups, controller nodes and
      * initial nodes. Ports, heap sizes and similar settings may change between starts, but the assignment of data to
      * nodes may not.
      */
-    static boolean hasSameDataLayout(Topology a, Topology b) {
+    public static boolean hasSameDataLayout(Topology a, Topology b) {
         return a.shards() == b.shards()
                 && a.placement().equals(b.placement())
                 && a.service().storage() == b.service().storage()
@@ -248,7 +246,7 @@ public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existi
                 stored.placement());
     }
 
-    boolean matchesStoredTopology() {
+    public boolean matchesStoredTopology() {
         return existing && StoredTopology.read(dir).equals(topology);
     }
 
@@ -256,14 +254,14 @@ public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existi
      * Stores the topology, access token, endpoints and launch options of the cluster that is about to start, so that
      * other commands can find it.
      */
-    void persist(Launch launch) throws IOException {
+    public void persist(Launch launch) throws IOException {
         StoredTopology.write(dir, topology);
         dir.makeToken();
         dir.write(StoredTopology.toEndpoints(topology, System.currentTimeMillis()));
         dir.write(launch);
     }
 
-    List<String> nodeNames() {
+    public List<String> nodeNames() {
         return topology.present().stream().map(Topology.Node::name).toList();
     }
 
@@ -308,7 +306,7 @@ public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existi
         }
     }
 
-    static void checkPortAvailable(ClusterDir dir, Topology.Node node) {
+    public static void checkPortAvailable(ClusterDir dir, Topology.Node node) {
         String holder; // Describes the process that holds the port; null if the port is free.
         try {
             holder = Poll.until(
@@ -342,5 +340,14 @@ public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existi
         return ListeningProcess.findByPort(port)
                 .map(process -> " by pid " + process.pid() + " (" + process.command() + ")")
                 .orElse("");
+    }
+
+    /**
+     * Returns whether this topology has already been applied to the cluster, in which case any remaining difference
+     * comes from later manual changes.
+     */
+    public static boolean isAlreadyApplied(ClusterDir dir, Topology desired) {
+        Path appliedFile = dir.appliedFile();
+        return Files.exists(appliedFile) && hasSameDataLayout(desired, Topology.readGenerated(appliedFile));
     }
 }

@@ -1,4 +1,4 @@
-package kvctl.cli.command.cluster;
+package kvctl.cli.command.topology;
 
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -8,10 +8,13 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
+import kvctl.cli.command.launch.ClusterStartPlan;
+import kvctl.cli.core.options.TopologyFiles;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.CliText;
 import kvctl.client.KvException;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.ProgramHostDir;
@@ -29,7 +32,7 @@ import org.jspecify.annotations.Nullable;
  * cluster match the file. {@link MembershipPlan} covers the nodes and groups, and {@link SettingsDiff} covers
  * the settings that need a restart.
  */
-record TopologyDiff(ClusterDir dir, Path file, Topology desired) {
+public record TopologyDiff(ClusterDir dir, Path file, Topology desired) {
     /**
      * Timeout for node status requests. It is long enough for a busy node to respond, because the commands that change
      * the topology are derived from the responses.
@@ -49,7 +52,7 @@ record TopologyDiff(ClusterDir dir, Path file, Topology desired) {
      * @param force whether to compare with the live cluster even if the file's members have not changed since it was
      *     last used
      */
-    static @Nullable TopologyDiff compute(Path home, Path file, @Nullable String name, boolean force) {
+    public static @Nullable TopologyDiff compute(Path home, Path file, @Nullable String name, boolean force) {
         try {
             Topology desired = Topology.read(file);
             ClusterDir dir = ClusterDir.of(home, name == null ? desired.cluster() : name);
@@ -64,7 +67,7 @@ record TopologyDiff(ClusterDir dir, Path file, Topology desired) {
                     changedFixedSettings(StoredTopology.read(dir), desired).isEmpty();
             return canChange && (force || diff.haveMembersChanged()) ? diff : null;
         } catch (TopologyException e) {
-            throw ClusterStartPlan.toConfigError(e);
+            throw TopologyFiles.toConfigError(e);
         }
     }
 
@@ -72,7 +75,7 @@ record TopologyDiff(ClusterDir dir, Path file, Topology desired) {
      * Returns whether the file's nodes or groups have changed since the cluster was created or the file last applied.
      */
     boolean haveMembersChanged() {
-        if (isAlreadyApplied(dir, desired)) {
+        if (ClusterStartPlan.isAlreadyApplied(dir, desired)) {
             return false;
         }
         // A file that was changed, applied and changed back matches the initial members, but not the current ones.
@@ -143,16 +146,6 @@ record TopologyDiff(ClusterDir dir, Path file, Topology desired) {
     }
 
     /**
-     * Returns whether this topology has already been applied to the cluster, in which case any remaining difference
-     * comes from later manual changes.
-     */
-    static boolean isAlreadyApplied(ClusterDir dir, Topology desired) {
-        Path appliedFile = dir.appliedFile();
-        return Files.exists(appliedFile)
-                && ClusterStartPlan.hasSameDataLayout(desired, Topology.readGenerated(appliedFile));
-    }
-
-    /**
      * Returns the correct topology line for each added node that has a different address in the file. The cluster
      * stores the address at which a node was added, and a restart does not change it.
      */
@@ -167,10 +160,10 @@ record TopologyDiff(ClusterDir dir, Path file, Topology desired) {
 
     /** Formats a command as the user would type it in a shell. */
     private String formatCommand(List<String> command) {
-        return "kvctl -c " + dir.name() + " " + ClusterUpCommand.quoteForShell(command);
+        return "kvctl -c " + dir.name() + " " + CliText.quoteForShell(command);
     }
 
-    int printCommands(Shell shell) {
+    public int printCommands(Shell shell) {
         List<List<String>> commands = planCommands();
         try (RowWriter rows = shell.openRowWriter("cluster-changes", Column.ofText("command"))) {
             commands.forEach(command -> rows.writeRow(formatCommand(command)));
@@ -195,7 +188,7 @@ record TopologyDiff(ClusterDir dir, Path file, Topology desired) {
      * Returns the error for a changed topology file without {@code --apply}. Its hint lists the commands that would be
      * run.
      */
-    UserException applyOptionRequiredError() {
+    public UserException applyOptionRequiredError() {
         List<String> hint =
                 new ArrayList<>(List.of("--apply makes the changes while the cluster runs, with these " + "commands:"));
         planCommands().forEach(command -> hint.add("  " + formatCommand(command)));
@@ -216,7 +209,7 @@ record TopologyDiff(ClusterDir dir, Path file, Topology desired) {
      * @param waitMs how long to wait for a restarted node
      * @return the exit code of the first command that fails, or 0
      */
-    int apply(Shell shell, CommandRunner runner, long waitMs) throws IOException {
+    public int apply(Shell shell, CommandRunner runner, long waitMs) throws IOException {
         // The settings come first, because the old ones may be what keeps a node from starting. They are compared again
         // afterwards, because an added node starts with the settings of the first one, and a removed one frees its
         // port.

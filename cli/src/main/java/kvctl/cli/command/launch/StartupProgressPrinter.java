@@ -1,4 +1,4 @@
-package kvctl.cli.command.cluster;
+package kvctl.cli.command.launch;
 
 import java.util.LinkedHashMap;
 import java.util.Map;

@@ -1,9 +1,10 @@
-package kvctl.cli.command.cluster;
+package kvctl.cli.command.topology;
 
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.CliText;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.StoredTopology;
 import kvctl.node.topology.Topology;
@@ -61,7 +62,7 @@ public record UnappliedChanges(String message, String hint) {
     }
 
     /** Returns the report for a running cluster and its file, or null if they match. */
-    static @Nullable UnappliedChanges compare(TopologyDiff diff, boolean includeMembers) {
+    public static @Nullable UnappliedChanges compare(TopologyDiff diff, boolean includeMembers) {
         Topology stored = StoredTopology.read(diff.dir());
         SettingsDiff settings = new SettingsDiff(diff.dir(), diff.desired());
         List<String> fixed = TopologyDiff.changedFixedSettings(stored, diff.desired());
@@ -107,15 +108,15 @@ public record UnappliedChanges(String message, String hint) {
     }
 
     private static String quote(Path file) {
-        return ClusterUpCommand.quoteForShell(List.of(file.toString()));
+        return CliText.quoteForShell(List.of(file.toString()));
     }
 
-    void print(Shell shell) {
+    public void print(Shell shell) {
         shell.console().printErr(message);
         shell.console().printErr("hint: " + shell.formatHint(hint).replace("\n", "\n      "));
     }
 
-    UserException toException(ExitCode code) {
+    public UserException toException(ExitCode code) {
         return new UserException(code, message, hint);
     }
 }

@@ -1,4 +1,4 @@
-package kvctl.cli.command.cluster;
+package kvctl.cli.command.launch;
 
 import java.io.IOException;
 import java.nio.channels.FileChannel;

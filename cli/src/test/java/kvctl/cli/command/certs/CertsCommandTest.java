@@ -1,4 +1,4 @@
-package kvctl.cli.command.cluster;
+package kvctl.cli.command.certs;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;

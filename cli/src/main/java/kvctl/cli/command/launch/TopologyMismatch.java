@@ -1,8 +1,9 @@
-package kvctl.cli.command.cluster;
+package kvctl.cli.command.launch;
 
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Collectors;
+import kvctl.cli.core.syntax.CliText;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.node.topology.Topology;
 import kvctl.text.ExitCode;
@@ -46,7 +47,7 @@ record TopologyMismatch(Path home, ClusterDir dir, Topology stored, Topology des
         return request.file() == null || !onlyMembers || desired.program() != null
                 ? ""
                 : "; then kvctl cluster up -f "
-                        + ClusterUpCommand.quoteForShell(List.of(request.file().toString()))
+                        + CliText.quoteForShell(List.of(request.file().toString()))
                         + " --apply changes its nodes and groups to match the file";
     }
 
@@ -96,15 +97,14 @@ record TopologyMismatch(Path home, ClusterDir dir, Topology stored, Topology des
         StringBuilder command = new StringBuilder("kvctl cluster up --name " + dir.name() + number);
         if (request.file() != null) {
             command.append(" -f ")
-                    .append(ClusterUpCommand.quoteForShell(
-                            List.of(request.file().toString())));
+                    .append(CliText.quoteForShell(List.of(request.file().toString())));
         } else {
             command.append(" --nodes ").append(desired.nodes().size());
             command.append(
                     request.program() == null
                             ? " --groups " + desired.groups().size()
                             : " --program "
-                                    + ClusterUpCommand.quoteForShell(
+                                    + CliText.quoteForShell(
                                             List.of(request.program().command())));
             if (request.program() != null && request.program().hasPort()) {
                 command.append(" --speaks ").append(request.program().speaks().word());

@@ -1,9 +1,10 @@
-package kvctl.cli.command.cluster;
+package kvctl.cli.command.launch;
 
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.util.List;
+import kvctl.cli.command.certs.NodeSecurityCheck;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.InitialTopologyFactory;
@@ -90,7 +91,7 @@ public record LocalNodeStarter(Shell shell, ClusterDir dir, Topology topology) {
      * @param message the message to show if any data was discarded
      * @return the topology that the caller must store and use from now on; unchanged if the cluster was not reset
      */
-    static Topology resetStoppedInMemoryCluster(Shell shell, ClusterDir dir, Topology topology, String message)
+    public static Topology resetStoppedInMemoryCluster(Shell shell, ClusterDir dir, Topology topology, String message)
             throws IOException {
         NodeProcessManager manager = new NodeProcessManager(dir);
         if (!topology.isInMemory()
@@ -131,7 +132,7 @@ public record LocalNodeStarter(Shell shell, ClusterDir dir, Topology topology) {
     }
 
     public void stop(List<String> names) throws IOException {
-        List<String> killed = new NodeProcessManager(dir).stop(names, ClusterDownCommand.STOP_TIMEOUT_MS);
+        List<String> killed = new NodeProcessManager(dir).stop(names, NodeProcessManager.STOP_TIMEOUT_MS);
         if (!killed.isEmpty()) {
             shell.console().printErr(String.join(", ", killed) + " did not stop in time and had to be killed.");
         }

@@ -1,4 +1,4 @@
-package kvctl.cli.command.cluster;
+package kvctl.cli.command.topology;
 
 import java.util.ArrayList;
 import java.util.Collections;

@@ -1,4 +1,4 @@
-package kvctl.cli.command.cluster;
+package kvctl.cli.command.certs;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -17,9 +17,11 @@ import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
+import kvctl.cli.core.options.TopologyFiles;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.CliText;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.KvctlHome;
 import kvctl.cluster.local.StoredTopology;
@@ -431,7 +433,7 @@ final class CertsCommand implements Callable<Integer> {
         try {
             return Topology.read(file);
         } catch (TopologyException e) {
-            throw ClusterStartPlan.toConfigError(e);
+            throw TopologyFiles.toConfigError(e);
         }
     }
 
@@ -445,8 +447,8 @@ final class CertsCommand implements Callable<Integer> {
         for (ClusterDir dir : ClusterDir.all(KvctlHome.locate(shell.console().env()))) {
             try {
                 if (dir.exists()
-                        && SettingsDiff.realPath(dir.endpoints().tls())
-                                .equals(SettingsDiff.realPath(certsDir.toString()))) {
+                        && TopologyFiles.realPath(dir.endpoints().tls())
+                                .equals(TopologyFiles.realPath(certsDir.toString()))) {
                     StoredTopology.read(dir).present().stream()
                             .filter(Topology.Node::added)
                             .forEach(node -> nodes.putIfAbsent(node.name(), node));
@@ -487,8 +489,8 @@ final class CertsCommand implements Callable<Integer> {
             shell.printInfo("        tls: " + relativeDir);
             shell.printInfo("        tokens: " + relativeDir);
             shell.printInfo("      if the cluster is running on this machine, apply them:");
-            shell.printInfo("        kvctl cluster up -f " + ClusterUpCommand.quoteForShell(List.of(file.toString()))
-                    + " --apply");
+            shell.printInfo(
+                    "        kvctl cluster up -f " + CliText.quoteForShell(List.of(file.toString())) + " --apply");
         } else {
             shell.printInfo("next  start the nodes");
         }

@@ -1,9 +1,10 @@
-package kvctl.cli.command.cluster;
+package kvctl.cli.command.certs;
 
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.List;
+import kvctl.cli.core.syntax.CliText;
 import kvctl.client.Credentials;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Launch;
@@ -35,7 +36,7 @@ public final class NodeSecurityCheck {
         run(dir, topology, nodes, dir.launch().orElse(Launch.PLAIN));
     }
 
-    static void run(ClusterDir dir, Topology topology, List<Topology.Node> nodes, Launch launch) {
+    public static void run(ClusterDir dir, Topology topology, List<Topology.Node> nodes, Launch launch) {
         String tls = topology.service().tls();
         for (Topology.Node node : nodes) {
             checkTokens(dir, topology, node);
@@ -101,6 +102,6 @@ public final class NodeSecurityCheck {
         return "kvctl cluster certs -f "
                 + (source == null
                         ? "FILE"
-                        : ClusterUpCommand.quoteForShell(List.of(source.file().toString())));
+                        : CliText.quoteForShell(List.of(source.file().toString())));
     }
 }
