@@ -3,6 +3,7 @@ package kvctl.cli.command.launch;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import kvctl.cli.core.output.Console;
+import kvctl.cli.core.shell.ProgressDisplay;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.process.NodeStartupCoordinator;
 import kvctl.text.Durations;
@@ -13,17 +14,15 @@ import kvctl.text.Durations;
  */
 public final class StartupProgressPrinter implements NodeStartupCoordinator.ProgressListener {
     private final Console console;
-    private final boolean redrawInPlace;
+    private final ProgressDisplay display;
     private final boolean quiet;
     private final long startNs = System.nanoTime();
     private final Map<String, String> lastSteps = new LinkedHashMap<>();
     private final Map<String, String> lines = new LinkedHashMap<>();
-    private int drawnLineCount;
 
     public StartupProgressPrinter(Shell shell) {
         this.console = shell.console();
-        this.redrawInPlace =
-                console.isStderrTty() && !"dumb".equals(console.env().get("TERM"));
+        this.display = new ProgressDisplay(shell);
         this.quiet = shell.settings().isQuiet();
     }
 
@@ -38,29 +37,19 @@ public final class StartupProgressPrinter implements NodeStartupCoordinator.Prog
             return;
         }
         String line = formatLine(subject, step);
-        if (!redrawInPlace) {
-            console.printErr(line);
-            return;
-        }
         lines.put(subject, line);
-        if (lines.size() >= console.height() && console.height() > 0) {
-            console.printErr(line); // Lines cannot be redrawn in place once they exceed the terminal's height.
-            return;
+        // Lines cannot be redrawn in place once they exceed the terminal's height.
+        if (display.canRedraw() && (console.height() <= 0 || lines.size() < console.height())) {
+            display.update(lines.values());
+        } else {
+            console.printErr(line);
         }
-        StringBuilder text = new StringBuilder();
-        if (drawnLineCount > 0) {
-            text.append("\u001b[").append(drawnLineCount).append('A');
-        }
-        lines.values().forEach(each -> text.append("\u001b[2K").append(each).append('\n'));
-        drawnLineCount = lines.size();
-        text.setLength(text.length() - 1);
-        console.printErr(text.toString());
     }
 
     @Override
     public void onMessage(String text) {
         console.printErr(text);
-        drawnLineCount = 0;
+        display.keepLines();
     }
 
     private String formatLine(String subject, String step) {

@@ -7,8 +7,8 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.function.Supplier;
 import kvctl.cli.command.status.ShardStatusView;
-import kvctl.cli.core.output.Console;
 import kvctl.cli.core.shell.ClusterConnection;
+import kvctl.cli.core.shell.ProgressDisplay;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.view.Time;
 import kvctl.protocol.ByteSizeFormat;
@@ -39,15 +39,13 @@ final class MigrationProgress {
     private static final double RATE_SMOOTHING_FACTOR = 0.1;
 
     private final Shell shell;
-    private final Console console;
-    private final boolean redrawInPlace;
+    private final ProgressDisplay display;
     private final long configurationNumber;
     private final List<Configuration.Move> moves;
     private final long startNs;
     private final Map<Integer, Long> copiedBytesByShard = new HashMap<>();
     private long lastSampleNs;
     private double bytesPerS;
-    private boolean drawn;
     private String lastLine = "";
     private int lastCompleted = -1;
     private long lastProgressNs;
@@ -57,9 +55,7 @@ final class MigrationProgress {
         this.shell = shell;
         this.startNs = shell.clock().nowNs();
         this.lastSampleNs = startNs;
-        this.console = shell.console();
-        this.redrawInPlace =
-                console.isStderrTty() && !"dumb".equals(console.env().get("TERM"));
+        this.display = new ProgressDisplay(shell);
         this.configurationNumber = change.after().number();
         this.moves = change.before().movesTo(change.after());
     }
@@ -106,7 +102,7 @@ final class MigrationProgress {
     }
 
     private void updateDisplay(int completed) {
-        if (!redrawInPlace) {
+        if (!display.canRedraw()) {
             printProgressLine(completed + " of " + ReconfigurationRunner.formatShardCount(moves.size()) + " moved");
             reportStallOnce(completed);
             return;
@@ -196,9 +192,8 @@ final class MigrationProgress {
             return;
         }
         lastLine = text;
-        int width = console.width();
-        String line = redrawInPlace && width > 1 && text.length() >= width ? text.substring(0, width - 1) : text;
-        console.printErr((redrawInPlace && drawn ? "\u001b[1A\u001b[2K" : "") + line);
-        drawn = true;
+        int width = shell.console().width();
+        boolean isTooWide = display.canRedraw() && width > 1 && text.length() >= width;
+        display.update(isTooWide ? text.substring(0, width - 1) : text);
     }
 }

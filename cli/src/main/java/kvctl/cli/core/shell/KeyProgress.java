@@ -1,7 +1,6 @@
 package kvctl.cli.core.shell;
 
 import java.util.Locale;
-import kvctl.cli.core.output.Console;
 
 /**
  * Reports the progress of a command that processes many keys on standard error. On a terminal one line is redrawn
@@ -10,17 +9,11 @@ import kvctl.cli.core.output.Console;
 public final class KeyProgress implements AutoCloseable {
     public static final long UNKNOWN_TOTAL = -1;
 
-    private static final String CURSOR_UP = "\u001b[1A";
-    private static final String ERASE_PREVIOUS_LINE = CURSOR_UP + "\u001b[2K";
-    private static final long REDRAW_INTERVAL_NS = 200_000_000;
-    private static final long LOG_INTERVAL_NS = 5_000_000_000L;
+    private static final long REDRAW_INTERVAL_MS = 200;
+    private static final long LOG_INTERVAL_MS = 5_000;
 
-    private final Shell shell;
-    private final Console console;
+    private final ProgressDisplay display;
     private final String verb;
-    private final boolean redrawsInPlace;
-    private long lastUpdateNs = System.nanoTime();
-    private boolean hasLineToErase;
 
     /**
      * Creates a progress reporter.
@@ -28,21 +21,15 @@ public final class KeyProgress implements AutoCloseable {
      * @param verb the past participle that describes the work in each line, such as {@code saved}
      */
     public KeyProgress(Shell shell, String verb) {
-        this.shell = shell;
-        this.console = shell.console();
+        this.display = new ProgressDisplay(shell);
         this.verb = verb;
-        this.redrawsInPlace =
-                console.isStderrTty() && !"dumb".equals(console.env().get("TERM"));
     }
 
     /** Prints the progress, unless quiet mode is on or the previous update was too recent. */
     public void update(long keys, long totalKeys) {
-        long nowNs = System.nanoTime();
-        if (shell.settings().isQuiet()
-                || nowNs - lastUpdateNs < (redrawsInPlace ? REDRAW_INTERVAL_NS : LOG_INTERVAL_NS)) {
+        if (!display.tryStartInterval(display.canRedraw() ? REDRAW_INTERVAL_MS : LOG_INTERVAL_MS)) {
             return;
         }
-        lastUpdateNs = nowNs;
         String line = totalKeys == UNKNOWN_TOTAL
                 ? verb + " " + keys + " keys"
                 : String.format(
@@ -52,8 +39,7 @@ public final class KeyProgress implements AutoCloseable {
                         verb,
                         keys,
                         totalKeys);
-        console.printErr((hasLineToErase ? ERASE_PREVIOUS_LINE : "") + line);
-        hasLineToErase = redrawsInPlace;
+        display.update(line);
     }
 
     /**
@@ -62,7 +48,7 @@ public final class KeyProgress implements AutoCloseable {
      * @param totalKeys the expected number of keys, or {@link #UNKNOWN_TOTAL}
      */
     public void updateOnTerminal(long keys, long totalKeys) {
-        if (redrawsInPlace) {
+        if (display.canRedraw()) {
             update(keys, totalKeys);
         }
     }
@@ -70,9 +56,6 @@ public final class KeyProgress implements AutoCloseable {
     /** Erases the line, so that the command's result replaces it. */
     @Override
     public void close() {
-        if (hasLineToErase) {
-            console.printErr(ERASE_PREVIOUS_LINE + CURSOR_UP); // The line break moves the cursor down again.
-            hasLineToErase = false;
-        }
+        display.eraseLine();
     }
 }

@@ -205,8 +205,13 @@ public final class Shell implements AutoCloseable {
     /** Prints an informational line to standard error, unless {@code --quiet} is set. */
     public void printInfo(String text) {
         if (!settings.isQuiet()) {
-            console.printErr(console.colorizeForStderr(Color.DIM, formatHint(MessageWrapper.wrap(console, text, 0))));
+            console.printErr(formatInfo(text));
         }
+    }
+
+    /** Returns the text wrapped and colored as {@link #printInfo} prints it. */
+    public String formatInfo(String text) {
+        return console.colorizeForStderr(Color.DIM, formatHint(MessageWrapper.wrap(console, text, 0)));
     }
 
     /** Returns the text with its suggested commands as the user would type them: in the REPL, without {@code kvctl}. */

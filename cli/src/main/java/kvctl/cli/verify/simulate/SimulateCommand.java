@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import kvctl.cli.core.shell.ProgressDisplay;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.StopSignalHandler;
 import kvctl.node.sim.ClusterSimulationRun;
@@ -49,6 +50,8 @@ public final class SimulateCommand implements Callable<Integer> {
 
     /** The maximum number of simulation runs that are spent on shrinking the fault schedule of a failing seed. */
     private static final int MAX_SHRINK_RUNS = 500;
+
+    private static final long PROGRESS_INTERVAL_MS = 1_000;
 
     private final Shell shell;
 
@@ -221,7 +224,7 @@ public final class SimulateCommand implements Callable<Integer> {
 
     private int runSeeds(long first, long last) {
         SimulationSummary result = new SimulationSummary();
-        SimulationProgress progress = new SimulationProgress(shell);
+        ProgressDisplay progress = new ProgressDisplay(shell);
         long startNs = System.nanoTime();
         long shrinkingNs = 0;
         try (StopSignalHandler stop = new StopSignalHandler(shell)) {
@@ -230,15 +233,18 @@ public final class SimulateCommand implements Callable<Integer> {
                 SeedResult outcome = ClusterSimulationRun.run(options, result.coverage);
                 result.addSeedResult(outcome);
                 if (outcome.violation() != null) {
-                    progress.printMessage(outcome.formatReport());
+                    shell.printInfo(outcome.formatReport());
+                    progress.keepLines();
                     if (shrink && result.shrunkFailure == null) {
                         long shrinkStartNs = System.nanoTime();
                         result.shrunkFailure = ScheduleShrinker.shrink(options, MAX_SHRINK_RUNS, stop::isStopRequested);
-                        progress.printMessage(result.shrunkFailure.report());
+                        shell.printInfo(result.shrunkFailure.report());
                         shrinkingNs = System.nanoTime() - shrinkStartNs;
                     }
                 }
-                progress.update(result.formatProgress(last - first + 1));
+                if (shell.console().isStderrTty() && progress.tryStartInterval(PROGRESS_INTERVAL_MS)) {
+                    progress.update(shell.formatInfo(result.formatProgress(last - first + 1)));
+                }
             }
             if (shrink && result.failedCount() == 0) {
                 shell.printInfo("No seed failed, so there is nothing to shrink.");
