@@ -1,5 +1,6 @@
 package kvctl.node.core;
 
+import kvctl.node.memory.MemoryReservation;
 import kvctl.protocol.Ack;
 import kvctl.protocol.Freshness;
 import kvctl.protocol.Request;
@@ -18,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * @param traceId the id under which to record the request's trace, or 0 if it is not traced
  * @param deadlineMs the time at which the request times out, on the real-time clock that is passed to
  *     {@link NodeCore#handleRequest}
- * @param bytes the size that the request counts against memory limits
+ * @param reservation the memory that the request holds until the sink releases it with the response
  * @param receivedNs the {@link System#nanoTime} at which the request arrived, or 0 if that was not recorded
  */
 public record PendingRequest(
@@ -29,7 +30,7 @@ public record PendingRequest(
         @Nullable Ack ack,
         long traceId,
         long deadlineMs,
-        int bytes,
+        MemoryReservation reservation,
         long receivedNs) {
     /** The destination of a response, such as a client connection or a test. It is called on the event loop thread. */
     public interface ResponseSink {
@@ -58,16 +59,21 @@ public record PendingRequest(
             Response.Code.BUSY, "The client reads responses more slowly than it sends requests.", 0);
 
     /**
-     * Creates a pending request without an arrival time, extracting the consistency or tracing option from the
-     * request's wrapper.
+     * Creates a pending request without an arrival time or memory from a pool, extracting the consistency or tracing
+     * option from the request's wrapper.
      */
     public PendingRequest(ResponseSink sink, long correlationId, Request wrapped, long deadlineMs, int bytes) {
-        this(sink, correlationId, wrapped, deadlineMs, bytes, 0);
+        this(sink, correlationId, wrapped, deadlineMs, MemoryReservation.unpooled(bytes), 0);
     }
 
     /** Creates a pending request, extracting the consistency or tracing option from the request's wrapper. */
     public PendingRequest(
-            ResponseSink sink, long correlationId, Request wrapped, long deadlineMs, int bytes, long receivedNs) {
+            ResponseSink sink,
+            long correlationId,
+            Request wrapped,
+            long deadlineMs,
+            MemoryReservation reservation,
+            long receivedNs) {
         this(
                 sink,
                 correlationId,
@@ -76,7 +82,7 @@ public record PendingRequest(
                 wrapped instanceof Request.AckBy ackBy ? ackBy.ack() : null,
                 wrapped instanceof Request.Explain explain ? explain.wayId() : 0,
                 deadlineMs,
-                bytes,
+                reservation,
                 receivedNs);
     }
 
@@ -92,7 +98,12 @@ public record PendingRequest(
     /** Returns a copy of this request whose response goes to a different sink. */
     public PendingRequest withSink(ResponseSink newSink) {
         return new PendingRequest(
-                newSink, correlationId, request, freshness, ack, traceId, deadlineMs, bytes, receivedNs);
+                newSink, correlationId, request, freshness, ack, traceId, deadlineMs, reservation, receivedNs);
+    }
+
+    /** Returns the size that the request counts against memory limits. */
+    public int bytes() {
+        return (int) reservation.bytes();
     }
 
     public boolean isSinkFull() {

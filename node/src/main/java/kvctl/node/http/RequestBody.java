@@ -3,7 +3,9 @@ package kvctl.node.http;
 import io.netty.buffer.ByteBuf;
 import java.util.Arrays;
 import java.util.concurrent.Future;
+import java.util.function.Consumer;
 import kvctl.node.loop.MonotonicClock;
+import kvctl.node.memory.MemoryReservation;
 import kvctl.node.net.GatewayMemoryLimiter;
 import kvctl.protocol.Limits;
 
@@ -20,7 +22,7 @@ public final class RequestBody {
     private byte[] bytes = new byte[0];
     private int size;
     private boolean tooLarge;
-    private boolean hasReservation;
+    private MemoryReservation reservation = MemoryReservation.EMPTY;
     private long reservationWaitMs;
     private Future<?> readTimeout;
 
@@ -49,8 +51,8 @@ public final class RequestBody {
             return;
         }
         long startMs = MonotonicClock.nowMs();
-        Runnable onGranted = () -> {
-            hasReservation = true;
+        Consumer<MemoryReservation> onGranted = granted -> {
+            reservation = granted;
             reservationWaitMs = MonotonicClock.nowMs() - startMs;
             readTimeout = memory.scheduleReadTimeout(onReadTimeout);
             task.run();
@@ -92,10 +94,9 @@ public final class RequestBody {
 
     /** Releases the memory reservation. This method is idempotent. */
     void close() {
-        if (hasReservation) {
-            hasReservation = false;
+        if (!reservation.isEmpty()) {
             readTimeout.cancel(false);
-            memory.release(reservationBytes);
+            reservation.release();
         }
     }
 }

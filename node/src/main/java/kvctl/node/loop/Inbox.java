@@ -8,6 +8,7 @@ import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.IntPredicate;
 import kvctl.node.core.PendingRequest;
+import kvctl.node.memory.MemoryReservation;
 import kvctl.protocol.Request;
 
 /**
@@ -28,8 +29,6 @@ public final class Inbox {
     static final int MAX_BATCH_REQUESTS = 1024;
 
     static final long MAX_BATCH_BYTES = 4 << 20;
-
-    private static final Runnable NO_ACTION = () -> {};
 
     private final int maxControlMessages;
     private final long maxLogBytes;
@@ -54,8 +53,8 @@ public final class Inbox {
     /** Accessed only by the event loop. */
     private boolean isLogQueuePaused;
 
-    /** A message in the log queue, with the task to run when it leaves the queue. */
-    private record QueuedMessage(InboundMessage message, Runnable onRemoved) {}
+    /** A message in the log queue, with the memory to release when it leaves the queue. */
+    private record QueuedMessage(InboundMessage message, MemoryReservation reservation) {}
 
     /**
      * Creates an inbox with limits on the number of control messages, the bytes in the log queue, and the number and
@@ -93,15 +92,15 @@ public final class Inbox {
 
     /** Queues messages. Messages over the limit are dropped, and Raft retransmits them. */
     public void offer(List<InboundMessage> messages) {
-        offer(messages, NO_ACTION);
+        offer(messages, MemoryReservation.EMPTY);
     }
 
     /**
      * Queues the messages of one frame like {@link #offer(List)}.
      *
-     * @param releaseMemory runs, on any thread, once none of the messages is in the log queue
+     * @param reservation the frame's memory; any thread may release it once none of the messages is in the log queue
      */
-    public void offer(List<InboundMessage> messages, Runnable releaseMemory) {
+    public void offer(List<InboundMessage> messages, MemoryReservation reservation) {
         lock.lock();
         try {
             int sizeBefore = logQueue.size();
@@ -111,14 +110,14 @@ public final class Inbox {
                         controlQueue.add(message);
                     }
                 } else if (logBytes < maxLogBytes) {
-                    logQueue.add(new QueuedMessage(message, NO_ACTION));
+                    logQueue.add(new QueuedMessage(message, MemoryReservation.EMPTY));
                     logBytes += message.bytes();
                 }
             }
             if (logQueue.size() > sizeBefore) {
-                logQueue.add(new QueuedMessage(logQueue.removeLast().message, releaseMemory));
+                logQueue.add(new QueuedMessage(logQueue.removeLast().message, reservation));
             } else {
-                releaseMemory.run();
+                reservation.release();
             }
             isLoopWaiting = false;
             notEmpty.signal();
@@ -191,7 +190,7 @@ public final class Inbox {
 
     private void onRemoved(QueuedMessage queued) {
         logBytes -= queued.message.bytes();
-        queued.onRemoved.run();
+        queued.reservation.release();
     }
 
     /** Wakes the event loop. If the loop is not waiting, its next wait returns immediately. */

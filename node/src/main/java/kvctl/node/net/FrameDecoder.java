@@ -9,10 +9,12 @@ import io.netty.handler.codec.ByteToMessageDecoder;
 import io.netty.handler.codec.DecoderException;
 import io.netty.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.zip.CRC32C;
 import javax.net.ssl.SSLException;
 import kvctl.node.loop.MonotonicClock;
 import kvctl.node.memory.MemoryBudget;
+import kvctl.node.memory.MemoryReservation;
 import kvctl.protocol.BytesReader;
 import kvctl.protocol.Frame;
 import kvctl.protocol.FrameCodec;
@@ -54,7 +56,7 @@ public final class FrameDecoder extends ChannelInboundHandlerAdapter {
     private byte @Nullable [] frame;
 
     private int receivedBytes;
-    private int reservedBytes;
+    private MemoryReservation reservation = MemoryReservation.EMPTY;
     private boolean isPaused;
     private long waitedMs;
     private long grantedAtMs;
@@ -96,19 +98,20 @@ public final class FrameDecoder extends ChannelInboundHandlerAdapter {
 
     /** Returns the size of the current frame's reservation. */
     int reservedBytes() {
-        return reservedBytes;
+        return (int) reservation.bytes();
     }
 
-    /** Returns the size of the current frame's reservation, which the caller must then release. */
-    int takeReservation() {
-        int bytes = reservedBytes;
-        reservedBytes = 0;
-        return bytes;
+    /** Returns the current frame's reservation, which the caller must then release. */
+    MemoryReservation takeReservation() {
+        MemoryReservation taken = reservation;
+        reservation = MemoryReservation.EMPTY;
+        return taken;
     }
 
-    /** Takes the reservation of a frame that has just been decoded if it has this size, and returns whether it has. */
-    boolean tryTakeReservation(int bytes) {
-        return frame == null && reservedBytes == bytes && takeReservation() > 0;
+    /** Takes the reservation of a frame that has just been decoded if it has this size. Returns null otherwise. */
+    @Nullable
+    MemoryReservation tryTakeReservation(int bytes) {
+        return frame == null && reservation.bytes() == bytes ? takeReservation() : null;
     }
 
     /** Returns how long the current frame has waited for memory. */
@@ -123,7 +126,7 @@ public final class FrameDecoder extends ChannelInboundHandlerAdapter {
 
     /** Returns the time since which the incomplete frame has held its reservation, or else {@link Long#MAX_VALUE}. */
     long reservedSinceMs() {
-        return reservedBytes > 0 ? grantedAtMs : Long.MAX_VALUE;
+        return reservation.isEmpty() ? Long.MAX_VALUE : grantedAtMs;
     }
 
     /**
@@ -133,7 +136,8 @@ public final class FrameDecoder extends ChannelInboundHandlerAdapter {
     void updateAutoRead() {
         ctx.channel()
                 .config()
-                .setAutoRead(!isPaused && (reservedBytes > 0 || ctx.channel().isWritable()));
+                .setAutoRead(
+                        !isPaused && (!reservation.isEmpty() || ctx.channel().isWritable()));
     }
 
     /**
@@ -215,12 +219,13 @@ public final class FrameDecoder extends ChannelInboundHandlerAdapter {
             return false;
         }
         int bytes = FramePools.FRAME_OVERHEAD_BYTES + length;
-        if (pools != null && reservedBytes == 0) {
-            if (!pools.poolFor(bytes).tryReserveFairly(bytes)) {
+        if (pools != null && reservation.isEmpty()) {
+            MemoryReservation granted = pools.poolFor(bytes).tryReserveFairly(bytes);
+            if (granted == null) {
                 awaitMemory(length, isLarge);
                 return false;
             }
-            reservedBytes = bytes;
+            reservation = granted;
             waitedMs = 0;
         }
         grantedAtMs = isLarge ? MonotonicClock.nowMs() : Long.MAX_VALUE;
@@ -238,8 +243,8 @@ public final class FrameDecoder extends ChannelInboundHandlerAdapter {
         long timeLeftMs = prefix == null ? MemoryPool.NO_TIMEOUT : InboundConnection.limitTimeoutMs(prefix.varint());
         int bytes = FramePools.FRAME_OVERHEAD_BYTES + length;
         long startMs = MonotonicClock.nowMs();
-        Runnable onGranted = () -> {
-            reservedBytes = bytes;
+        Consumer<MemoryReservation> onGranted = granted -> {
+            reservation = granted;
             waitedMs = MonotonicClock.nowMs() - startMs;
             resume();
         };
@@ -283,7 +288,7 @@ public final class FrameDecoder extends ChannelInboundHandlerAdapter {
             Frame decoded = FrameCodec.read(frame, FrameCodec.HEADER_BYTES, frame.length - FrameCodec.HEADER_BYTES);
             frame = null;
             ctx.fireChannelRead(decoded);
-            releaseReservation();
+            takeReservation().release();
         }
         return true;
     }
@@ -303,12 +308,6 @@ public final class FrameDecoder extends ChannelInboundHandlerAdapter {
             ctx.fireUserEventTriggered(request);
         }
         return true;
-    }
-
-    private void releaseReservation() {
-        if (pools != null) {
-            pools.release(takeReservation());
-        }
     }
 
     @Override
@@ -332,7 +331,7 @@ public final class FrameDecoder extends ChannelInboundHandlerAdapter {
     private void discardInput() {
         failed = true;
         cancelHelloTimer();
-        releaseReservation();
+        takeReservation().release();
         frame = null;
         skipped = null;
         if (in != null) {

@@ -21,8 +21,4 @@ record FramePools(MemoryPool small, MemoryPool large) {
     MemoryPool poolFor(int bytes) {
         return bytes <= MemoryBudget.MAX_SMALL_BYTES + FRAME_OVERHEAD_BYTES ? small : large;
     }
-
-    void release(int bytes) {
-        poolFor(bytes).release(bytes);
-    }
 }

@@ -3,9 +3,12 @@ package kvctl.node.net;
 import io.netty.channel.EventLoop;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import kvctl.node.memory.MemoryBudget;
 import kvctl.node.memory.MemoryBudget.Share;
+import kvctl.node.memory.MemoryReservation;
 import kvctl.node.memory.MemoryShare;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Limits the memory that HTTP and RESP connections use, by applying backpressure (HAZARDS A1).
@@ -43,25 +46,22 @@ public final class GatewayMemoryLimiter {
 
     /**
      * Reserves memory for a large request and runs {@code onGranted}, either immediately or as soon as enough of the
-     * budget is free. The caller must return the memory with {@link #release}.
+     * budget is free. {@code onGranted} receives the reservation, which it must release eventually.
      *
      * @param onRejected runs instead if the memory does not become available before the request's deadline
      */
-    public void reserve(long bytes, Runnable onGranted, Runnable onRejected) {
-        if (requests.tryReserveFairly(bytes)) {
-            onGranted.run();
+    public void reserve(long bytes, Consumer<MemoryReservation> onGranted, Runnable onRejected) {
+        MemoryReservation reservation = requests.tryReserveFairly(bytes);
+        if (reservation != null) {
+            onGranted.accept(reservation);
         } else {
             requests.enqueue(bytes, reservationTimeoutMs, eventLoop, onGranted, onRejected);
         }
     }
 
-    /** Reserves memory for a large request if it is available immediately, and returns whether it was. */
-    public boolean tryReserve(long bytes) {
+    /** Reserves memory for a large request if it is available immediately, and returns null otherwise. */
+    public @Nullable MemoryReservation tryReserve(long bytes) {
         return requests.tryReserve(bytes);
-    }
-
-    public void release(long bytes) {
-        requests.release(bytes);
     }
 
     /**

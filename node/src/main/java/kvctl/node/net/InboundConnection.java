@@ -13,6 +13,7 @@ import kvctl.node.core.PendingRequest;
 import kvctl.node.fault.PartitionFilter;
 import kvctl.node.loop.InboundMessage;
 import kvctl.node.loop.MonotonicClock;
+import kvctl.node.memory.MemoryReservation;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Frame;
 import kvctl.protocol.FrameCodec;
@@ -108,8 +109,7 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
                 break;
             }
         }
-        int reservedBytes = decoder.takeReservation();
-        server.inbox().offer(messages, () -> server.peerPools().release(reservedBytes));
+        server.inbox().offer(messages, decoder.takeReservation());
     }
 
     private void handleHello(ChannelHandlerContext ctx, Hello remoteHello) {
@@ -241,33 +241,32 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
         // A watch waits for seconds, so it must not hold memory that other requests need. WatchManager limits watches.
         boolean mayWait = requestFrame.request() instanceof Request.Watch
                 || requestFrame.request() instanceof Request.PollStream poll && poll.mayWait();
-        int bytes = mayWait ? 0 : received.bytes();
-        PendingRequest pending =
-                new PendingRequest(this, id, requestFrame.request(), received.deadlineMs(), bytes, System.nanoTime());
         if (inFlight.get() >= MAX_IN_FLIGHT) {
             rejectAsBusy(id, TOO_MANY_REQUESTS_MESSAGE);
             return;
         }
-        if (!tryHoldMemory(bytes)) {
+        MemoryReservation reservation = mayWait ? MemoryReservation.EMPTY : tryHoldMemory(received.bytes());
+        if (reservation == null) {
             rejectAsBusy(id, server.nodeName() + " has too many waiting requests.");
             return;
         }
+        PendingRequest pending = new PendingRequest(
+                this, id, requestFrame.request(), received.deadlineMs(), reservation, System.nanoTime());
         inFlight.incrementAndGet();
         if (!server.inbox().offer(pending)) {
             inFlight.decrementAndGet();
-            server.requestPools().release(bytes);
+            reservation.release();
             rejectAsBusy(id, server.nodeName() + " has too many waiting requests.");
         }
     }
 
     /**
      * Takes over the reservation of the frame just decoded, or makes a new one for a request that a fault has delayed.
+     * Returns null if no memory is free.
      */
-    private boolean tryHoldMemory(int bytes) {
-        if (bytes > 0 && !decoder.tryTakeReservation(bytes)) {
-            return server.requestPools().poolFor(bytes).tryReserve(bytes);
-        }
-        return true;
+    private @Nullable MemoryReservation tryHoldMemory(int bytes) {
+        MemoryReservation taken = decoder.tryTakeReservation(bytes);
+        return taken != null ? taken : server.requestPools().poolFor(bytes).tryReserve(bytes);
     }
 
     @Override
@@ -327,7 +326,7 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
         Response response =
                 hello.maxVersion() < Hello.KEEPS_TIME ? adaptForOlderClient(pending.request(), original) : original;
         inFlight.decrementAndGet();
-        server.requestPools().release(pending.bytes());
+        pending.reservation().release();
         server.metrics().recordResponse(pending.request(), response, pending.receivedNs());
         if (channel.isActive() && faultFilter != null) {
             faultFilter.sendResponse(encodeFrame(new Frame.Answer(pending.correlationId(), response)));

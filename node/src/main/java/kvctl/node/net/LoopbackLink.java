@@ -7,6 +7,7 @@ import java.util.function.Supplier;
 import kvctl.client.Transport;
 import kvctl.node.core.PendingRequest;
 import kvctl.node.loop.MonotonicClock;
+import kvctl.node.memory.MemoryReservation;
 import kvctl.protocol.Frame;
 import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
@@ -55,8 +56,8 @@ final class LoopbackLink implements Transport.Link, PendingRequest.ResponseSink 
         Request request = frame.request();
         long deadlineMs = MonotonicClock.nowMs() + frame.timeLeftMs();
         int bytes = FramePools.FRAME_OVERHEAD_BYTES + request.payloadBytes();
-        PendingRequest pending =
-                new PendingRequest(this, frame.correlationId(), request, deadlineMs, bytes, System.nanoTime());
+        PendingRequest pending = new PendingRequest(
+                this, frame.correlationId(), request, deadlineMs, MemoryReservation.unpooled(bytes), System.nanoTime());
         return server.inbox().offer(pending);
     }
 

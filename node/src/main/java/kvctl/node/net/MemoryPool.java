@@ -5,7 +5,10 @@ import io.netty.util.concurrent.Future;
 import java.util.ArrayDeque;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.function.LongConsumer;
 import kvctl.node.loop.MonotonicClock;
+import kvctl.node.memory.MemoryReservation;
 import kvctl.node.memory.MemoryShare;
 import kvctl.protocol.LatencyEstimate;
 import org.jspecify.annotations.Nullable;
@@ -20,6 +23,7 @@ final class MemoryPool {
     private final long capacityBytes;
     private final MemoryShare share;
     private final ArrayDeque<Waiter> waiters = new ArrayDeque<>();
+    private final LongConsumer onReleased = this::release;
     private long reservedBytes;
 
     /**
@@ -33,12 +37,12 @@ final class MemoryPool {
     private static final class Waiter {
         final long bytes;
         final EventExecutor executor;
-        final Runnable onGranted;
+        final Consumer<MemoryReservation> onGranted;
 
         @Nullable
         Future<?> timeout;
 
-        Waiter(long bytes, EventExecutor executor, Runnable onGranted) {
+        Waiter(long bytes, EventExecutor executor, Consumer<MemoryReservation> onGranted) {
             this.bytes = bytes;
             this.executor = executor;
             this.onGranted = onGranted;
@@ -55,22 +59,22 @@ final class MemoryPool {
         this.share = share;
     }
 
-    /** Reserves memory if it is free and no other reservation is waiting, and returns whether it has. */
-    synchronized boolean tryReserveFairly(long bytes) {
-        boolean fits = waiters.isEmpty() && fits(bytes);
-        if (fits) {
-            adjust(bytes);
-        }
-        return fits;
+    /** Reserves memory if it is free and no other reservation is waiting. Returns null otherwise. */
+    synchronized @Nullable MemoryReservation tryReserveFairly(long bytes) {
+        return waiters.isEmpty() && fits(bytes) ? grant(bytes) : null;
     }
 
-    /** Reserves memory if it is free, even ahead of waiting reservations. This is for a caller that cannot wait. */
-    synchronized boolean tryReserve(long bytes) {
-        boolean fits = reservedBytes + bytes <= capacityBytes;
-        if (fits) {
-            adjust(bytes);
-        }
-        return fits;
+    /**
+     * Reserves memory if it is free, even ahead of waiting reservations, and returns null otherwise. This is for a
+     * caller that cannot wait.
+     */
+    synchronized @Nullable MemoryReservation tryReserve(long bytes) {
+        return reservedBytes + bytes <= capacityBytes ? grant(bytes) : null;
+    }
+
+    private MemoryReservation grant(long bytes) {
+        adjust(bytes);
+        return bytes == 0 ? MemoryReservation.EMPTY : new MemoryReservation(onReleased, bytes);
     }
 
     /** A frame that exceeds the whole pool fits when it is alone, so that it can be read and rejected with a reason. */
@@ -85,7 +89,11 @@ final class MemoryPool {
      * @param onRejected runs once the request could no longer complete in time
      */
     synchronized void enqueue(
-            long bytes, long timeLeftMs, EventExecutor executor, Runnable onGranted, Runnable onRejected) {
+            long bytes,
+            long timeLeftMs,
+            EventExecutor executor,
+            Consumer<MemoryReservation> onGranted,
+            Runnable onRejected) {
         if (waiters.isEmpty()) {
             startTurnover();
         }
@@ -109,26 +117,22 @@ final class MemoryPool {
         return wasWaiting;
     }
 
-    void release(long bytes) {
-        if (bytes > 0) {
-            synchronized (this) {
-                adjust(-bytes);
-                grantWaiters();
-            }
-        }
+    private synchronized void release(long bytes) {
+        adjust(-bytes);
+        grantWaiters();
     }
 
     private void grantWaiters() {
         while (!waiters.isEmpty() && fits(waiters.element().bytes)) {
             Waiter next = waiters.remove();
-            adjust(next.bytes);
+            MemoryReservation reservation = grant(next.bytes);
             measureTurnover(next.bytes);
             try {
                 next.executor.execute(() -> {
                     if (next.timeout != null) {
                         next.timeout.cancel(false);
                     }
-                    next.onGranted.run();
+                    next.onGranted.accept(reservation);
                 });
             } catch (RejectedExecutionException nodeIsStopping) {
                 adjust(-next.bytes);

@@ -20,6 +20,7 @@ import java.util.function.Supplier;
 import kvctl.client.KvClient;
 import kvctl.node.auth.AccessPolicy;
 import kvctl.node.loop.MonotonicClock;
+import kvctl.node.memory.MemoryReservation;
 import kvctl.node.net.ChunkedContent;
 import kvctl.node.net.ConnectionAccount;
 import kvctl.node.net.ConnectionRegistry;
@@ -80,7 +81,9 @@ final class CommandPipeline extends ChannelInboundHandlerAdapter {
     /** When a command last completed without timing out. */
     private long lastCompletedMs = Long.MIN_VALUE;
 
-    private int reservedBytes;
+    /** The memory of the command that is being received. */
+    private MemoryReservation reservation = MemoryReservation.EMPTY;
+
     private boolean awaitingMemory;
 
     /**
@@ -114,21 +117,21 @@ final class CommandPipeline extends ChannelInboundHandlerAdapter {
      *
      * @param command the command to run, or null if {@code reply} is known without running it
      * @param transaction the transaction of a {@code WATCH} or {@code EXEC}, otherwise null
-     * @param reservedBytes the bytes of the node's memory budget that the command has reserved
+     * @param reservation the memory that the command has reserved
      * @param arrivalMs when the command was received
      */
     private record QueuedCommand(
             @Nullable Command command,
             @Nullable Reply reply,
             @Nullable RedisTransaction transaction,
-            int reservedBytes,
+            MemoryReservation reservation,
             long arrivalMs) {
         RedisCommand.Kind kind() {
             return command.type() == RedisCommand.EXEC ? RedisCommand.Kind.WRITE : command.type().kind;
         }
 
         boolean isBatchable() {
-            return reply == null && reservedBytes == 0 && (command.isSingleKeyRead() || command.isPlainSet());
+            return reply == null && reservation.isEmpty() && (command.isSingleKeyRead() || command.isPlainSet());
         }
     }
 
@@ -212,7 +215,7 @@ final class CommandPipeline extends ChannelInboundHandlerAdapter {
         }
         if (waiting.peek().reply() != null) {
             QueuedCommand queued = waiting.poll();
-            gateway.memory().release(queued.reservedBytes());
+            queued.reservation().release();
             sendReply(queued, queued.reply());
         } else {
             runBatch(takeBatch());
@@ -318,8 +321,7 @@ final class CommandPipeline extends ChannelInboundHandlerAdapter {
      */
     private void completeBatch(List<QueuedCommand> batch, List<Reply> replies, long startMs) {
         running = false;
-        gateway.memory()
-                .release(batch.get(0).reservedBytes()); // Only a command that runs alone can have reserved memory.
+        batch.get(0).reservation().release(); // Only a command that runs alone can have reserved memory.
         if (ctx.isRemoved()) {
             return;
         }
@@ -368,7 +370,7 @@ final class CommandPipeline extends ChannelInboundHandlerAdapter {
         } catch (RespException e) {
             Reply error = Reply.error("ERR Protocol error: " + e.getMessage());
             return resetCommandReadState(new QueuedCommand(
-                    new Command(RedisCommand.QUIT, new byte[0][]), error, null, reservedBytes, lastReadMs));
+                    new Command(RedisCommand.QUIT, new byte[0][]), error, null, reservation, lastReadMs));
         }
         return null;
     }
@@ -383,18 +385,18 @@ final class CommandPipeline extends ChannelInboundHandlerAdapter {
             reply = current.processCommand(type, args);
         }
         if (current.isFinished()) {
-            reservedBytes += current.close();
+            reservation = reservation.merge(current.close());
             transaction = new RedisTransaction(gateway, ctx::close);
         }
         Command command = reply == null ? new Command(type, args) : null;
         RedisTransaction commandTxn =
                 reply == null && (type == RedisCommand.EXEC || type == RedisCommand.WATCH) ? current : null;
         return resetCommandReadState(
-                new QueuedCommand(command, reply, commandTxn, reservedBytes, lastReadMs - memoryWaitMs));
+                new QueuedCommand(command, reply, commandTxn, reservation, lastReadMs - memoryWaitMs));
     }
 
     private QueuedCommand resetCommandReadState(QueuedCommand queued) {
-        reservedBytes = 0;
+        reservation = MemoryReservation.EMPTY;
         memoryWaitMs = 0;
         if (readTimeout != null) {
             readTimeout.cancel(false);
@@ -412,15 +414,15 @@ final class CommandPipeline extends ChannelInboundHandlerAdapter {
             throw new RespException("unauthenticated bulk length");
         }
         markAuthenticatedIfPermitted(); // Otherwise new connections would evict this one while it waits.
-        if (reservedBytes == 0) {
-            reservedBytes = bytes;
+        if (reservation.isEmpty()) {
             awaitingMemory = true;
             memoryRequestedMs = MonotonicClock.nowMs();
             gateway.memory().reserve(bytes, this::onMemoryGranted, this::onMemoryReservationRejected);
             return !awaitingMemory;
         }
-        if (gateway.memory().tryReserve(bytes)) {
-            reservedBytes += bytes;
+        MemoryReservation added = gateway.memory().tryReserve(bytes);
+        if (added != null) {
+            reservation = reservation.merge(added);
             reader.grantBufferBytes(bytes);
         } else {
             // Fail instead of waiting for more memory, because waiting while holding a reservation could deadlock with
@@ -430,12 +432,13 @@ final class CommandPipeline extends ChannelInboundHandlerAdapter {
         return true;
     }
 
-    private void onMemoryGranted() {
+    private void onMemoryGranted(MemoryReservation granted) {
+        reservation = granted;
         awaitingMemory = false;
         memoryWaitMs = MonotonicClock.nowMs() - memoryRequestedMs;
-        reader.grantBufferBytes(reservedBytes);
+        reader.grantBufferBytes((int) granted.bytes());
         if (ctx.isRemoved()) {
-            gateway.memory().release(reservedBytes);
+            reservation.release();
         } else {
             readTimeout = gateway.memory().scheduleReadTimeout(ctx::close);
             ctx.executor().execute(this::processCommands);
@@ -444,7 +447,6 @@ final class CommandPipeline extends ChannelInboundHandlerAdapter {
 
     private void onMemoryReservationRejected() {
         awaitingMemory = false;
-        reservedBytes = 0;
         if (!ctx.isRemoved()) {
             reader.skipCommand(Reply.REQUEST_BUDGET_ERROR);
             processCommands();
@@ -548,11 +550,9 @@ final class CommandPipeline extends ChannelInboundHandlerAdapter {
     @Override
     public void handlerRemoved(ChannelHandlerContext context) {
         closing = true;
-        gateway.memory().release(transaction.close());
-        if (!awaitingMemory) {
-            gateway.memory().release(reservedBytes);
-        }
-        waiting.forEach(queued -> gateway.memory().release(queued.reservedBytes()));
+        transaction.close().release();
+        reservation.release();
+        waiting.forEach(queued -> queued.reservation().release());
         waiting.clear();
         if (readTimeout != null) {
             readTimeout.cancel(false);

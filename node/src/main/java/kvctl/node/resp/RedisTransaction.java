@@ -9,6 +9,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import java.util.function.BiFunction;
+import kvctl.node.memory.MemoryReservation;
 import kvctl.node.net.Gateway;
 import kvctl.node.resp.command.Key;
 import kvctl.node.resp.command.OptimisticTxn;
@@ -61,7 +62,7 @@ final class RedisTransaction {
     private @Nullable String abortError;
 
     private int bytes;
-    private int reservedBytes;
+    private MemoryReservation reservation = MemoryReservation.EMPTY;
     private @Nullable Future<?> timeout;
 
     private record QueuedCommand(RedisCommand type, byte[][] args) {}
@@ -124,10 +125,10 @@ final class RedisTransaction {
         return finished;
     }
 
-    /** Finishes the transaction, and returns the number of reserved bytes that the caller must release. */
-    int close() {
+    /** Finishes the transaction, and returns its reservation, which the caller must release. */
+    MemoryReservation close() {
         finish(null);
-        return reservedBytes;
+        return reservation;
     }
 
     private Reply watch(byte[][] args) {
@@ -191,14 +192,15 @@ final class RedisTransaction {
             return abortWithError("ERR", "the commands of a transaction can have 8 MiB at most");
         }
         int unreservedBytes = gateway.connections().maxUnreservedRequestBytes();
-        int needed = Math.max(0, bytes + addedBytes - unreservedBytes - reservedBytes);
-        if (needed > 0 && !gateway.memory().tryReserve(needed)) {
+        long needed = bytes + addedBytes - unreservedBytes - reservation.bytes();
+        MemoryReservation added = needed > 0 ? gateway.memory().tryReserve(needed) : MemoryReservation.EMPTY;
+        if (added == null) {
             abortError = PREVIOUS_ERRORS_ABORT;
             return Reply.error(Reply.REQUEST_BUDGET_ERROR);
         }
         bytes += addedBytes;
-        reservedBytes += needed;
-        if (reservedBytes > 0 && timeout == null) {
+        reservation = reservation.merge(added);
+        if (!reservation.isEmpty() && timeout == null) {
             timeout = gateway.memory().scheduleReadTimeout(onTimeout);
         }
         return null;

@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import kvctl.node.memory.MemoryBudget;
 import kvctl.node.memory.MemoryBudget.Share;
+import kvctl.node.memory.MemoryReservation;
 import kvctl.protocol.LatencyEstimate;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -30,21 +31,22 @@ class GatewayMemoryLimiterTest {
 
     @Test
     void waitingReservationsAreGrantedInOrderAndDoNotTimeOutAfterwards() {
-        reserve("first", maxReservedBytes - 1);
+        MemoryReservation held = limiter.tryReserve(2);
+        reserve("first", maxReservedBytes - 3);
         reserve("large", 2);
         reserve("small", 1);
         assertThat(events).containsExactly("first granted");
 
-        limiter.release(2);
+        held.release();
         advanceMs(TIMEOUT_MS);
 
         assertThat(events).containsExactly("first granted", "large granted", "small granted");
-        assertThat(limiter.tryReserve(1)).isFalse();
+        assertThat(limiter.tryReserve(1)).isNull();
     }
 
     @Test
     void timedOutReservationUnblocksSmallerOnes() {
-        assertThat(limiter.tryReserve(maxReservedBytes - 1)).isTrue();
+        assertThat(limiter.tryReserve(maxReservedBytes - 1)).isNotNull();
         reserve("large", 2);
         advanceMs(LatencyEstimate.maxWaitMs(TIMEOUT_MS, 0) - 1);
         reserve("small", 1);
@@ -57,8 +59,34 @@ class GatewayMemoryLimiterTest {
 
     @Test
     void failedTryReserveUsesNoMemory() {
-        assertThat(limiter.tryReserve(maxReservedBytes + 1)).isFalse();
-        assertThat(limiter.tryReserve(maxReservedBytes)).isTrue();
+        assertThat(limiter.tryReserve(maxReservedBytes + 1)).isNull();
+        assertThat(limiter.tryReserve(maxReservedBytes)).isNotNull();
+    }
+
+    @Test
+    void reservationReturnsItsMemoryOnlyOnce() {
+        assertThat(limiter.tryReserve(maxReservedBytes - 1)).isNotNull();
+        MemoryReservation reservation = limiter.tryReserve(1);
+
+        reservation.release();
+        reservation.release();
+
+        assertThat(limiter.tryReserve(2)).isNull();
+        assertThat(limiter.tryReserve(1)).isNotNull();
+    }
+
+    @Test
+    void mergedReservationTakesOverTheMemoryOfItsParts() {
+        MemoryReservation first = limiter.tryReserve(maxReservedBytes - 1);
+        MemoryReservation second = limiter.tryReserve(1);
+        MemoryReservation merged = first.merge(second);
+
+        first.release();
+        second.release();
+        assertThat(limiter.tryReserve(1)).isNull();
+
+        merged.release();
+        assertThat(limiter.tryReserve(maxReservedBytes)).isNotNull();
     }
 
     @Test
@@ -77,7 +105,7 @@ class GatewayMemoryLimiterTest {
     }
 
     private void reserve(String name, long bytes) {
-        limiter.reserve(bytes, () -> events.add(name + " granted"), () -> events.add(name + " rejected"));
+        limiter.reserve(bytes, granted -> events.add(name + " granted"), () -> events.add(name + " rejected"));
     }
 
     private void advanceMs(long ms) {

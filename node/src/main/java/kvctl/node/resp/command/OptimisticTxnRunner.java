@@ -14,6 +14,7 @@ import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.client.Reads;
 import kvctl.client.Result;
+import kvctl.node.memory.MemoryReservation;
 import kvctl.node.net.Gateway;
 import kvctl.protocol.Ack;
 import kvctl.protocol.Limits;
@@ -168,12 +169,13 @@ public final class OptimisticTxnRunner {
         if (txn.problem() != null) {
             return maySpeculate ? retryWithoutSpeculation() : completedFuture(Reply.error("ERR " + txn.problem()));
         }
-        if (!gateway.memory().tryReserve(reservedBytes)) {
+        MemoryReservation reservation = gateway.memory().tryReserve(reservedBytes);
+        if (reservation == null) {
             return completedFuture(Reply.error(Reply.REQUEST_BUDGET_ERROR));
         }
         return sendTxn(txn)
                 .handle((result, thrown) -> {
-                    gateway.memory().release(reservedBytes);
+                    reservation.release();
                     if (thrown != null) {
                         return handleCommitFailure(KvClient.failure(thrown));
                     }
