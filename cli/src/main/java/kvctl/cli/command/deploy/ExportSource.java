@@ -2,10 +2,11 @@ package kvctl.cli.command.deploy;
 
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Objects;
+import kvctl.cli.core.shell.ClusterSelection;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.InitialTopologyFactory;
-import kvctl.cluster.local.KvctlHome;
 import kvctl.cluster.local.StoredTopology;
 import kvctl.cluster.view.Survey;
 import kvctl.node.topology.Topology;
@@ -27,18 +28,16 @@ final class ExportSource {
      * @param isRenamed whether the new cluster gets another name
      */
     static Topology read(Shell shell, @Nullable Path file, boolean isRenamed) {
-        Path home = KvctlHome.locate(shell.console().env());
         String cluster = shell.settings().cluster();
-        boolean isRemote =
-                cluster != null && cluster.contains(":") && ClusterDir.running(home, cluster.split(",")[0]) == null;
+        boolean isRemote = ClusterSelection.isRemoteCluster(shell);
         if (file == null) {
             return isRemote
                     ? readRemoteCluster(shell, null)
-                    : readLocalCluster(shell, ClusterDir.selected(home, cluster));
+                    : readLocalCluster(shell, ClusterSelection.localCluster(shell));
         }
         // A cluster that only the environment names may have nothing to do with the file.
-        boolean isRequested =
-                isRemote && (isRenamed || !cluster.equals(shell.console().env().get("KVCTL_CLUSTER")));
+        boolean isRequested = isRemote
+                && (isRenamed || !Objects.equals(cluster, shell.console().env().get("KVCTL_CLUSTER")));
         Topology topology = Topology.read(file);
         return isRequested ? readRemoteCluster(shell, topology) : InitialTopologyFactory.fromTopology(topology);
     }

@@ -3,15 +3,14 @@ package kvctl.cli.command.node;
 import java.io.IOException;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Objects;
 import kvctl.cli.command.launch.ClusterLock;
 import kvctl.cli.command.launch.LocalNodeStarter;
 import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.options.TopologyFiles;
+import kvctl.cli.core.shell.ClusterSelection;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.KvException;
 import kvctl.cluster.local.ClusterDir;
-import kvctl.cluster.local.KvctlHome;
 import kvctl.cluster.local.StoredTopology;
 import kvctl.cluster.process.NodeProcessManager;
 import kvctl.cluster.view.ClusterView;
@@ -39,36 +38,10 @@ final class LocalMembershipManager {
     private Topology topology;
 
     LocalMembershipManager(Shell shell) {
-        ClusterDir byAddress = findLocalClusterByAddress(shell);
         this.shell = shell;
-        this.dir = byAddress != null
-                ? byAddress
-                : ClusterDir.selected(
-                        KvctlHome.locate(shell.console().env()),
-                        shell.settings().cluster());
+        this.dir = ClusterSelection.localCluster(shell);
         this.restoredMs = dir.restoredMs();
         this.topology = StoredTopology.read(dir);
-    }
-
-    /** Returns whether the cluster was specified by addresses that belong to no running local cluster. */
-    static boolean isRemoteCluster(Shell shell) {
-        String cluster = shell.settings().cluster();
-        return cluster != null && cluster.indexOf(':') >= 0 && findLocalClusterByAddress(shell) == null;
-    }
-
-    /**
-     * Returns the local cluster that runs a node at one of the addresses given with {@code -c}, or null if there is
-     * none.
-     */
-    private static @Nullable ClusterDir findLocalClusterByAddress(Shell shell) {
-        String cluster = shell.settings().cluster();
-        String[] addresses = cluster == null || cluster.indexOf(':') < 0 ? new String[0] : cluster.split(",");
-        return Arrays.stream(addresses)
-                .map(address ->
-                        ClusterDir.running(KvctlHome.locate(shell.console().env()), address))
-                .filter(Objects::nonNull)
-                .findFirst()
-                .orElse(null);
     }
 
     /**
@@ -251,7 +224,7 @@ final class LocalMembershipManager {
         }
         shell.printInfo(
                 "These nodes do not respond, so replicas can't move to them yet: " + String.join(", ", unresponsive)
-                        + (isRemoteCluster(shell)
+                        + (ClusterSelection.isRemoteCluster(shell)
                                 ? ". Start them with kvctl node run, on their machines"
                                 : ". Start them: kvctl start " + String.join(" ", unresponsive))
                         + ". If they are lost: kvctl rebalance --without " + String.join(",", unresponsive));

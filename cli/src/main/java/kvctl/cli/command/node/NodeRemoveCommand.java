@@ -7,6 +7,7 @@ import kvctl.cli.command.launch.LocalNodeStarter;
 import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.ClusterSelection;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.node.topology.Topology;
@@ -55,7 +56,7 @@ final class NodeRemoveCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         LocalMembershipManager cluster =
-                LocalMembershipManager.isRemoteCluster(shell) ? null : new LocalMembershipManager(shell);
+                ClusterSelection.isRemoteCluster(shell) ? null : new LocalMembershipManager(shell);
         boolean wasRemoved = cluster != null && !cluster.hasLeftoversOfRemovedNode(name) && wasRemoved(cluster);
         if (wasRemoved) {
             shell.printInfo("Node '" + name + "' was already removed.");

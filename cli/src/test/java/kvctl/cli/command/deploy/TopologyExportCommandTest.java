@@ -75,6 +75,10 @@ class TopologyExportCommandTest {
             Topology running = exportForSystemd("--hosts", "solo=db1,n2=db2");
             assertThat(kv.err()).doesNotContain("does not respond");
             assertThat(running.nodes()).extracting(Topology.Node::name).containsExactly("solo", "n2");
+            assertThat(exportForSystemd("--hosts", "solo=db1,n2=db2", "-c", "127.0.0.1:2," + node.address()))
+                    .as("the cluster is local if any of the addresses belongs to one of its running nodes")
+                    .isEqualTo(running);
+            assertThat(kv.err()).doesNotContain("contain the defaults");
             assertThat(running.groups())
                     .containsExactly(new Topology.Group(1, "g1", List.of(1)), new Topology.Group(2, "g2", List.of(1)));
         }
