@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
@@ -22,7 +23,7 @@ import kvctl.node.topology.Topology;
  *     executable
  * @param nextSteps the commands that the user should run next, in which {@code DIR} stands for the output directory
  */
-record DeploymentBundle(Map<String, String> files, boolean hasImage, List<String> nextSteps) {
+public record DeploymentBundle(Map<String, String> files, boolean hasImage, List<String> nextSteps) {
     static final String TOPOLOGY_FILE = "topology.yaml";
     private static final String DNS_LABEL_PATTERN = "[a-z]([a-z0-9-]{0,50}[a-z0-9])?";
 
@@ -89,12 +90,19 @@ record DeploymentBundle(Map<String, String> files, boolean hasImage, List<String
      * not included.
      */
     static List<String> secretFileNames(String node) {
-        return List.of(
-                "ca.pem",
-                node + ".pem",
-                node + "-key.pem",
-                AccessPolicy.ADMIN_TOKEN_FILE,
-                AccessPolicy.DATA_TOKEN_FILE);
+        return secretFileNames(node, true, true);
+    }
+
+    /** Returns the names of the files that a node needs in a cluster that may have no TLS or no tokens. */
+    public static List<String> secretFileNames(String node, boolean hasTls, boolean hasTokens) {
+        List<String> names = new ArrayList<>();
+        if (hasTls) {
+            names.addAll(List.of("ca.pem", node + ".pem", node + "-key.pem"));
+        }
+        if (hasTokens) {
+            names.addAll(List.of(AccessPolicy.ADMIN_TOKEN_FILE, AccessPolicy.DATA_TOKEN_FILE));
+        }
+        return names;
     }
 
     /** Returns the names of the certificate, key and token files that any node needs, without duplicates. */

@@ -1,5 +1,6 @@
 package kvctl.cli.command.deploy;
 
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -9,7 +10,7 @@ import kvctl.node.topology.Topology;
  * Exports a cluster as systemd services on the hosts that the topology names. All nodes share one template unit, whose
  * instance name is the node name.
  */
-final class SystemdExporter {
+public final class SystemdExporter {
     static final String UNIT_FILE = "kvctl@.service";
 
     /**
@@ -80,18 +81,20 @@ final class SystemdExporter {
         Map<String, String> files = new LinkedHashMap<>();
         files.put(DeploymentBundle.TOPOLOGY_FILE, topology.toYaml());
         files.put(UNIT_FILE, UNIT_TEMPLATE.formatted(topology.cluster(), first.name()));
-        return new DeploymentBundle(
-                files,
-                false,
-                List.of(
-                        "kvctl cluster certs -f DIR/topology.yaml",
-                        "then do the following for each node on its machine, shown here for " + first.name() + " on "
-                                + first.host() + ":",
-                        "  copy kvctl to /usr/local/bin, and DIR/" + DeploymentBundle.TOPOLOGY_FILE + " and DIR/"
-                                + UNIT_FILE + " to /etc/kvctl",
-                        "  copy only these from DIR/certs to /etc/kvctl/certs: "
-                                + String.join(" ", DeploymentBundle.secretFileNames(first.name())),
-                        "  systemctl link /etc/kvctl/" + UNIT_FILE,
-                        "  systemctl enable --now kvctl@" + first.name()));
+        List<String> steps = new ArrayList<>(List.of(
+                "kvctl cluster certs -f DIR/topology.yaml",
+                "then do the following for each node on its machine, shown here for " + first.name() + " on "
+                        + first.host() + ":",
+                "  copy kvctl to /usr/local/bin, and DIR/" + DeploymentBundle.TOPOLOGY_FILE + " and DIR/" + UNIT_FILE
+                        + " to /etc/kvctl",
+                "  copy only these from DIR/certs to /etc/kvctl/certs: "
+                        + String.join(" ", DeploymentBundle.secretFileNames(first.name()))));
+        startCommands(first.name()).forEach(command -> steps.add("  " + command));
+        return new DeploymentBundle(files, false, steps);
+    }
+
+    /** Returns the commands that install the unit and start a node, once its files are in {@code /etc/kvctl}. */
+    public static List<String> startCommands(String node) {
+        return List.of("systemctl link /etc/kvctl/" + UNIT_FILE, "systemctl enable --now kvctl@" + node);
     }
 }

@@ -1,10 +1,10 @@
 package kvctl.cli.command.node;
 
-import java.util.ArrayList;
 import java.util.List;
+import kvctl.cli.command.deploy.DeploymentBundle;
+import kvctl.cli.command.deploy.SystemdExporter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.Credentials;
-import kvctl.node.auth.AccessPolicy;
 import kvctl.protocol.ShardMap;
 
 /** Prints the steps that the operator must take on other machines after a node was added or removed. */
@@ -23,15 +23,11 @@ final class RemoteNodeInstructions {
         Credentials credentials = shell.connection().targetCluster().credentials();
         boolean hasTls = credentials.folder() != null;
         boolean hasTokens = !credentials.token().isEmpty();
-        List<String> secrets = new ArrayList<>();
         if (hasTls) {
             shell.printInfo("Issue its certificate where ca-key.pem is:");
             shell.printInfo("  kvctl cluster certs -f topology.yaml");
-            secrets.addAll(List.of("ca.pem", name + ".pem", name + "-key.pem"));
         }
-        if (hasTokens) {
-            secrets.addAll(List.of(AccessPolicy.ADMIN_TOKEN_FILE, AccessPolicy.DATA_TOKEN_FILE));
-        }
+        List<String> secrets = DeploymentBundle.secretFileNames(name, hasTls, hasTokens);
         shell.printInfo("Copy topology.yaml to " + node.host()
                 + (secrets.isEmpty()
                         ? "."
@@ -42,8 +38,7 @@ final class RemoteNodeInstructions {
                 + (hasTls && hasTokens ? "" : " --insecure"));
         if (hasTls && hasTokens) {
             shell.printInfo("With systemd, put the files and the exported unit into /etc/kvctl instead, and run:");
-            shell.printInfo("  systemctl link /etc/kvctl/kvctl@.service");
-            shell.printInfo("  systemctl enable --now kvctl@" + name);
+            SystemdExporter.startCommands(name).forEach(command -> shell.printInfo("  " + command));
         }
         shell.printInfo("When the node runs, give it its share of the replicas:");
         shell.printInfo("  " + shell.settings().commandPrefix() + " rebalance --wait");
