@@ -152,7 +152,8 @@ final class CertsCommand implements Callable<Integer> {
                         days == null
                                 ? NodeCertificates.createMissing(certsDir, certificates, hosts)
                                 : certificates.renewCertificates(hosts));
-                written.addAll(NodeCertificates.addMissingNames(shell, certificates, topology, nodes));
+                written.addAll(NodeCertificates.addMissingNames(
+                        shell, certificates, topology, nodes, CertsHint.command(file)));
             }
             // Renewing certificates must not create tokens: adding a data token where there was none would lock clients
             // out.

@@ -13,11 +13,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import kvctl.cli.core.shell.Shell;
+import kvctl.cluster.local.ClusterDir;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.CertificateGenerator;
 import kvctl.protocol.Tls;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Decides which host names the certificates of a topology's nodes need, and issues those that are missing or out of
@@ -102,10 +104,15 @@ public final class NodeCertificates {
      * Reissues the generated certificates that do not contain a host name from the topology. Without the CA's private
      * key, it prints a note instead.
      *
+     * @param certsCommand the command that the note suggests
      * @return the names of the nodes whose certificates were replaced
      */
     static List<String> addMissingNames(
-            Shell shell, CertificateGenerator generator, Topology topology, List<Topology.Node> nodes)
+            Shell shell,
+            CertificateGenerator generator,
+            Topology topology,
+            List<Topology.Node> nodes,
+            String certsCommand)
             throws IOException {
         Map<String, List<String>> outdated = new LinkedHashMap<>();
         for (Topology.Node node : nodes) {
@@ -116,20 +123,25 @@ public final class NodeCertificates {
                 outdated.put(node.name(), subjectAltNames(topology, node));
             } else if (!missing.isEmpty()) {
                 shell.printInfo(node.name() + ".pem is not valid for " + String.join(", ", missing)
-                        + ". To reissue it, run kvctl cluster certs -f FILE on the machine that has ca-key.pem.");
+                        + ". To reissue it, run " + certsCommand + " on the machine that has ca-key.pem.");
             }
         }
         return outdated.isEmpty() ? List.of() : generator.renewCertificates(outdated);
     }
 
-    /** Issues the missing or outdated certificates of a local cluster, if it uses TLS and the CA's key is available. */
-    public static void update(Shell shell, Topology topology) throws IOException {
+    /**
+     * Issues the missing or outdated certificates of a local cluster, if it uses TLS and the CA's key is available.
+     *
+     * @param file the topology file that the command was given, which notes name, or null
+     */
+    public static void update(Shell shell, ClusterDir dir, Topology topology, @Nullable Path file) throws IOException {
         if (topology.service().tls().isEmpty()) {
             return;
         }
         Path directory = Path.of(topology.service().tls());
         CertificateGenerator generator = createGenerator(directory, DEFAULT_VALIDITY_DAYS);
-        List<String> issued = new ArrayList<>(addMissingNames(shell, generator, topology, topology.present()));
+        List<String> issued = new ArrayList<>(
+                addMissingNames(shell, generator, topology, topology.present(), CertsHint.command(dir, file)));
         if (generator.canSign()) {
             Map<String, List<String>> hosts = new LinkedHashMap<>();
             topology.present().forEach(node -> hosts.put(node.name(), subjectAltNames(topology, node)));
@@ -147,7 +159,8 @@ public final class NodeCertificates {
      * @return the files that did not exist before
      * @throws UserException if the node has no certificate and the CA's private key is not available
      */
-    public static List<Path> issueForNewNode(Shell shell, Topology topology, Topology.Node node) throws IOException {
+    public static List<Path> issueForNewNode(Shell shell, ClusterDir dir, Topology topology, Topology.Node node)
+            throws IOException {
         if (topology.service().tls().isEmpty()) {
             return List.of();
         }
@@ -172,7 +185,7 @@ public final class NodeCertificates {
             generator.renewCertificates(Map.of(node.name(), subjectAltNames(topology, node)));
             shell.printInfo("Issued the certificate " + certificate + ".");
         } else {
-            addMissingNames(shell, generator, topology, List.of(node));
+            addMissingNames(shell, generator, topology, List.of(node), CertsHint.command(dir, null));
         }
         return isMissing ? List.of(certificate, key) : List.of();
     }

@@ -4,11 +4,9 @@ import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.List;
-import kvctl.cli.core.syntax.CliText;
 import kvctl.client.Credentials;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Launch;
-import kvctl.cluster.local.StoredTopology;
 import kvctl.node.auth.AccessPolicy;
 import kvctl.node.auth.BindSafetyCheck;
 import kvctl.node.topology.Topology;
@@ -33,13 +31,19 @@ public final class NodeSecurityCheck {
      * @throws UserException for the first node with a problem
      */
     public static void run(ClusterDir dir, Topology topology, List<Topology.Node> nodes) {
-        run(dir, topology, nodes, dir.launch().orElse(Launch.PLAIN));
+        run(dir, topology, nodes, dir.launch().orElse(Launch.PLAIN), null);
     }
 
-    public static void run(ClusterDir dir, Topology topology, List<Topology.Node> nodes, Launch launch) {
+    /**
+     * Checks nodes that are about to start with the given launch options.
+     *
+     * @param file the topology file that the command was given, which hints name, or null
+     */
+    public static void run(
+            ClusterDir dir, Topology topology, List<Topology.Node> nodes, Launch launch, @Nullable Path file) {
         String tls = topology.service().tls();
         for (Topology.Node node : nodes) {
-            checkTokens(dir, topology, node);
+            checkTokens(dir, topology, node, file);
             String bindProblem = launch.insecure() ? null : BindSafetyCheck.findSecurityProblem(topology, node);
             if (bindProblem != null) {
                 throw new UserException(ExitCode.CONFIG, bindProblem, null);
@@ -49,7 +53,7 @@ public final class NodeSecurityCheck {
                 throw new UserException(
                         ExitCode.CONFIG,
                         node.name() + " can't use its certificate: " + problem + ".",
-                        "put the right files in place; where ca-key.pem is, " + certsCommand(dir)
+                        "put the right files in place; where ca-key.pem is, " + CertsHint.command(dir, file)
                                 + " --days 365 issues new ones for the nodes in the file");
             }
         }
@@ -58,7 +62,7 @@ public final class NodeSecurityCheck {
         }
     }
 
-    private static void checkTokens(ClusterDir dir, Topology topology, Topology.Node node) {
+    private static void checkTokens(ClusterDir dir, Topology topology, Topology.Node node, @Nullable Path file) {
         try {
             if (!topology.service().tokens().isEmpty()) {
                 AccessPolicy.readTokenFiles(Path.of(topology.service().tokens()));
@@ -67,7 +71,7 @@ public final class NodeSecurityCheck {
             throw new UserException(
                     ExitCode.CONFIG,
                     node.name() + " can't read its tokens: " + describe(e) + ".",
-                    certsCommand(dir) + " creates missing files",
+                    CertsHint.command(dir, file) + " creates missing files",
                     e);
         }
     }
@@ -95,13 +99,5 @@ public final class NodeSecurityCheck {
         return e instanceof NoSuchFileException missing
                 ? missing.getFile() + " is missing"
                 : FileErrorMessages.describe(e).replaceFirst("\\.$", "");
-    }
-
-    private static String certsCommand(ClusterDir dir) {
-        StoredTopology.Source source = StoredTopology.readSource(dir);
-        return "kvctl cluster certs -f "
-                + (source == null
-                        ? "FILE"
-                        : CliText.quoteForShell(List.of(source.file().toString())));
     }
 }

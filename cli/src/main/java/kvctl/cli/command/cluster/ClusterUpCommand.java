@@ -306,8 +306,8 @@ final class ClusterUpCommand implements Callable<Integer> {
         // Stop any program host (the process that runs a user's external programs) left over from an earlier run: it
         // has no live programs and may be configured with a different command.
         manager.stopProgramHost();
-        NodeCertificates.update(shell, requestedPlan.topology());
-        requestedPlan.checkPortsAndDataDirsAvailable(launch);
+        NodeCertificates.update(shell, requestedPlan.dir(), requestedPlan.topology(), file);
+        requestedPlan.checkPortsAndDataDirsAvailable(launch, file);
         Program program = requestedPlan.topology().program();
         if (program != null) {
             shell.printInfo("Starting '" + program.command() + "' in " + program.folder()

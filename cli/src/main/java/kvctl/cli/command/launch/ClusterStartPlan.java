@@ -268,18 +268,24 @@ public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existi
     /**
      * Checks that the port and the data directory of every node are available.
      *
+     * @param file the topology file that the command was given, which hints name, or null
      * @throws UserException if a node could not listen on its address, its certificate or tokens are unusable, or
      *     another process is using its data directory
      */
-    public void checkPortsAndDataDirsAvailable(Launch launch) {
+    public void checkPortsAndDataDirsAvailable(Launch launch, @Nullable Path file) {
         for (Topology.Node node : topology.present()) {
-            checkPortsAndDataDirsAvailable(dir, topology, node, launch);
+            NodeSecurityCheck.run(dir, topology, List.of(node), launch, file);
+            checkDataDirAndPort(dir, node);
         }
     }
 
     public static void checkPortsAndDataDirsAvailable(
             ClusterDir dir, Topology topology, Topology.Node node, Launch launch) {
-        NodeSecurityCheck.run(dir, topology, List.of(node), launch);
+        NodeSecurityCheck.run(dir, topology, List.of(node), launch, null);
+        checkDataDirAndPort(dir, node);
+    }
+
+    private static void checkDataDirAndPort(ClusterDir dir, Topology.Node node) {
         Path data = dir.dataDir(node.name());
         Optional<DiscoveredNodeProcess> owner = DiscoveredNodeProcess.findByDataDir(data);
         if (owner.isPresent()) {

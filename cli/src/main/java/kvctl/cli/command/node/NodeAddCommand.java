@@ -214,7 +214,7 @@ public final class NodeAddCommand implements Callable<Integer> {
                     "kvctl node remove " + name + " first");
         } else {
             addedNodes.add(name);
-            createdFiles.put(name, NodeCertificates.issueForNewNode(shell, cluster.topology(), node));
+            createdFiles.put(name, NodeCertificates.issueForNewNode(shell, cluster.dir(), cluster.topology(), node));
         }
         cluster.startNode(node, waitMs);
         return true;
@@ -248,7 +248,7 @@ public final class NodeAddCommand implements Callable<Integer> {
                                 .orElse(Topology.DEFAULT_BASE_PORT);
         Topology next = LocalMembershipManager.validateTopology(
                 before.adding(before.nodes().size() + 1, name, Topology.DEFAULT_HOST, nodePort));
-        createdFiles.put(name, NodeCertificates.issueForNewNode(shell, next, next.node(name)));
+        createdFiles.put(name, NodeCertificates.issueForNewNode(shell, cluster.dir(), next, next.node(name)));
         Launch launch = cluster.dir().launch().map(Launch::now).orElse(Launch.PLAIN);
         ClusterStartPlan.checkPortsAndDataDirsAvailable(cluster.dir(), next, next.node(name), launch);
         registerWithController(name, Topology.DEFAULT_HOST, nodePort);

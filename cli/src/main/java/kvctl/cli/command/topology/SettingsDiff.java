@@ -179,7 +179,7 @@ final class SettingsDiff {
         } catch (TopologyException e) {
             throw TopologyFiles.toConfigError(e);
         }
-        NodeCertificates.update(shell, target);
+        NodeCertificates.update(shell, dir, target, null);
         NodeSecurityCheck.run(dir, target, nodes);
         for (Topology.Node node : nodes) {
             if (stored.present().stream().noneMatch(each -> each.port() == node.port())) {

@@ -143,7 +143,7 @@ final class CertsCommandTest {
         Files.writeString(file, yaml + "names: [new.example.org]\n");
         Path movedKey = Files.move(secrets.resolve("ca-key.pem"), temp.resolve("away"));
         runCerts(0);
-        assertThat(kv.err()).contains("n1.pem is not valid for new.example.org");
+        assertThat(kv.err()).contains("n1.pem is not valid for new.example.org", "cluster certs -f " + file);
         Files.move(movedKey, secrets.resolve("ca-key.pem"));
         Topology running = Topology.read(file).adding(2, "n2", "127.0.0.1", 7102);
         ClusterDir dir = ClusterDir.of(temp.resolve("home"), "t");

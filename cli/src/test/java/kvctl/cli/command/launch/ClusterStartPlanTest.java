@@ -20,6 +20,8 @@ import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests how {@link ClusterStartPlan} resolves and validates the options of {@code cluster up}. */
 class ClusterStartPlanTest {
@@ -68,6 +70,17 @@ class ClusterStartPlanTest {
                 .topology();
         assertThat(moved.service()).isEqualTo(first.topology().service());
         assertThat(moved.node("n2")).isEqualTo(first.topology().node("n2").at("127.0.0.1", 7401));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"tls", "tokens"})
+    void hintForMissingSecretsNamesTheFileOfANewCluster(String setting) throws IOException {
+        Path file = Files.writeString(home.resolve("new.yaml"), "nodes: 1\n" + setting + ": certs\n");
+        ClusterStartPlan plan = ClusterStartPlan.fromRequest(
+                home, new ClusterStartPlan.ClusterUpOptions(file, null, null, null, null, null));
+        assertThatThrownBy(() -> plan.checkPortsAndDataDirsAvailable(Launch.PLAIN, file))
+                .isInstanceOfSatisfying(
+                        UserException.class, error -> assertThat(error.hint()).contains("cluster certs -f " + file));
     }
 
     @Test
@@ -212,7 +225,7 @@ class ClusterStartPlanTest {
         try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getByName("127.0.0.1"))) {
             ClusterStartPlan plan = ClusterStartPlan.fromRequest(
                     home, new ClusterStartPlan.ClusterUpOptions(null, null, 1, 1, socket.getLocalPort(), null));
-            assertThatThrownBy(() -> plan.checkPortsAndDataDirsAvailable(Launch.PLAIN))
+            assertThatThrownBy(() -> plan.checkPortsAndDataDirsAvailable(Launch.PLAIN, null))
                     .hasMessage(
                             "Port %d for n1 is in use by pid %d (java).",
                             socket.getLocalPort(), ProcessHandle.current().pid())
@@ -241,7 +254,7 @@ class ClusterStartPlanTest {
                     "cluster: x\nnodes: {a: {port: 7201, host: " + host + "}}\ngroups: {g: [a]}\n");
             ClusterStartPlan plan = ClusterStartPlan.fromRequest(
                     home, new ClusterStartPlan.ClusterUpOptions(file, null, null, null, null, null));
-            assertThatThrownBy(() -> plan.checkPortsAndDataDirsAvailable(Launch.PLAIN))
+            assertThatThrownBy(() -> plan.checkPortsAndDataDirsAvailable(Launch.PLAIN, null))
                     .hasMessageContaining(host + ":7201")
                     .satisfies(ClusterStartPlanTest::assertConfigError);
         }
