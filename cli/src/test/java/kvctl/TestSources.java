@@ -56,7 +56,7 @@ public final class TestSources {
     }
 
     /** Returns the Java source files of all modules, including tests. */
-    static List<Path> listAllSourceFiles() throws IOException {
+    public static List<Path> listAllSourceFiles() throws IOException {
         return listJavaFiles("src");
     }
 
