@@ -10,6 +10,7 @@ import java.util.function.Supplier;
 import kvctl.node.memory.CoreLimits;
 import kvctl.protocol.LatencyEstimate;
 import kvctl.protocol.Response;
+import kvctl.raft.Invariant;
 import kvctl.raft.RaftStore.WritePressure;
 import kvctl.storage.common.CodeProbe;
 
@@ -153,6 +154,7 @@ final class AdmissionController {
 
     /** Rejects the waiting writes that have run out of time, and starts those that fit. */
     void startWaitingWrites() {
+        Invariant.check(!inFlight.isEmpty() || inFlightBytes == 0, "the write window holds bytes but no writes");
         hasWindowMoved = false;
         if (cheapWrites.isEmpty() && expensiveWrites.isEmpty()) {
             return;

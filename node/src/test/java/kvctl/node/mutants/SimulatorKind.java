@@ -16,6 +16,8 @@ public enum SimulatorKind {
     RAFT5("group", 5),
     /** Simulates one Raft group on five nodes with continuous membership changes. */
     MEMBERS("members", 5),
+    /** Simulates the transfer of a large snapshot while clients write. */
+    SNAPSHOT("snapshot", 0),
     /** Simulates a whole cluster, with nodes, controller, groups, shard migrations and clients. */
     CLUSTER("cluster", 0),
     /** Simulates a whole cluster whose clients use transactions, TTLs and watches. */

@@ -2,6 +2,8 @@ package kvctl.node.mutants;
 
 import kvctl.node.sim.ClusterSimulationRun;
 import kvctl.node.sim.ClusterSize;
+import kvctl.node.sim.RuleViolationException;
+import kvctl.node.sim.SnapshotUnderLoadTest;
 import kvctl.sim.SeedRun;
 
 /**
@@ -20,6 +22,16 @@ public final class SingleSeedRunner {
     /** Simulates a single Raft group with continuous membership changes. */
     public static Throwable members(long seed, int nodes) {
         return SeedRun.runWithMembershipChangesAndTrace(seed, nodes, 0).violation();
+    }
+
+    /** Simulates the transfer of a large snapshot while clients write. The number of nodes is fixed. */
+    public static Throwable snapshot(long seed, int nodes) {
+        try {
+            SnapshotUnderLoadTest.runSeed(seed);
+            return null;
+        } catch (RuleViolationException e) {
+            return e;
+        }
     }
 
     /** Simulates a whole cluster. If {@code nodes} is 0, the seed chooses the number of nodes. */
