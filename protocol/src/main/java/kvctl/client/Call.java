@@ -101,7 +101,7 @@ final class Call implements Runnable {
 
     private final @Nullable Ack ack;
     private final Function<Request.Tag, Request> requestFactory;
-    final CompletableFuture<Result> future = new CompletableFuture<>();
+    final CompletableFuture<Result> future;
     final long timeoutMs;
 
     /** The time for which a node may hold the request on purpose, and which therefore does not count as silence. */
@@ -188,6 +188,7 @@ final class Call implements Runnable {
 
     Call(CallDispatcher dispatcher, Builder builder) {
         this.dispatcher = dispatcher;
+        this.future = dispatcher.createFuture();
         this.submitter = builder.submitter;
         this.operationName = builder.operationName;
         this.key = builder.key;

@@ -1,6 +1,7 @@
 package kvctl.client;
 
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.BiConsumer;
 import java.util.function.BiFunction;
 import kvctl.protocol.Response;
@@ -55,6 +56,11 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener {
     @Nullable
     ShardMap shardMap() {
         return connections.shardMap();
+    }
+
+    /** Creates the future of a call. May be called from any thread. */
+    CompletableFuture<Result> createFuture() {
+        return new ClientFuture<>(transport);
     }
 
     void refreshShardMap() {

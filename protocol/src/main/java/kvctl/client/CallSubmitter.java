@@ -3,6 +3,7 @@ package kvctl.client;
 import java.lang.ref.Cleaner;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -131,6 +132,10 @@ final class CallSubmitter {
     }
 
     CompletableFuture<Result> startKeyOperation(Op op, Call.Builder builder, byte[] key, byte @Nullable [] value) {
+        Objects.requireNonNull(key, "The key must not be null.");
+        if (op.hasValue()) {
+            Objects.requireNonNull(value, "The value must not be null.");
+        }
         builder.key = key;
         builder.isWrite = op.writes();
         builder.rotatesNodes = reads != null && reads.from() == Reads.EACH;
@@ -152,8 +157,10 @@ final class CallSubmitter {
         return validationError == null ? startCall(builder) : badRequest(validationError);
     }
 
-    static CompletableFuture<Result> badRequest(String message) {
-        return CompletableFuture.failedFuture(KvException.notAppliedError(KvException.Code.BAD_REQUEST, message));
+    CompletableFuture<Result> badRequest(String message) {
+        CompletableFuture<Result> future = dispatcher.createFuture();
+        future.completeExceptionally(KvException.notAppliedError(KvException.Code.BAD_REQUEST, message));
+        return future;
     }
 
     CompletableFuture<Result> startCall(Call.Builder builder) {

@@ -53,6 +53,13 @@ record ClientConfig(
 
     ClientConfig {
         for (String endpoint : endpoints) {
+            int schemeEnd = endpoint.indexOf("://");
+            if (schemeEnd >= 0) {
+                throw KvException.notAppliedError(
+                        KvException.Code.BAD_REQUEST,
+                        "Endpoint '" + endpoint + "' is not host:port. Leave out '"
+                                + endpoint.substring(0, schemeEnd + 3) + "'.");
+            }
             if (!isValidAddress(endpoint)) {
                 throw KvException.notAppliedError(
                         KvException.Code.BAD_REQUEST, "Endpoint '" + endpoint + "' is not host:port.");
@@ -67,7 +74,7 @@ record ClientConfig(
         int colon = endpoint.lastIndexOf(':');
         try {
             int port = colon < 1 ? 0 : Integer.parseInt(endpoint.substring(colon + 1));
-            return port > 0 && port < 65536;
+            return port > 0 && port < 65536 && endpoint.indexOf('/') < 0 && endpoint.indexOf('@') < 0;
         } catch (NumberFormatException e) {
             return false;
         }

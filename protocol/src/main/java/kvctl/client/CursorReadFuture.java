@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * <p>A plain future cannot tell: after {@code get} has timed out or was interrupted, it still completes normally, although the
  * caller may never look at it again.
  */
-final class CursorReadFuture<T> extends CompletableFuture<T> {
+final class CursorReadFuture<T> extends ClientFuture<T> {
     /**
      * The result that the watch or scan produced. The future holds a different value if the application completed the
      * future itself first.
@@ -42,7 +42,8 @@ final class CursorReadFuture<T> extends CompletableFuture<T> {
      *
      * @param onClaim runs when the caller reads the result or attaches a callback
      */
-    CursorReadFuture(Runnable onClaim) {
+    CursorReadFuture(Transport transport, Runnable onClaim) {
+        super(transport);
         this.onClaim = onClaim;
     }
 

@@ -74,7 +74,7 @@ public abstract sealed class KeyValueOperations permits KvClient {
      *     KvException} if the request fails
      */
     public CompletableFuture<Result> getWithVersionAsync(String key) {
-        return calls.startRead(Op.GET, utf8(key));
+        return calls.startRead(Op.GET, utf8(key, "key"));
     }
 
     /**
@@ -115,7 +115,7 @@ public abstract sealed class KeyValueOperations permits KvClient {
      *     be lost}; it fails with a {@link KvException} if the request fails
      */
     public CompletableFuture<Result> putAsync(String key, String value, RequestId... id) {
-        return calls.startWrite(Op.PUT, utf8(key), 0, utf8(value), atMostOne(id));
+        return calls.startWrite(Op.PUT, utf8(key, "key"), 0, utf8(value, "value"), atMostOne(id));
     }
 
     /**
@@ -170,7 +170,7 @@ public abstract sealed class KeyValueOperations permits KvClient {
      *     fails
      */
     public CompletableFuture<Result> putAsync(String key, String value, Duration ttl, RequestId... id) {
-        return startPutWithTtl(Txn.when(), utf8(key), utf8(value), ttl, atMostOne(id));
+        return startPutWithTtl(Txn.when(), utf8(key, "key"), utf8(value, "value"), ttl, atMostOne(id));
     }
 
     /**
@@ -213,7 +213,7 @@ public abstract sealed class KeyValueOperations permits KvClient {
      *     be lost}; it fails with a {@link KvException} if the request fails
      */
     public CompletableFuture<Result> appendAsync(String key, String value, RequestId... id) {
-        return calls.startWrite(Op.APPEND, utf8(key), 0, utf8(value), atMostOne(id));
+        return calls.startWrite(Op.APPEND, utf8(key, "key"), 0, utf8(value, "value"), atMostOne(id));
     }
 
     /**
@@ -265,7 +265,7 @@ public abstract sealed class KeyValueOperations permits KvClient {
      *     KvException} if the request fails
      */
     public CompletableFuture<Result> deleteAsync(String key, RequestId... id) {
-        return calls.startWrite(Op.DELETE, utf8(key), 0, null, atMostOne(id));
+        return calls.startWrite(Op.DELETE, utf8(key, "key"), 0, null, atMostOne(id));
     }
 
     /**
@@ -320,7 +320,7 @@ public abstract sealed class KeyValueOperations permits KvClient {
      *     KvException} if the request fails
      */
     public CompletableFuture<Result> deleteAsync(String key, long expectedVersion, RequestId... id) {
-        return calls.startWrite(Op.DELETE, utf8(key), expectedVersion, null, atMostOne(id));
+        return calls.startWrite(Op.DELETE, utf8(key, "key"), expectedVersion, null, atMostOne(id));
     }
 
     /**
@@ -378,7 +378,7 @@ public abstract sealed class KeyValueOperations permits KvClient {
      *     KvException} if the request fails
      */
     public CompletableFuture<Result> casAsync(String key, long expectedVersion, String value, RequestId... id) {
-        return calls.startWrite(Op.CAS, utf8(key), expectedVersion, utf8(value), atMostOne(id));
+        return calls.startWrite(Op.CAS, utf8(key, "key"), expectedVersion, utf8(value, "value"), atMostOne(id));
     }
 
     /**
@@ -441,7 +441,7 @@ public abstract sealed class KeyValueOperations permits KvClient {
      */
     public CompletableFuture<Result> casAsync(
             String key, long expectedVersion, String value, Duration ttl, RequestId... id) {
-        return startCasWithTtl(utf8(key), expectedVersion, utf8(value), ttl, atMostOne(id));
+        return startCasWithTtl(utf8(key, "key"), expectedVersion, utf8(value, "value"), ttl, atMostOne(id));
     }
 
     /**
@@ -489,7 +489,7 @@ public abstract sealed class KeyValueOperations permits KvClient {
      * @return a future of the new value; it fails with a {@link KvException} if the request fails
      */
     public CompletableFuture<Long> incrAsync(String key, long delta, RequestId... id) {
-        return startIncr(utf8(key), delta, atMostOne(id));
+        return startIncr(utf8(key, "key"), delta, atMostOne(id));
     }
 
     /**
@@ -568,7 +568,7 @@ public abstract sealed class KeyValueOperations permits KvClient {
     private CompletableFuture<Result> startPutWithTtl(
             Txn conditions, byte[] key, byte[] value, Duration ttl, @Nullable RequestId id) {
         return ttl.compareTo(Duration.ofMillis(1)) < 0
-                ? CallSubmitter.badRequest("The TTL must be at least 1 ms.")
+                ? calls.badRequest("The TTL must be at least 1 ms.")
                 : calls.startTxn(conditions.then(Txn.Write.put(key, value, ttl)), id);
     }
 
@@ -583,7 +583,11 @@ public abstract sealed class KeyValueOperations permits KvClient {
         return ids == null || ids.length == 0 ? null : ids[0];
     }
 
-    static byte[] utf8(String text) {
+    /** Encodes an argument as UTF-8. If the argument is null, the exception's message calls it {@code name}. */
+    static byte[] utf8(String text, String name) {
+        if (text == null) {
+            throw new NullPointerException("The " + name + " must not be null.");
+        }
         return text.getBytes(StandardCharsets.UTF_8);
     }
 }

@@ -3,6 +3,7 @@ package kvctl.client;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import kvctl.protocol.Ack;
@@ -25,7 +26,10 @@ import org.jspecify.annotations.Nullable;
  * with a {@link KvException}, whose outcome says whether a write may have been applied.
  *
  * <p>Futures complete on the client's I/O thread, so callbacks must not block, and the blocking methods throw an
- * {@link IllegalStateException} on that thread. Requests run concurrently, with no ordering guarantee: wait for a
+ * {@link IllegalStateException} on that thread. So do {@code join} and {@code get} on an incomplete future of this
+ * client, or on one derived from it by a method such as {@code thenApply}.
+ *
+ * <p>Requests run concurrently, with no ordering guarantee: wait for a
  * request to complete before sending one that depends on it. Keys, values and transactions are copied before a method
  * returns, so the caller may reuse its arrays immediately.
  *
@@ -74,7 +78,7 @@ public final class KvClient extends KeyValueOperations implements LegacyAdminMet
      * @param limit the maximum total number of rows
      */
     public Scan scan(String prefix, String from, long limit) {
-        return new Scan(this, utf8(prefix), utf8(from), limit);
+        return new Scan(this, utf8(prefix, "prefix"), utf8(from, "first key"), limit);
     }
 
     /**
@@ -144,7 +148,7 @@ public final class KvClient extends KeyValueOperations implements LegacyAdminMet
      *     to start when the watch is established
      */
     public Watch watch(KeyEvent.Scope scope, String watched, @Nullable String position) {
-        return watch(scope, utf8(watched), position);
+        return watch(scope, utf8(watched, "key or prefix"), position);
     }
 
     /**
@@ -155,6 +159,7 @@ public final class KvClient extends KeyValueOperations implements LegacyAdminMet
      *     to start when the watch is established
      */
     public Watch watch(KeyEvent.Scope scope, byte[] watched, @Nullable String position) {
+        Objects.requireNonNull(watched, "The key or prefix must not be null.");
         KvClient withoutDeadline = new KvClient(calls.forWatch());
         return new Watch(withoutDeadline, scope, watched, position).start();
     }
@@ -181,7 +186,7 @@ public final class KvClient extends KeyValueOperations implements LegacyAdminMet
      */
     public KvLock lock(String name, Duration ttl, Duration maxWait) {
         CursorReadFuture.checkMayBlock(this);
-        KvLock lock = requestLock(utf8(name), ttl, maxWait);
+        KvLock lock = requestLock(utf8(name, "name"), ttl, maxWait);
         try {
             await(lock.acquired());
             return lock;

@@ -37,8 +37,8 @@ public final class KvLock implements AutoCloseable {
     private final byte[] key;
     private final long ttlMs;
     private final LockAcquisition acquisition;
-    private final CompletableFuture<Void> acquired = new CompletableFuture<>();
-    private final CompletableFuture<KvException> lost = new CompletableFuture<>();
+    private final CompletableFuture<Void> acquired;
+    private final CompletableFuture<KvException> lost;
     private final CompletableFuture<Void> released = new CompletableFuture<>();
     private volatile LockAcquisition.@Nullable Grant grant;
     private volatile boolean isClosed;
@@ -55,6 +55,8 @@ public final class KvLock implements AutoCloseable {
         this.client = client;
         this.transport = client.calls.transport;
         this.scheduler = SchedulingTransport.schedulerOf(transport);
+        this.acquired = new ClientFuture<>(transport);
+        this.lost = new ClientFuture<>(transport);
         this.key = key;
         this.ttlMs = ttlMs;
         this.acquisition = new LockAcquisition(client, scheduler, key, ttlMs, maxWaitMs);

@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
 import java.util.NoSuchElementException;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 import kvctl.protocol.Response;
@@ -57,6 +58,8 @@ public final class Scan implements Iterable<Response.Row> {
     }
 
     Scan(KvClient client, int selectedShardId, byte[] prefix, byte[] from, long limit) {
+        Objects.requireNonNull(prefix, "The prefix must not be null.");
+        Objects.requireNonNull(from, "The first key must not be null.");
         this.client = client;
         this.merger = new ScanMerger(client, selectedShardId, prefix, from, limit);
     }
@@ -122,7 +125,7 @@ public final class Scan implements Iterable<Response.Row> {
                 merger.skipRemainingRows();
             }
         }
-        CursorReadFuture<T> next = new CursorReadFuture<>(() -> {});
+        CursorReadFuture<T> next = new CursorReadFuture<>(client.calls.transport, () -> {});
         reader = next;
         readerCounts = counts;
         CompletableFuture<T> result =

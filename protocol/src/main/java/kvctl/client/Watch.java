@@ -93,7 +93,7 @@ public final class Watch implements Iterable<KeyEvent>, AutoCloseable {
      */
     public CompletableFuture<Void> begun() {
         // Each caller gets its own future, so that a timeout or cancellation does not affect the watch.
-        CompletableFuture<Void> copy = new CompletableFuture<>();
+        CompletableFuture<Void> copy = new ClientFuture<>(client.calls.transport);
         cursor.established.whenComplete((ignored, failure) -> {
             if (failure == null) {
                 copy.complete(null);
@@ -122,7 +122,8 @@ public final class Watch implements Iterable<KeyEvent>, AutoCloseable {
     private CursorReadFuture<List<KeyEvent>> startRead(boolean peeks) {
         synchronized (cursor) {
             finishRead();
-            CursorReadFuture<List<KeyEvent>> next = new CursorReadFuture<>(this::releaseConsumedBatch);
+            CursorReadFuture<List<KeyEvent>> next =
+                    new CursorReadFuture<>(client.calls.transport, this::releaseConsumedBatch);
             reader = next;
             readerPeeks = peeks;
             deliverToPendingRead();

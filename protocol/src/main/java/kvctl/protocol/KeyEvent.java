@@ -91,4 +91,10 @@ public record KeyEvent(Kind kind, byte[] key, byte[] value, long version) {
     public static KeyEvent read(BytesReader in) throws ProtocolException {
         return new KeyEvent(KINDS[in.varint(KINDS.length - 1)], in.bytes(), in.bytes(), in.varint());
     }
+
+    @Override
+    public String toString() {
+        return "KeyEvent[kind=" + kind + ", key=" + ByteArrayFormat.format(key) + ", value="
+                + ByteArrayFormat.format(value) + ", version=" + version + "]";
+    }
 }

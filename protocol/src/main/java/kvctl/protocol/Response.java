@@ -46,6 +46,12 @@ public sealed interface Response {
         public Value withoutTtls() {
             return new Value(value, version, groupId, index);
         }
+
+        @Override
+        public String toString() {
+            return "Value[value=" + ByteArrayFormat.format(value) + ", version=" + version + ", groupId=" + groupId
+                    + ", index=" + index + ", ttlMs=" + ttlMs + "]";
+        }
     }
 
     /**
@@ -211,6 +217,12 @@ public sealed interface Response {
                 }
             }
             return false;
+        }
+
+        @Override
+        public String toString() {
+            return "Row[key=" + ByteArrayFormat.format(key) + ", value=" + ByteArrayFormat.format(value) + ", version="
+                    + version + ", ttlMs=" + ttlMs + "]";
         }
     }
 

@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -84,6 +85,12 @@ public record Txn(List<Condition> conditions, List<Write> writes) {
      * @param value the value to compare with; empty for other comparisons
      */
     public record Condition(Test test, byte[] key, long number, byte[] value) {
+        /** Rejects a null key or value. */
+        public Condition {
+            Objects.requireNonNull(key, "The key must not be null.");
+            Objects.requireNonNull(value, "The value must not be null.");
+        }
+
         /** Creates a condition that holds if the key has the given version, where 0 means that it does not exist. */
         public static Condition version(byte[] key, long version) {
             return new Condition(Test.VERSION_IS, key, version, EMPTY_BYTES);
@@ -183,6 +190,12 @@ public record Txn(List<Condition> conditions, List<Write> writes) {
         public static Condition hasNoTtl(String key) {
             return hasNoTtl(utf8(key));
         }
+
+        @Override
+        public String toString() {
+            return "Condition[test=" + test + ", key=" + ByteArrayFormat.format(key) + ", number=" + number + ", value="
+                    + ByteArrayFormat.format(value) + "]";
+        }
     }
 
     /**
@@ -219,6 +232,12 @@ public record Txn(List<Condition> conditions, List<Write> writes) {
      * @param number the TTL or the increment, depending on the action; otherwise 0
      */
     public record Write(Action action, byte[] key, byte[] value, long number) {
+        /** Rejects a null key or value. */
+        public Write {
+            Objects.requireNonNull(key, "The key must not be null.");
+            Objects.requireNonNull(value, "The value must not be null.");
+        }
+
         /** Creates a write that sets the value of a key and removes any TTL. */
         public static Write put(byte[] key, byte[] value) {
             return put(key, value, 0);
@@ -328,10 +347,17 @@ public record Txn(List<Condition> conditions, List<Write> writes) {
         public static Write publish(String channel, String message) {
             return publish(utf8(channel), utf8(message));
         }
+
+        @Override
+        public String toString() {
+            return "Write[action=" + action + ", key=" + ByteArrayFormat.format(key) + ", value="
+                    + ByteArrayFormat.format(value) + ", number=" + number + "]";
+        }
     }
 
+    /** Encodes a key or value. Null is passed on to the constructor, whose exception names the argument. */
     private static byte[] utf8(String text) {
-        return text.getBytes(StandardCharsets.UTF_8);
+        return text == null ? null : text.getBytes(StandardCharsets.UTF_8);
     }
 
     /** Converts a TTL to milliseconds without overflowing. It rounds up, because a key must never expire early. */

@@ -2,6 +2,7 @@ package kvctl.client;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
+import static org.assertj.core.api.Assertions.assertThatNullPointerException;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.time.Duration;
@@ -11,6 +12,7 @@ import kvctl.protocol.Change;
 import kvctl.protocol.KeyEvent;
 import kvctl.protocol.Op;
 import kvctl.protocol.Txn;
+import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.Test;
 
 /** Tests how the client and its builder treat endpoint lists, extreme durations and null arguments. */
@@ -32,6 +34,49 @@ class ClientArgumentsTest {
         assertThatThrownBy(() -> KvClient.connect("a:1, b"))
                 .isInstanceOf(KvException.class)
                 .hasMessage("Endpoint 'b' is not host:port.");
+    }
+
+    @Test
+    void urlIsRejectedAsEndpoint() {
+        assertThatThrownBy(() -> KvClient.connect("127.0.0.1:1", "http://127.0.0.1:2"))
+                .isInstanceOf(KvException.class)
+                .hasMessage("Endpoint 'http://127.0.0.1:2' is not host:port. Leave out 'http://'.");
+        for (String endpoint : List.of("//127.0.0.1:1", "user@127.0.0.1:1", "127.0.0.1:1/v1")) {
+            assertThatThrownBy(() -> KvClient.connect(endpoint))
+                    .hasMessage("Endpoint '" + endpoint + "' is not host:port.");
+        }
+    }
+
+    @Test
+    void nullArgumentIsNamedInException() {
+        Duration ttl = Duration.ofSeconds(5);
+        assertRejectsNull(
+                "value",
+                () -> client.put("k", null),
+                () -> client.put(KEY, null),
+                () -> client.put("k", null, ttl),
+                () -> client.put(KEY, null, ttl),
+                () -> client.append("k", null),
+                () -> client.cas(KEY, 0, null),
+                () -> Txn.Write.put("k", null),
+                () -> Txn.Condition.value("k", null));
+        assertRejectsNull(
+                "key",
+                () -> client.get((String) null),
+                () -> client.get((byte[]) null),
+                () -> client.put(null, "v"),
+                () -> client.delete((byte[]) null),
+                () -> client.incr((byte[]) null, 1),
+                () -> Txn.Condition.absent((String) null));
+        assertRejectsNull("prefix", () -> client.scan((String) null), () -> client.scan((byte[]) null));
+        assertRejectsNull("key or prefix", () -> client.watch((String) null), () -> client.watchPrefix((byte[]) null));
+        assertRejectsNull("name", () -> client.lock(null, ttl, ttl));
+    }
+
+    private static void assertRejectsNull(String name, ThrowingCallable... calls) {
+        for (ThrowingCallable call : calls) {
+            assertThatNullPointerException().isThrownBy(call).withMessage("The " + name + " must not be null.");
+        }
     }
 
     @Test
