@@ -3,6 +3,7 @@ package kvctl.node;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static kvctl.node.TestCluster.utf8Bytes;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import static org.awaitility.Awaitility.await;
@@ -29,6 +30,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.TreeMap;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.TrustManagerFactory;
 import kvctl.client.Credentials;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
@@ -98,10 +101,11 @@ class AuthenticationTest {
     }
 
     private static KvException assertForbidden(Topology.Node node, Credentials credentials) {
-        KvClient.Builder builder = KvClient.builder()
-                .endpoints(List.of(node.address()))
-                .credentials(credentials)
-                .requestTimeout(Duration.ofSeconds(20));
+        return assertForbidden(KvClient.builder().endpoints(node.address()).credentials(credentials));
+    }
+
+    private static KvException assertForbidden(KvClient.Builder builder) {
+        builder.requestTimeout(Duration.ofSeconds(20));
         KvException error = catchThrowableOfType(KvException.class, () -> {
             try (KvClient client = builder.build()) {
                 client.get("k");
@@ -144,6 +148,56 @@ class AuthenticationTest {
         assertThat(data.toString()).doesNotContain("for data");
         assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(certs.resolve("n1-key.pem"))))
                 .isEqualTo("rw-------");
+    }
+
+    @Test
+    void clientCanUseSslContextAndTokenSupplier() throws Exception {
+        KvClient.Builder builder = KvClient.builder()
+                .endpoints(cluster.node(1).address())
+                .sslContext(createContextTrusting(certs.resolve("ca.pem")))
+                .tokenSupplier(() -> "for data")
+                .requestTimeout(Duration.ofSeconds(60));
+        try (KvClient client = builder.build()) {
+            assertThat(client.put("context", "1").done()).isTrue();
+        }
+        assertThat(assertForbidden(builder.sslContext(createContextTrusting(certs.resolve("client.pem")))))
+                .hasMessageContaining("another authority than those that the SSLContext trusts");
+        assertThat(assertForbidden(builder.sslContext(createContextTrusting())))
+                .hasMessageContaining("could not be verified, because the SSLContext threw");
+        assertThatIllegalArgumentException().isThrownBy(() -> builder.sslContext(SSLContext.getInstance("TLS")));
+    }
+
+    @Test
+    void clientWithSslContextVerifiesHostName() throws Exception {
+        Path misnamed = Files.createDirectories(directory.resolve("misnamed"));
+        Files.copy(certs.resolve("ca.pem"), misnamed.resolve("ca.pem"));
+        Files.copy(certs.resolve("ca-key.pem"), misnamed.resolve("ca-key.pem"));
+        new CertificateGenerator(misnamed, LocalDateTime.now().minusMinutes(5), 5)
+                .createMissingCertificates(Map.of("n1", List.of("db1.test")));
+        try (TestCluster other = new TestCluster(
+                        directory.resolve("misnamed node"), 1, "{ g1: [n1] }", "{}\ntls: " + misnamed)
+                .startAll()) {
+            KvClient.Builder builder = KvClient.builder()
+                    .endpoints(other.node(1).address())
+                    .sslContext(createContextTrusting(certs.resolve("ca.pem")));
+            assertThat(assertForbidden(builder)).hasMessageContaining("has a certificate for other host names");
+        }
+    }
+
+    private static SSLContext createContextTrusting(Path... certificates) throws Exception {
+        KeyStore store = KeyStore.getInstance("PKCS12");
+        store.load(null, null);
+        for (Path file : certificates) {
+            try (InputStream in = Files.newInputStream(file)) {
+                store.setCertificateEntry(
+                        file.toString(), CertificateFactory.getInstance("X.509").generateCertificate(in));
+            }
+        }
+        TrustManagerFactory trust = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
+        trust.init(store);
+        SSLContext context = SSLContext.getInstance("TLS");
+        context.init(null, trust.getTrustManagers(), null);
+        return context;
     }
 
     @Test

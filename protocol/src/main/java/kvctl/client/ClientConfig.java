@@ -86,6 +86,6 @@ record ClientConfig(
      * every client connected to all nodes at once.
      */
     long endpointStaggerDelayMs() {
-        return credentials.folder() == null ? 100 : 500;
+        return credentials.usesTls() ? 500 : 100;
     }
 }

@@ -4,8 +4,10 @@ import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.Objects;
+import java.util.function.Supplier;
 import kvctl.protocol.ListeningSocket;
 import kvctl.protocol.Tls;
+import kvctl.text.AccessTokenParser;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -24,6 +26,10 @@ public final class Credentials {
     private final @Nullable Path folder;
     private @Nullable Tls tls;
 
+    // A client's own copy of its credentials holds these settings of the builder, which take precedence.
+    private final @Nullable Supplier<String> tokenSupplier;
+    private final boolean hasSslContext;
+
     /**
      * Creates credentials from an access token and a certificate directory.
      *
@@ -31,8 +37,24 @@ public final class Credentials {
      * @param tls the certificate directory in the layout that {@link Tls} reads, or null for unencrypted connections
      */
     public Credentials(String token, @Nullable Path tls) {
+        this(token, tls, null, false);
+    }
+
+    private Credentials(
+            String token, @Nullable Path folder, @Nullable Supplier<String> tokenSupplier, boolean hasSslContext) {
         this.token = token;
-        this.folder = tls;
+        this.folder = folder;
+        this.tokenSupplier = tokenSupplier;
+        this.hasSslContext = hasSslContext;
+    }
+
+    /** Returns a copy for a client whose builder may have a token supplier or an {@code SSLContext}. */
+    Credentials withOverrides(@Nullable Supplier<String> newTokenSupplier, boolean usesSslContext) {
+        return new Credentials(token, folder, newTokenSupplier, usesSslContext);
+    }
+
+    boolean usesTls() {
+        return folder != null || hasSslContext;
     }
 
     /** Returns the access token, or an empty string if there is none. */
@@ -50,7 +72,21 @@ public final class Credentials {
      * cannot prove its identity, and another local user may have bound the port of a node that is down.
      */
     public String tokenFor(String host, int port) {
-        return token.isEmpty() || folder != null || ListeningSocket.isTrustedEndpoint(host, port) ? token : "";
+        String current = tokenSupplier == null ? token : fetchToken(tokenSupplier);
+        return current.isEmpty() || usesTls() || ListeningSocket.isTrustedEndpoint(host, port) ? current : "";
+    }
+
+    private static String fetchToken(Supplier<String> supplier) {
+        String supplied;
+        try {
+            supplied = supplier.get();
+        } catch (Exception e) {
+            throw KvException.notAppliedError(KvException.Code.FORBIDDEN, "The token supplier threw " + e);
+        }
+        if (supplied == null) {
+            throw KvException.notAppliedError(KvException.Code.FORBIDDEN, "The token supplier returned null");
+        }
+        return AccessTokenParser.parseFirstToken(supplied);
     }
 
     /**
@@ -69,6 +105,13 @@ public final class Credentials {
         } catch (IOException e) {
             throw certificateError(e.getMessage());
         }
+    }
+
+    /** Returns a source of TLS engines for the certificate directory, or null if there is none. */
+    @Nullable
+    TlsEngineFactory openEngineFactory() {
+        Tls loaded = open();
+        return loaded == null ? null : loaded::dialling;
     }
 
     private static KvException certificateError(String reason) {

@@ -6,6 +6,8 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
+import javax.net.ssl.SSLContext;
 import kvctl.protocol.Ack;
 import kvctl.protocol.KeyEvent;
 import org.jspecify.annotations.Nullable;
@@ -328,6 +330,8 @@ public final class KvClient extends KeyValueOperations implements LegacyAdminMet
         private String clusterId = "";
         private String name = "client";
         private Credentials credentials = Credentials.NONE;
+        private @Nullable Supplier<String> tokenSupplier;
+        private @Nullable TlsEngineFactory engineFactory;
         private int colocatedNodeId;
         private long requestTimeoutMs = 2000;
         private long failoverTimeoutMs;
@@ -381,6 +385,33 @@ public final class KvClient extends KeyValueOperations implements LegacyAdminMet
          */
         public Builder credentials(Credentials value) {
             credentials = value;
+            return this;
+        }
+
+        /**
+         * Sets a source of access tokens, which replaces the token of the {@linkplain #credentials credentials}. The
+         * client calls it for every new connection, so the token can change while the client runs. It may return a
+         * token or the contents of a token file.
+         *
+         * <p>The supplier runs on the client's I/O thread, and all requests and lock renewals wait until it returns.
+         * It must therefore return quickly: fetch a token from a remote service on another thread, and supply the
+         * cached value. If the supplier throws an exception or returns null, only that connection attempt fails. A
+         * request that fails as a result has the reason in its message.
+         */
+        public Builder tokenSupplier(Supplier<String> value) {
+            tokenSupplier = Objects.requireNonNull(value, "The token supplier must not be null.");
+            return this;
+        }
+
+        /**
+         * Makes the client connect with TLS, using this context instead of the certificate directory of the {@linkplain
+         * #credentials credentials}. The client also checks that each node's certificate matches its host.
+         *
+         * @throws IllegalArgumentException if the context has not been initialized
+         */
+        public Builder sslContext(SSLContext value) {
+            engineFactory =
+                    new SslContextEngineFactory(Objects.requireNonNull(value, "The SSLContext must not be null."));
             return this;
         }
 
@@ -491,7 +522,7 @@ public final class KvClient extends KeyValueOperations implements LegacyAdminMet
          *     unusable
          */
         public KvClient build() {
-            return build(new SocketTransport(credentials.open()));
+            return build(new SocketTransport(engineFactory == null ? credentials.openEngineFactory() : engineFactory));
         }
 
         /**
@@ -506,7 +537,7 @@ public final class KvClient extends KeyValueOperations implements LegacyAdminMet
                             endpoints,
                             clusterId,
                             name,
-                            credentials,
+                            credentials.withOverrides(tokenSupplier, engineFactory != null),
                             colocatedNodeId,
                             requestTimeoutMs,
                             failoverTimeoutMs > 0 ? failoverTimeoutMs : defaultFailoverTimeoutMs,

@@ -84,9 +84,9 @@ final class SocketLink implements Transport.Link {
 
     /** Starts connecting to a resolved address. With TLS, the node's certificate must match {@code host}. */
     private void connect(String host, InetSocketAddress address) throws IOException {
-        if (transport.tlsContext() != null) {
+        if (transport.tlsEngineFactory() != null) {
             long startNs = System.nanoTime();
-            tlsChannel = new TlsChannel(channel, transport.tlsContext().dialling(host, address.getPort()));
+            tlsChannel = new TlsChannel(channel, transport.tlsEngineFactory().createEngine(host, address.getPort()));
             transport.excludeHandshakeTimeFromClock(startNs);
         }
         key.interestOps(SelectionKey.OP_CONNECT);
@@ -154,7 +154,13 @@ final class SocketLink implements Transport.Link {
     private void onConnected() {
         if (!closed && !connected) {
             connected = true;
-            FrameCodec.write(out, hello.get());
+            try {
+                FrameCodec.write(out, hello.get());
+            } catch (KvException tokenSupplierFailure) {
+                closeAndNotify(
+                        Transport.Closed.FORBIDDEN, "could not be sent a token. " + tokenSupplierFailure.getMessage());
+                return;
+            }
             key.interestOps(SelectionKey.OP_READ);
             scheduleFlush();
         }
@@ -299,7 +305,8 @@ final class SocketLink implements Transport.Link {
 
     private void onFailure(Exception cause) {
         if (cause instanceof SSLException && !Tls.isDamage(cause)) {
-            closeAndNotify(Transport.Closed.FORBIDDEN, Tls.problem(cause));
+            closeAndNotify(
+                    Transport.Closed.FORBIDDEN, transport.tlsEngineFactory().describeFailure(cause));
         } else if (cause instanceof ConnectException && !connected) {
             closeAndNotify(Transport.Closed.REFUSED, "refused the connection");
         } else if (cause instanceof UnresolvedAddressException) {

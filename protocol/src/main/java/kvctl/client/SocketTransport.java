@@ -22,7 +22,6 @@ import java.util.random.RandomGenerator;
 import kvctl.net.HostResolver;
 import kvctl.net.IpAddresses;
 import kvctl.protocol.Hello;
-import kvctl.protocol.Tls;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -39,7 +38,7 @@ final class SocketTransport implements Transport {
     private final RandomGenerator random = new SplittableRandom(generateSeed());
     private final List<SocketLink> linksToFlush = new ArrayList<>();
     private final Thread thread = new Thread(this::runEventLoop, "kvctl-client");
-    private final @Nullable Tls tls;
+    private final @Nullable TlsEngineFactory tls;
     private final @Nullable HostResolver resolver;
     private ByteBuffer buffer;
     private Selector selector;
@@ -55,9 +54,9 @@ final class SocketTransport implements Transport {
     /**
      * Creates a socket transport.
      *
-     * @param tls the TLS context, or null for unencrypted connections
+     * @param tls the source of TLS engines, or null for unencrypted connections
      */
-    SocketTransport(@Nullable Tls tls) {
+    SocketTransport(@Nullable TlsEngineFactory tls) {
         this(tls, null);
     }
 
@@ -66,7 +65,7 @@ final class SocketTransport implements Transport {
      *
      * @param resolver resolves host names; null selects the system's resolver, which is loaded only if it is needed
      */
-    SocketTransport(@Nullable Tls tls, @Nullable HostResolver resolver) {
+    SocketTransport(@Nullable TlsEngineFactory tls, @Nullable HostResolver resolver) {
         this.tls = tls;
         this.resolver = resolver;
     }
@@ -194,7 +193,7 @@ final class SocketTransport implements Transport {
     }
 
     @Nullable
-    Tls tlsContext() {
+    TlsEngineFactory tlsEngineFactory() {
         return tls;
     }
 

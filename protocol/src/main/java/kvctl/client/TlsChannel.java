@@ -50,7 +50,7 @@ final class TlsChannel implements ByteChannel {
         encryptedIn.flip();
         SSLEngineResult result;
         do {
-            result = engine.unwrap(encryptedIn, plain);
+            result = decrypt(plain);
             advanceHandshake();
         } while (result.getStatus() == SSLEngineResult.Status.OK
                 && result.bytesConsumed() + result.bytesProduced() > 0);
@@ -64,6 +64,14 @@ final class TlsChannel implements ByteChannel {
                     "connection closed during the handshake: does the node's topology have a tls: setting?");
         }
         return closed ? -1 : 0;
+    }
+
+    private SSLEngineResult decrypt(ByteBuffer plain) throws SSLException {
+        try {
+            return engine.unwrap(encryptedIn, plain);
+        } catch (RuntimeException e) {
+            throw new SSLException(e); // The engine rethrows unchecked exceptions of its trust and key managers.
+        }
     }
 
     /** Encrypts and writes as much data as the socket accepts without blocking. */
@@ -110,6 +118,8 @@ final class TlsChannel implements ByteChannel {
         encryptedOut.compact();
         try {
             return engine.wrap(plain, encryptedOut).getStatus() == SSLEngineResult.Status.OK;
+        } catch (RuntimeException e) {
+            throw new SSLException(e); // As in decrypt.
         } finally {
             encryptedOut.flip();
         }

@@ -54,7 +54,7 @@ class TlsChannelTest {
      */
     @Test
     void clientHandshakeTimeDoesNotCountTowardsTimeouts() throws IOException {
-        SocketTransport transport = new SocketTransport(Tls.ofClient(certs));
+        SocketTransport transport = new SocketTransport(Tls.ofClient(certs)::dialling);
         try (ServerSocketChannel listener = ServerSocketChannel.open().bind(new InetSocketAddress(HOST, 0));
                 KvClient client = KvClient.builder()
                         .endpoints(List.of(HOST + ":" + listener.socket().getLocalPort()))
