@@ -446,6 +446,22 @@ final class LayeringTest {
                     + " processes set the default to Locale.ROOT");
 
     @ArchTest
+    static final ArchRule ownClientsTurnLoggingOff = classes()
+            .that(
+                    DescribedPredicate.describe(
+                            "create a client that connects over TCP",
+                            (JavaClass each) -> !each.getPackageName().equals("kvctl.client")
+                                    && each.getMethodCallsFromSelf().stream()
+                                            .anyMatch(
+                                                    call -> call.getTarget()
+                                                            .getFullName()
+                                                            .matches(
+                                                                    "kvctl\\.client\\.KvClient(\\.connect\\(.*|\\$Builder\\.build\\(\\))"))))
+            .should()
+            .callMethod("kvctl.client.KvClient$Builder", "logging", "boolean")
+            .because("the client's log messages would appear on the standard error of commands and of users' tests");
+
+    @ArchTest
     static final ArchRule topLevelPackagesHaveNoCycles = slices().matching("kvctl.(*)..")
             .should()
             .beFreeOfCycles()

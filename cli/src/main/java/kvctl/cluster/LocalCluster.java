@@ -61,7 +61,7 @@ public final class LocalCluster implements AutoCloseable {
 
     /**
      * Creates a client that knows the addresses of all nodes and is not affected by cut links. Its requests time out
-     * after 30 seconds. The caller must close it.
+     * after 30 seconds, and it does not log. The caller must close it.
      */
     public KvClient client() {
         return createClient(0);
@@ -84,6 +84,7 @@ public final class LocalCluster implements AutoCloseable {
                 .endpoints(addresses())
                 .clusterId(LocalNodes.CLUSTER_NAME)
                 .requestTimeout(REQUEST_TIMEOUT)
+                .logging(false)
                 .build();
     }
 

@@ -192,6 +192,9 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener {
         }
         call.pendingAttempts.add(attempt);
         call.attempts++;
+        if (call.attempts > 1) {
+            config.events().onRetry(call, node);
+        }
         call.outcome.onAttemptSent();
         long failoverMs = nowMs + call.holdMs + config.failoverTimeoutMs();
         transitionToWaitState(call, Call.State.SENT, call.isPinnedToNode() ? call.deadlineMs : failoverMs);
@@ -354,8 +357,12 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener {
             onCallFinished.run();
         }
         if (failure == null) {
+            config.events().onCallSucceeded(call);
             call.future.complete(result);
         } else {
+            if (!closed) {
+                config.events().onCallFailed(call, failure, connections);
+            }
             call.future.completeExceptionally(failure);
         }
         flow.activateQueuedCalls();
@@ -376,6 +383,7 @@ final class CallDispatcher implements ConnectionManager.ConnectionListener {
     }
 
     void onTransportFailure(Throwable cause) {
+        config.events().onTransportFailure(cause);
         closed = true;
         if (watches != null) {
             watches.failWatchesOfClosedViews(ClientErrors.internalError(cause, KvException.Outcome.NOT_APPLIED, null));

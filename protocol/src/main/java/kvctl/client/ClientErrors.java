@@ -245,7 +245,7 @@ final class ClientErrors {
                 null);
     }
 
-    private static String stripFinalPeriod(String message) {
+    static String stripFinalPeriod(String message) {
         return message.endsWith(".") ? message.substring(0, message.length() - 1) : message;
     }
 
@@ -404,7 +404,7 @@ final class ClientErrors {
         return "Waited " + formatSeconds(nowMs - call.startedMs) + ".";
     }
 
-    private static String formatSeconds(long ms) {
+    static String formatSeconds(long ms) {
         return String.format(Locale.ROOT, "%.1f s", ms / 1000.0);
     }
 

@@ -151,6 +151,11 @@ final class ConnectionManager {
 
     /** Records the leader of a group, and returns true if it is a node other than the previously known leader. */
     boolean updateCachedLeader(int groupId, int nodeId) {
+        int cachedId = cachedLeaderId(groupId);
+        NodeLink replaced = cachedId == nodeId ? null : linksById.get(cachedId);
+        if (replaced != null && replaced.wasRecentlyUnresponsive(transport.nowMs())) {
+            config.events().onUnresponsiveLeaderReplaced(replaced, this);
+        }
         Integer previous = leaders.put(groupId, nodeId);
         return nodeId != 0 && (previous == null || previous != nodeId);
     }
@@ -449,6 +454,7 @@ final class ConnectionManager {
             detectPortForwarding(node.dialedAddress, hello.nodeId(), hello.map());
             updateShardMap(hello.map());
         }
+        config.events().onNodeResponded(node);
         listener.onConnected(node);
     }
 
@@ -519,6 +525,7 @@ final class ConnectionManager {
         node.lastResponseMs = transport.nowMs();
         node.suspectUntilMs = Long.MIN_VALUE;
         node.problem = null;
+        config.events().onNodeResponded(node);
         Call.Attempt attempt = node.removeAttempt(correlationId);
         if (attempt != null) {
             if (attempt.call.largeBytes > 0) {
@@ -537,6 +544,7 @@ final class ConnectionManager {
         node.lastFailureMs = transport.nowMs();
         node.problem = reason;
         node.problemKind = kind;
+        config.events().onConnectionFailed(node, this);
         if (kind != Transport.Closed.SILENT) {
             // Clear the node's unresponsive mark: it applied to the old connection, and a new one may work immediately.
             node.suspectUntilMs = Long.MIN_VALUE;

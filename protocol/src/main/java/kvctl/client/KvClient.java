@@ -339,6 +339,7 @@ public final class KvClient extends KeyValueOperations implements LegacyAdminMet
         private int maxWaiting = 65_536;
         private boolean giveUpWhenAllRefuse;
         private boolean zeroCopy;
+        private boolean isLoggingEnabled = true;
 
         private Builder() {}
 
@@ -516,22 +517,48 @@ public final class KvClient extends KeyValueOperations implements LegacyAdminMet
         }
 
         /**
+         * Sets whether the client logs to the {@link System.Logger} named {@code kvctl.client}: failed nodes and outages
+         * at WARNING, recoveries at INFO, and retries at DEBUG. The default is true. A command-line tool that reports
+         * errors itself can turn logging off.
+         */
+        public Builder logging(boolean value) {
+            isLoggingEnabled = value;
+            return this;
+        }
+
+        /**
          * Creates a client that connects over TCP on first use. The caller must close it.
          *
          * @throws KvException if there is no endpoint, an endpoint is not {@code host:port}, or the certificates are
          *     unusable
          */
         public KvClient build() {
-            return build(new SocketTransport(engineFactory == null ? credentials.openEngineFactory() : engineFactory));
+            Transport transport =
+                    new SocketTransport(engineFactory == null ? credentials.openEngineFactory() : engineFactory);
+            return isLoggingEnabled
+                    ? build(transport, System.getLogger(LoggingEventListener.LOGGER_NAME))
+                    : build(transport);
         }
 
         /**
-         * Creates a client that uses the given transport, such as a simulated network.
+         * Creates a client that uses the given transport, such as a simulated network. The client does not log,
+         * and the transport is responsible for TLS.
          *
          * @throws KvException if there is no endpoint, or an endpoint is not {@code host:port}
          */
         public KvClient build(Transport transport) {
-            long defaultFailoverTimeoutMs = Math.max(1, Math.min(500, requestTimeoutMs / 4));
+            return build(transport, new ClientEventListener());
+        }
+
+        KvClient build(Transport transport, System.Logger logger) {
+            return build(transport, new LoggingEventListener(logger, transport::nowMs, effectiveFailoverTimeoutMs()));
+        }
+
+        private long effectiveFailoverTimeoutMs() {
+            return failoverTimeoutMs > 0 ? failoverTimeoutMs : Math.max(1, Math.min(500, requestTimeoutMs / 4));
+        }
+
+        private KvClient build(Transport transport, ClientEventListener events) {
             return new KvClient(new CallSubmitter(
                     new ClientConfig(
                             endpoints,
@@ -540,10 +567,11 @@ public final class KvClient extends KeyValueOperations implements LegacyAdminMet
                             credentials.withOverrides(tokenSupplier, engineFactory != null),
                             colocatedNodeId,
                             requestTimeoutMs,
-                            failoverTimeoutMs > 0 ? failoverTimeoutMs : defaultFailoverTimeoutMs,
+                            effectiveFailoverTimeoutMs(),
                             maxInFlight,
                             maxWaiting,
-                            giveUpWhenAllRefuse),
+                            giveUpWhenAllRefuse,
+                            events),
                     SchedulingTransport.wrapIfNeeded(transport),
                     zeroCopy));
         }

@@ -272,6 +272,7 @@ public final class NodeStartupCoordinator {
                 .credentials(dir.credentials(endpoints))
                 .name("kvctl start")
                 .giveUpWhenAllRefuse(true)
+                .logging(false)
                 .build()) {
             for (int nodeId : reportedIds.keySet()) {
                 Response response =

@@ -61,6 +61,7 @@ final class RollingRestart implements AutoCloseable {
                 .credentials(starter.dir().credentials(endpoints))
                 .name("kvctl restart")
                 .giveUpWhenAllRefuse(true)
+                .logging(false)
                 .build();
     }
 

@@ -169,6 +169,7 @@ public record Target(
                 .name("kvctl")
                 .requestTimeout(Duration.ofMillis(timeoutMs))
                 .giveUpWhenAllRefuse(true)
+                .logging(false)
                 .build();
     }
 }

@@ -1,0 +1,30 @@
+package kvctl.client;
+
+/**
+ * Observes a client's connections and calls, on the transport's event loop. A listener must not affect the client.
+ * This base class ignores all events, so that a simulated client never reaches a logging framework.
+ */
+class ClientEventListener {
+    /** Called when a node has accepted a connection or responded to a request. */
+    void onNodeResponded(NodeLink node) {}
+
+    /**
+     * Called when a connection has closed or could not be established, while the node is still cached as the leader of
+     * its groups. {@link NodeLink#problem} holds the reason.
+     */
+    void onConnectionFailed(NodeLink node, ConnectionManager connections) {}
+
+    /** Called when the client learns that another node has replaced an unresponsive leader. */
+    void onUnresponsiveLeaderReplaced(NodeLink node, ConnectionManager connections) {}
+
+    /** Called when a call has been sent again. */
+    void onRetry(Call call, NodeLink node) {}
+
+    void onCallSucceeded(Call call) {}
+
+    /** Called when a call fails for a reason other than the closing of the client. */
+    void onCallFailed(Call call, KvException failure, ConnectionManager connections) {}
+
+    /** Called when an unexpected exception has stopped the client. */
+    void onTransportFailure(Throwable cause) {}
+}
