@@ -112,6 +112,13 @@
         </exclusions>
       </dependency>
       <dependency>
+        <!-- The version that Xodus declares. Without this entry, the test dependency client-java-api would select the
+             version that the jar ships. Its HTTP client needs a newer one, but the tests use only its models. -->
+        <groupId>org.jetbrains.kotlin</groupId>
+        <artifactId>kotlin-stdlib</artifactId>
+        <version>1.6.10</version>
+      </dependency>
+      <dependency>
         <groupId>org.slf4j</groupId>
         <artifactId>slf4j-api</artifactId>
         <version>2.0.20</version>
