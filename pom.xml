@@ -112,8 +112,7 @@
         </exclusions>
       </dependency>
       <dependency>
-        <!-- The version that Xodus declares. Without this entry, the test dependency client-java-api would select the
-             version that the jar ships. Its HTTP client needs a newer one, but the tests use only its models. -->
+        <!-- The version that Xodus declares. It is pinned so that no test dependency can change what the jar ships. -->
         <groupId>org.jetbrains.kotlin</groupId>
         <artifactId>kotlin-stdlib</artifactId>
         <version>1.6.10</version>
@@ -177,6 +176,13 @@
         <groupId>io.kubernetes</groupId>
         <artifactId>client-java-api</artifactId>
         <version>27.0.1</version>
+        <exclusions>
+          <!-- Its HTTP client declares a newer Kotlin than Xodus does, but the tests use only the models. -->
+          <exclusion>
+            <groupId>org.jetbrains.kotlin</groupId>
+            <artifactId>kotlin-stdlib</artifactId>
+          </exclusion>
+        </exclusions>
       </dependency>
       <dependency>
         <groupId>redis.clients</groupId>
