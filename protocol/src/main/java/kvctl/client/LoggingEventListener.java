@@ -53,6 +53,7 @@ final class LoggingEventListener extends ClientEventListener {
     private final Map<Integer, Boolean> failingGroups = new HashMap<>();
 
     private long lastOutageWarningMs;
+    private long lastRecoveryMs = Long.MIN_VALUE;
     private long failedCallCount;
 
     /**
@@ -132,6 +133,9 @@ final class LoggingEventListener extends ClientEventListener {
             return;
         }
         boolean isNewOutage = failingGroups.isEmpty();
+        if (isNewOutage && call.startedMs < lastRecoveryMs) {
+            return; // The call spent part of its timeout in the previous outage.
+        }
         if (isNewOutage || nowMs - lastOutageWarningMs >= MINUTE_MS) {
             if (!outageLimiter.tryAcquire(nowMs)) {
                 return;
@@ -161,7 +165,8 @@ final class LoggingEventListener extends ClientEventListener {
             failingGroups.remove(call.groupId);
         }
         if (failingGroups.isEmpty()) {
-            log(Level.INFO, "Requests are succeeding again, after " + failedCallCount + " failed.", null);
+            lastRecoveryMs = clockMs.getAsLong();
+            log(Level.INFO, "Requests are succeeding again. At least " + failedCallCount + " failed.", null);
         }
     }
 

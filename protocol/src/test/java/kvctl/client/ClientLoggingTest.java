@@ -6,6 +6,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.ResourceBundle;
+import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -66,8 +67,25 @@ class ClientLoggingTest {
         writeFor(5_000);
         assertThat(log.visible).hasSize(4);
         assertThat(log.visible.get(2)).startsWith("WARNING Requests are failing");
-        assertThat(log.visible.get(3)).matches("INFO Requests are succeeding again, after \\d{3} failed\\.");
+        assertThat(log.visible.get(3)).matches("INFO Requests are succeeding again\\. At least \\d{3} failed\\.");
         assertThat(log.visible + " " + log.debug).doesNotContain("secret");
+    }
+
+    @Test
+    void requestThatStartedDuringOutageDoesNotBeginAnotherOne() {
+        cluster.leaderId = 0;
+        writeFor(3_000);
+        cluster.leaderId = 1;
+        cluster.interceptor = (nodeId, request) -> request instanceof Request.Write ? FakeCluster.NO_RESPONSE : null;
+        net.awaitResult(client.getAsync("secret"));
+        for (int i = 0; i < 12; i++) {
+            net.runUntil(() -> false, 250);
+            net.awaitResult(client.getAsync("secret"));
+        }
+        assertThat(client.inFlight()).isZero();
+        assertThat(log.visible)
+                .filteredOn(line -> line.contains("Requests are"))
+                .hasSize(2);
     }
 
     @Test
