@@ -26,7 +26,7 @@ public record StorageConfig(
     public static final long MIN_MEMTABLE_BYTES = DEFAULT_ENTRY_BYTES * 7 / 3;
 
     /** With less free disk space than this, changes are flushed every second and the cleaner works aggressively. */
-    public static final long LOW_SPACE_THRESHOLD_BYTES = 128 << 20;
+    public static final int LOW_SPACE_THRESHOLD_BYTES = 128 << 20;
 
     /** The part of the row cache that is never lent. */
     private static final long MIN_ROW_CACHE_BYTES = 1 << 20;

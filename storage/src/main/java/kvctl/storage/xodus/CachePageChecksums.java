@@ -15,7 +15,7 @@ import java.util.concurrent.atomic.AtomicIntegerArray;
  * <p>The number of files is bounded, so a checksum may be missing. Thread-safe.
  */
 public final class CachePageChecksums {
-    public static final int CACHE_PAGE_BYTES = 4 << 10;
+    public static final int CACHE_PAGE_BYTES = SizeScale.scale(4 << 10);
 
     /** The limit on the files that have checksums here. They take 4.5 MiB for 4.5 GiB of files. */
     static final int MAX_FILES = 1024;

@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  * readers.
  */
 public final class ChecksumTrailer {
-    public static final int PAGE_BYTES = 64 << 10;
+    public static final int PAGE_BYTES = SizeScale.scale(64 << 10);
 
     /**
      * The size of each of the two checksum trailer slots. A slot occupies its own disk block, and its content fits in

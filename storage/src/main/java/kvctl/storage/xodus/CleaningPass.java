@@ -15,7 +15,7 @@ import jetbrains.exodus.log.Log;
  */
 final class CleaningPass {
     /** The work after which a step ends, as the number of bytes moved. It bounds how long a flush waits for a step. */
-    static final int STEP_BYTES = 1 << 20;
+    static final int STEP_BYTES = SizeScale.scale(1 << 20);
 
     /** The work of reading one node, as a number of moved bytes. */
     static final int NODE_VISIT_BYTES = 32;

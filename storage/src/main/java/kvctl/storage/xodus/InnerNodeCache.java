@@ -16,12 +16,12 @@ final class InnerNodeCache {
     static final int NOT_FOUND = -1;
 
     /** The size of a node with 256 children and no value. */
-    static final int MAX_RECORD_BYTES = 2 << 10;
+    static final int MAX_RECORD_BYTES = SizeScale.scale(2 << 10);
 
     /** An entry consists of the record's address, its length and its bytes. */
     private static final int HEADER_BYTES = Long.BYTES + Short.BYTES;
 
-    private static final int INITIAL_RING_BYTES = 64 << 10;
+    private static final int INITIAL_RING_BYTES = SizeScale.scale(64 << 10);
     private static final int RING_BYTES_PER_SLOT = 32;
     private static final int SLOTS_PER_BUCKET = 4;
     private static final long HASH_MULTIPLIER = 0x9E3779B97F4A7C15L;

@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class PatriciaTreeWriter implements StorageEngine.TableWriter {
     /** The size at which a segment ends. Segments are small because the cleaner must move each one as a whole. */
-    private static final int MIN_SEGMENT_BYTES = 256 << 10;
+    private static final int MIN_SEGMENT_BYTES = SizeScale.scale(256 << 10);
 
     /**
      * Ending a segment writes the path to the current key an additional time, including the value of every key that is

@@ -1,6 +1,5 @@
 package kvctl.storage.xodus;
 
-import static kvctl.storage.common.StorageConfig.LOW_SPACE_THRESHOLD_BYTES;
 import static kvctl.storage.xodus.XodusLogFiles.FILE_BYTES;
 
 import java.util.Arrays;
@@ -10,6 +9,7 @@ import jetbrains.exodus.env.StoreConfig;
 import jetbrains.exodus.env.TreeRootEnvironment;
 import jetbrains.exodus.io.RemoveBlockType;
 import jetbrains.exodus.log.Log;
+import kvctl.storage.common.StorageConfig;
 import kvctl.storage.engine.StorageEngine;
 import org.jspecify.annotations.Nullable;
 
@@ -27,16 +27,19 @@ import org.jspecify.annotations.Nullable;
  * than the node after it.
  */
 final class XodusCleaner {
+    /** When free disk space falls below this value, the cleaner reclaims space aggressively. */
+    static final long LOW_SPACE_THRESHOLD_BYTES = SizeScale.scale(StorageConfig.LOW_SPACE_THRESHOLD_BYTES);
+
     /** The free disk space that a pass does not use. */
-    private static final long RESERVED_BYTES = 1 << 20;
+    private static final long RESERVED_BYTES = SizeScale.scale(1 << 20);
 
     private static final int FILES_PER_PLANNING_STEP = 8;
 
     /** When a pass starts and how much it frees, in order of increasing effort. */
     private enum Policy {
         /** Under load, the cleaner competes with the writer, and disk space is cheaper than latency. */
-        BUSY(300, 64 << 20, 200),
-        IDLE(140, 12 << 20, 120),
+        BUSY(300, SizeScale.scale(64 << 20), 200),
+        IDLE(140, SizeScale.scale(12 << 20), 120),
         LOW_SPACE(115, FILE_BYTES / 2, 105);
 
         /** A pass starts when the full files exceed this percentage of their live footprint, plus the slack. */
@@ -214,7 +217,7 @@ final class XodusCleaner {
         }
         long changedBytes =
                 log.getHighAddress() - stall.logEnd() + Math.max(0, stall.liveBytes() - utilization.liveBytes());
-        long significantBytes = (1 << 20) + (policy == Policy.LOW_SPACE ? 0 : stall.liveBytes() / 16);
+        long significantBytes = SizeScale.scale(1 << 20) + (policy == Policy.LOW_SPACE ? 0 : stall.liveBytes() / 16);
         return changedBytes < significantBytes
                 && policy.compareTo(stall.policy()) <= 0
                 && freeBytes / 2 <= stall.freeBytes();

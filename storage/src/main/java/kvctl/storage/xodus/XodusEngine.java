@@ -209,7 +209,7 @@ public final class XodusEngine implements StorageEngine {
     @Override
     public long freeBytes() {
         long freeBytes = files.freeBytes();
-        if (freeBytes < StorageConfig.LOW_SPACE_THRESHOLD_BYTES) {
+        if (freeBytes < XodusCleaner.LOW_SPACE_THRESHOLD_BYTES) {
             refreshReadView();
         }
         return freeBytes;

@@ -19,7 +19,7 @@ final class XodusLogAppender {
     private final XodusLogFiles files;
 
     /** The bytes that follow the end of the log. They never span two files. */
-    private final byte[] buffer = new byte[96 << 10];
+    private final byte[] buffer = new byte[SizeScale.scale(96 << 10)];
 
     private int bufferedBytes;
     private boolean isWriting;

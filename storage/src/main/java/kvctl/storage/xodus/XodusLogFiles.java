@@ -1,5 +1,8 @@
 package kvctl.storage.xodus;
 
+import static kvctl.storage.xodus.CachePageChecksums.CACHE_PAGE_BYTES;
+import static kvctl.storage.xodus.ChecksumTrailer.PAGE_BYTES;
+
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.io.UncheckedIOException;
@@ -15,7 +18,6 @@ import jetbrains.exodus.io.Block;
 import jetbrains.exodus.io.DataReader;
 import jetbrains.exodus.io.RemoveBlockType;
 import jetbrains.exodus.log.LogUtil;
-import kvctl.storage.common.Directories;
 import kvctl.storage.common.DiskFaultHook;
 import kvctl.storage.common.StorageException;
 import org.jspecify.annotations.Nullable;
@@ -34,18 +36,16 @@ public final class XodusLogFiles extends AbstractDataWriter implements DataReade
      * The size of a Xodus log file. It must fit the largest row (a 4 MiB value), but stay small because space is
      * freed in whole files.
      */
-    public static final int FILE_BYTES = 9 << 19;
+    public static final int FILE_BYTES = SizeScale.scale(9 << 19);
 
     /**
      * Written data is forced to the disk in steps of this size, because a write to the write-ahead log would otherwise
      * have to wait for a whole file. These steps do not update the checksum trailer, so recovery does not rely on them.
      */
-    private static final int MAX_UNSYNCED_BYTES = 512 << 10;
-
-    private static final int PAGE_BYTES = ChecksumTrailer.PAGE_BYTES;
-    private static final int CACHE_PAGE_BYTES = CachePageChecksums.CACHE_PAGE_BYTES;
+    private static final int MAX_UNSYNCED_BYTES = SizeScale.scale(512 << 10);
 
     private final Path dir;
+    private final LogFileSystem fileSystem;
     private final VerifiedLogReader reader;
     private final CachePageChecksums cachePages = new CachePageChecksums();
     private final FreeSpaceMonitor freeSpace;
@@ -76,7 +76,12 @@ public final class XodusLogFiles extends AbstractDataWriter implements DataReade
     }
 
     public XodusLogFiles(Path dir, DiskFaultHook faults) {
+        this(dir, faults, new LogFileSystem());
+    }
+
+    XodusLogFiles(Path dir, DiskFaultHook faults, LogFileSystem fileSystem) {
         this.dir = dir;
+        this.fileSystem = fileSystem;
         this.reader = new VerifiedLogReader(dir, cachePages, () -> endAddress, error -> failure = error);
         this.freeSpace = new FreeSpaceMonitor(dir);
         this.faults = faults;
@@ -162,8 +167,7 @@ public final class XodusLogFiles extends AbstractDataWriter implements DataReade
      */
     private void rewriteAndSyncLastFile(long address, ChecksumTrailer last) {
         runIoRecordingFailure("sync", () -> {
-            try (RandomAccessFile logFile =
-                    new RandomAccessFile(logFilePath(address).toFile(), "rw")) {
+            try (RandomAccessFile logFile = fileSystem.open(logFilePath(address))) {
                 byte[] bytes = new byte[last.syncedLength()];
                 logFile.readFully(bytes);
                 logFile.seek(0);
@@ -174,7 +178,7 @@ public final class XodusLogFiles extends AbstractDataWriter implements DataReade
                 if (!hasCorruptTail) {
                     last.writeCurrentVersion(logFile);
                 }
-                logFile.getFD().sync();
+                fileSystem.sync(logFile);
             }
         });
     }
@@ -266,7 +270,7 @@ public final class XodusLogFiles extends AbstractDataWriter implements DataReade
         unsyncedBytes += len;
         if (unsyncedBytes > MAX_UNSYNCED_BYTES) {
             unsyncedBytes = 0;
-            runIoRecordingFailure("writeBack", () -> file.getFD().sync());
+            runIoRecordingFailure("writeBack", () -> fileSystem.sync(file));
         }
         return block;
     }
@@ -303,21 +307,21 @@ public final class XodusLogFiles extends AbstractDataWriter implements DataReade
                 "trailer",
                 () -> trailer.writeNextVersion(
                         trailerFile, (int) (end - block.getAddress()), (int) pageCrc.getValue()));
-        runIoRecordingFailure("sync", () -> file.getFD().sync());
+        runIoRecordingFailure("sync", () -> fileSystem.sync(file));
         unsyncedBytes = 0;
     }
 
     @Override
     public void syncDirectory() {
-        runIoRecordingFailure("syncDirectory", () -> Directories.sync(dir));
+        runIoRecordingFailure("syncDirectory", () -> fileSystem.syncDirectory(dir));
     }
 
     @Override
     protected Block openOrCreateBlockImpl(long address, long length) {
         block = new LogFileBlock(address);
         runIoRecordingFailure("open", () -> {
-            file = new RandomAccessFile(logFilePath(address).toFile(), "rw");
-            trailerFile = new RandomAccessFile(logFilePath(address).toFile(), "rw");
+            file = fileSystem.open(logFilePath(address));
+            trailerFile = fileSystem.open(logFilePath(address));
             if (file.length() != FILE_BYTES + ChecksumTrailer.BYTES) {
                 file.setLength(FILE_BYTES
                         + ChecksumTrailer.BYTES); // The file is sparse, so unwritten parts use no disk space.
@@ -359,7 +363,7 @@ public final class XodusLogFiles extends AbstractDataWriter implements DataReade
         reader.closeFile(blockAddress);
         runIoRecordingFailure("remove", () -> {
             removedBytes.addAndGet(logFilePath(blockAddress).toFile().length());
-            Files.deleteIfExists(logFilePath(blockAddress));
+            fileSystem.deleteIfExists(logFilePath(blockAddress));
             reader.forgetTrailer(blockAddress);
             cachePages.removeFile(blockAddress);
         });
@@ -370,12 +374,11 @@ public final class XodusLogFiles extends AbstractDataWriter implements DataReade
         reader.closeFile(blockAddress);
         syncDirectory(); // Sync the directory, so that deleted later log files do not reappear after a crash.
         runIoRecordingFailure("truncate", () -> {
-            try (RandomAccessFile logFile =
-                    new RandomAccessFile(logFilePath(blockAddress).toFile(), "rw")) {
+            try (RandomAccessFile logFile = fileSystem.open(logFilePath(blockAddress))) {
                 byte[] tail = readPartialPage(logFile, length);
                 reader.checksumTrailerOf(blockAddress)
                         .writeNextVersion(logFile, (int) length, ChecksumTrailer.computeChecksum(tail, 0, tail.length));
-                logFile.getFD().sync();
+                fileSystem.sync(logFile);
                 cachePages.removeFile(blockAddress);
                 cachePages.recordVerified(blockAddress, length - tail.length, tail);
             }

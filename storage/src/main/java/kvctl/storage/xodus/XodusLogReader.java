@@ -25,7 +25,7 @@ final class XodusLogReader {
     private static final int MAX_CACHED_READ_BYTES = 4 * PAGE_BYTES;
 
     /** Limits the native buffer that the JDK allocates for a read. */
-    private static final int MAX_DIRECT_READ_BYTES = 256 << 10;
+    private static final int MAX_DIRECT_READ_BYTES = SizeScale.scale(256 << 10);
 
     /** A reader that visits keys in order returns only to the pages on its current path. */
     private static final int DEFAULT_CACHED_PAGES = 32;

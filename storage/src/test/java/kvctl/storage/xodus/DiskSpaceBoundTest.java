@@ -85,8 +85,12 @@ class DiskSpaceBoundTest extends DiskFixture {
         tables.assertSettlesWithinBound();
     }
 
+    static int[] largeValueSizes() {
+        return new int[] {FILE_BYTES / 3 + 1, FILE_BYTES / 2 + 1, MAX_VALUE_BYTES};
+    }
+
     @ParameterizedTest
-    @ValueSource(ints = {FILE_BYTES / 3 + 1, FILE_BYTES / 2 + 1, MAX_VALUE_BYTES})
+    @MethodSource("largeValueSizes")
     void D22_spaceOfOverwrittenLargeValuesReturns(int valueBytes) {
         for (int round = 0; round < 10; round++) {
             tables.write(TABLE, rows(3, i -> "key" + i, i -> valueBytes));
