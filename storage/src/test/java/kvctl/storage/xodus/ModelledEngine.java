@@ -16,11 +16,7 @@ import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeMap;
 import java.util.function.Consumer;
-import jetbrains.exodus.env.EnvironmentConfig;
 import jetbrains.exodus.env.EnvironmentImpl;
-import jetbrains.exodus.env.Environments;
-import jetbrains.exodus.env.TreeRootEnvironment;
-import jetbrains.exodus.log.LogConfig;
 import kvctl.storage.DiskFixture;
 import kvctl.storage.common.DiskFaultHook;
 import kvctl.storage.engine.StorageEngine;
@@ -194,14 +190,7 @@ final class ModelledEngine implements AutoCloseable {
     /** Lets Xodus's own trees and cleaner work on the files, as an earlier release would, and then restarts. */
     void runPlainXodus(Consumer<EnvironmentImpl> action) {
         close();
-        XodusLogFiles files = openFiles(dir, DiskFaultHook.NONE);
-        EnvironmentConfig settings = XodusEngine.createSettings();
-        try (EnvironmentImpl env = new TreeRootEnvironment(
-                Environments.newLogInstance(LogConfig.create(files, files), settings), settings)) {
-            action.accept(env);
-        } finally {
-            files.closeReaders();
-        }
+        PlainXodus.run(openFiles(dir, DiskFaultHook.NONE), action);
         engine = openEngine(dir, faults);
     }
 

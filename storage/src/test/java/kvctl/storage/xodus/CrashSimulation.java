@@ -1,0 +1,299 @@
+package kvctl.storage.xodus;
+
+import static kvctl.storage.xodus.XodusLogFiles.FILE_BYTES;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.catchThrowable;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.SplittableRandom;
+import java.util.stream.Stream;
+import kvctl.storage.common.DiskFaultHook;
+import kvctl.storage.xodus.SimulatedFileSystem.Fault;
+import kvctl.storage.xodus.SimulatedFileSystem.FaultKind;
+import kvctl.storage.xodus.SimulatedFileSystem.Operation;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A deterministic simulation of crashes of the real {@link XodusEngine}. A seed runs the engine several times on the
+ * same files, and ends most runs with a fault at a random file operation, which may be part of the recovery. It checks
+ * these properties:
+ *
+ * <ul>
+ *   <li>Every read returns the rows of the model, and a view returns those that existed when it was opened.
+ *   <li>Recovery succeeds without reporting corruption. It restores the state after a complete write, which is no older
+ *       than the last sync or the previous recovery (HAZARDS D9, D10).
+ *   <li>After a failed file operation, the engine rejects writes and changes no file (HAZARDS D8).
+ *   <li>Plain Xodus reads the same rows, also after its own cleaner has run.
+ *   <li>The cleaner of an idle engine stops, and leaves the files within the documented size (HAZARDS D22).
+ * </ul>
+ */
+final class CrashSimulation {
+    private static final int RUNS = 3;
+    private static final int MAX_STEPS_PER_RUN = 30;
+
+    /** A run ends early once it has written this many files, which bounds the time that a seed takes. */
+    private static final int MAX_FILES_PER_RUN = 8;
+
+    private static final long AMPLE_BYTES = 1L << 40;
+
+    private final Path dir;
+    private final SplittableRandom random;
+    private final SimulatedFileSystem disk;
+    private final CrashWorkload workload;
+    private final List<String> trace = new ArrayList<>();
+
+    /** The states that a crash may leave, from the last durable one to the current one. */
+    private final List<TableContents> history = new ArrayList<>(List.of(TableContents.EMPTY));
+
+    /** The free space that the engine sees, which selects the policy of its cleaner. */
+    private long freeBytes = AMPLE_BYTES;
+
+    private XodusLogFiles files;
+    private @Nullable EngineProcess process;
+
+    private CrashSimulation(long seed, Path dir) {
+        this.dir = dir;
+        random = new SplittableRandom(seed);
+        disk = new SimulatedFileSystem(random.split());
+        workload = new CrashWorkload(random.split());
+    }
+
+    /**
+     * Runs a seed in a temporary directory, and returns its trace.
+     *
+     * @throws AssertionError if a property is violated or the engine fails without an injected fault
+     */
+    static List<String> run(long seed) {
+        try {
+            Path temp = Files.createTempDirectory("kvctl-crash");
+            try {
+                Files.createFile(temp.resolve("reserve")); // Saves the time to write the ballast file.
+                return new CrashSimulation(seed, Files.createDirectory(temp.resolve("env"))).runAndTrace(seed);
+            } finally {
+                deleteRecursively(temp);
+            }
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    private static void deleteRecursively(Path root) throws IOException {
+        try (Stream<Path> paths = Files.walk(root)) {
+            for (Path path : paths.sorted(Comparator.reverseOrder()).toList()) {
+                Files.delete(path);
+            }
+        }
+    }
+
+    private List<String> runAndTrace(long seed) throws IOException {
+        try {
+            for (int run = 0; run < RUNS; run++) {
+                recover();
+                runUntilCrash();
+            }
+            recover();
+            checkDiskSpaceBound();
+            stop();
+            checkWithPlainXodus();
+            return trace;
+        } catch (RuntimeException | AssertionError e) {
+            String problem = String.valueOf(e).strip().replaceAll("\\s+", " ");
+            throw new AssertionError("crash seed %d: %s%n%s".formatted(seed, problem, String.join("\n", trace)), e);
+        } finally {
+            catchThrowable(this::kill); // An engine that has violated a property may also fail to close.
+        }
+    }
+
+    private TableContents current() {
+        return history.get(history.size() - 1);
+    }
+
+    // ---- recovery
+
+    /** Starts the engine until a start is not interrupted, and checks the recovered rows. */
+    private void recover() throws IOException {
+        while (process == null) {
+            disk.schedule(random.nextInt(5) < 2 ? chooseFault(2, 3) : null);
+            perform("recovery", () -> process = new EngineProcess(openFiles(), random, workload, history));
+        }
+        disk.schedule(null);
+        TableContents recovered = process.scanAll();
+        if (!history.contains(recovered)) {
+            history.get(0).assertMatches("the recovered state is none of the possible ones, and", recovered);
+        }
+        trace.add(recovered.equals(current()) ? "recovered all writes" : "lost unsynced writes");
+        history.clear();
+        history.add(recovered);
+    }
+
+    private XodusLogFiles openFiles() {
+        DiskFaultHook freeSpace = new DiskFaultHook() {
+            @Override
+            public void beforeIo(String operation) {}
+
+            @Override
+            public long reportedFreeBytes(long actualBytes) {
+                return freeBytes;
+            }
+        };
+        files = new XodusLogFiles(dir, freeSpace, disk);
+        try {
+            files.recoverLogEnd();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+        assertThat(files.hasCorruptTail()).as("recovery reports corruption").isFalse();
+        return files;
+    }
+
+    // ---- running and crashing
+
+    private void runUntilCrash() throws IOException {
+        long lowBytes = XodusCleaner.LOW_SPACE_THRESHOLD_BYTES - 1;
+        freeBytes = new long[] {AMPLE_BYTES, lowBytes, lowBytes, random.nextLong(4L * FILE_BYTES)}[random.nextInt(4)];
+        long maxWrittenBytes = disk.writtenBytes() + (long) MAX_FILES_PER_RUN * FILE_BYTES;
+        int steps = 1 + random.nextInt(MAX_STEPS_PER_RUN);
+        int faultStep = random.nextInt(steps);
+        for (int step = 0; step < steps && process != null && disk.writtenBytes() < maxWrittenBytes; step++) {
+            if (step == faultStep) {
+                disk.schedule(chooseFault(3, 100));
+            }
+            performRandomStep(process);
+        }
+        if (process == null) {
+            return;
+        }
+        if (random.nextBoolean()) {
+            FaultKind kind = random.nextBoolean() ? FaultKind.POWER_FAILURE : FaultKind.PROCESS_DEATH;
+            trace.add(kind + " between operations");
+            crash(kind);
+        } else if (stop() && random.nextBoolean()) {
+            checkWithPlainXodus();
+        }
+    }
+
+    private Fault chooseFault(int maxSkippedCalls, int maxSkippedWrites) {
+        FaultKind kind = FaultKind.values()[Math.min(random.nextInt(4), FaultKind.POWER_FAILURE.ordinal())];
+        Operation operation =
+                random.nextInt(4) == 0 ? Operation.SYNC : Operation.values()[random.nextInt(Operation.values().length)];
+        boolean isFrequent = operation == Operation.WRITE || operation == Operation.SYNC;
+        int bound = isFrequent && random.nextBoolean() ? maxSkippedWrites : maxSkippedCalls;
+        return new Fault(kind, operation, random.nextInt(bound));
+    }
+
+    private void performRandomStep(EngineProcess running) throws IOException {
+        switch (random.nextInt(16)) {
+            case 0, 1 -> perform("sync", running::sync);
+            case 2, 3 -> perform("read", running::readSomeKeys);
+            case 4 -> perform("view", running::openOrCloseView);
+            case 5, 6, 7 -> perform("cleaning", running::runSomeTasks);
+            case 8 -> perform("cleaning", running::idle);
+            default -> perform("flush", running::flush);
+        }
+    }
+
+    /** Performs a step. If a fault interrupts it, the engine crashes and the method returns false. */
+    private boolean perform(String step, Runnable action) throws IOException {
+        trace.add(step + " after " + disk.writtenBytes() + " written bytes");
+        long deletedBytes = process == null ? Long.MAX_VALUE : files.deletedFileBytes();
+        try {
+            action.run();
+            if (disk.injectedFault() == null) {
+                files.checkNotFailed(); // Background tasks only record their failures.
+                if (files.deletedFileBytes() > deletedBytes) {
+                    trace.add("the cleaner deleted files");
+                }
+                return true;
+            }
+        } catch (RuntimeException e) {
+            if (disk.injectedFault() == null) {
+                throw e;
+            }
+        }
+        Fault fault = disk.injectedFault();
+        trace.add(fault.kind() + " at " + fault.operation() + " during " + step);
+        if (process != null) {
+            assertThat(catchThrowable(process::sync))
+                    .as("the error of a sync after a fault")
+                    .isNotNull();
+            assertThat(catchThrowable(process::flush))
+                    .as("the error of a write after a fault")
+                    .isNotNull();
+        }
+        assertThat(disk.callsAfterFault()).as("file operations after a fault").isZero();
+        crash(fault.kind());
+        return false;
+    }
+
+    private void crash(FaultKind kind) throws IOException {
+        kill();
+        if (kind == FaultKind.POWER_FAILURE || random.nextInt(4) == 0) {
+            trace.add("the page cache is lost");
+            disk.losePower();
+        }
+    }
+
+    /** Frees the engine's resources without letting it write. */
+    private void kill() {
+        EngineProcess killed = process;
+        process = null;
+        try {
+            if (killed != null) {
+                killed.engine().disableWrites();
+                killed.engine().close();
+            }
+        } finally {
+            disk.endProcess();
+        }
+    }
+
+    /** Closes the engine, which makes all writes durable. Returns false if a fault interrupts that. */
+    private boolean stop() throws IOException {
+        EngineProcess stopped = process;
+        stopped.closeViews();
+        process = null;
+        if (!perform("close", stopped.engine()::close)) {
+            return false;
+        }
+        history.subList(0, history.size() - 1).clear();
+        crash(FaultKind.PROCESS_DEATH);
+        return true;
+    }
+
+    // ---- checks without faults
+
+    private void checkDiskSpaceBound() {
+        freeBytes = AMPLE_BYTES;
+        trace.add("idle");
+        process.idle();
+        assertThat(disk.usedBytes())
+                .as("the size of the idle files")
+                .isLessThanOrEqualTo(3 * current().liveBytes() + SizeScale.scale(32_000_000));
+        long writtenBytes = disk.writtenBytes();
+        process.idle();
+        assertThat(disk.writtenBytes()).as("the bytes written while idle").isEqualTo(writtenBytes);
+        process.readSomeKeys();
+    }
+
+    private void checkWithPlainXodus() {
+        boolean cleans = random.nextInt(3) == 0;
+        trace.add(cleans ? "plain Xodus cleans and reads" : "plain Xodus reads");
+        PlainXodus.run(openFiles(), env -> {
+            List<Long> addresses = XodusLogFiles.listFileStartAddresses(dir);
+            for (long address : addresses.subList(0, addresses.size() - 1)) {
+                if (cleans && random.nextBoolean()) {
+                    env.getGC().doCleanFile(address);
+                    env.getGC().testDeletePendingFiles();
+                }
+            }
+            current().assertMatches("plain Xodus", PlainXodus.readAll(env));
+        });
+        disk.endProcess();
+    }
+}

@@ -1,0 +1,103 @@
+package kvctl.storage.xodus;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.net.URL;
+import java.net.URLClassLoader;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.function.LongFunction;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/**
+ * Runs seeds of the {@link CrashSimulation}. {@code -Dkvctl.crash.firstSeed=N} and {@code -Dkvctl.crash.seeds=COUNT}
+ * select other seeds, and {@code -Dkvctl.crash.fullSizeSeeds=COUNT} sets how many of them also run with full-size files.
+ */
+class CrashSimulationTest {
+    private static final boolean IS_LONG = System.getProperty("kvctl.rounds") != null;
+    private static final long FIRST_SEED = Long.getLong("kvctl.crash.firstSeed", 1);
+    private static final int SEEDS = Integer.getInteger("kvctl.crash.seeds", IS_LONG ? 300 : 20);
+    private static final int FULL_SIZE_SEEDS = Integer.getInteger("kvctl.crash.fullSizeSeeds", IS_LONG ? 3 : 1);
+
+    /** This many seeds are enough to reach every kind of event. */
+    private static final int MIN_SEEDS_FOR_COVERAGE = 300;
+
+    private static URLClassLoader loader;
+    private static LongFunction<List<String>> scaledSimulation;
+
+    /** Loads its own copy of the classes of this package, and shares all others with the test. */
+    private static final class EngineClassLoader extends URLClassLoader {
+        EngineClassLoader() {
+            super(
+                    new URL[] {locationOf(XodusEngine.class), locationOf(CrashSimulation.class)},
+                    CrashSimulation.class.getClassLoader());
+        }
+
+        private static URL locationOf(Class<?> type) {
+            return type.getProtectionDomain().getCodeSource().getLocation();
+        }
+
+        @Override
+        protected Class<?> loadClass(String name, boolean resolve) throws ClassNotFoundException {
+            if (!name.startsWith(XodusEngine.class.getPackageName() + ".")) {
+                return super.loadClass(name, resolve);
+            }
+            synchronized (getClassLoadingLock(name)) {
+                Class<?> loaded = findLoadedClass(name);
+                return loaded == null ? findClass(name) : loaded;
+            }
+        }
+    }
+
+    @BeforeAll
+    @SuppressWarnings("unchecked")
+    static void loadScaledSimulation() throws ReflectiveOperationException {
+        loader = new EngineClassLoader();
+        scaledSimulation = (LongFunction<List<String>>) loader.loadClass(ScaledCrashSimulation.class.getName())
+                .getConstructor()
+                .newInstance();
+    }
+
+    @AfterAll
+    static void closeLoader() throws Exception {
+        loader.close();
+    }
+
+    @Test
+    void D8_D9_D10_engineMatchesTheModelAfterCrashesAtRandomFileOperations() {
+        Map<String, Integer> events = new TreeMap<>();
+        for (long seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
+            scaledSimulation.apply(seed).forEach(line -> events.merge(line.split(" after ")[0], 1, Integer::sum));
+        }
+        System.out.printf("crash simulator: %d seeds passed, with the events %s%n", SEEDS, events);
+        if (SEEDS >= MIN_SEEDS_FOR_COVERAGE) {
+            assertThat(events)
+                    .containsKeys(
+                            "POWER_FAILURE at SYNC during recovery",
+                            "POWER_FAILURE at WRITE during flush",
+                            "POWER_FAILURE at DELETE during cleaning",
+                            "PROCESS_DEATH at WRITE during recovery",
+                            "IO_ERROR at SYNC during flush",
+                            "lost unsynced writes",
+                            "the cleaner deleted files",
+                            "plain Xodus cleans and reads");
+        }
+    }
+
+    @Tag("slow")
+    @Test
+    void engineWithFullSizeFilesMatchesTheModelAfterCrashes() {
+        for (long seed = FIRST_SEED; seed < FIRST_SEED + FULL_SIZE_SEEDS; seed++) {
+            assertThat(CrashSimulation.run(seed)).isNotEmpty();
+        }
+    }
+
+    @Test
+    void seedDeterminesTheWholeRun() {
+        assertThat(scaledSimulation.apply(FIRST_SEED)).isEqualTo(scaledSimulation.apply(FIRST_SEED));
+    }
+}
