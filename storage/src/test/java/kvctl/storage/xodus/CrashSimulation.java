@@ -12,8 +12,10 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.SplittableRandom;
+import java.util.TreeMap;
 import java.util.stream.Stream;
 import kvctl.storage.common.DiskFaultHook;
+import kvctl.storage.engine.StorageEngine;
 import kvctl.storage.xodus.SimulatedFileSystem.Fault;
 import kvctl.storage.xodus.SimulatedFileSystem.FaultKind;
 import kvctl.storage.xodus.SimulatedFileSystem.Operation;
@@ -31,6 +33,8 @@ import org.jspecify.annotations.Nullable;
  *   <li>After a failed file operation, the engine rejects writes and changes no file (HAZARDS D8).
  *   <li>Plain Xodus reads the same rows, also after its own cleaner has run.
  *   <li>The cleaner of an idle engine stops, and leaves the files within the documented size (HAZARDS D22).
+ *   <li>Even on a full disk, the files of dropped tables are deleted (HAZARDS D12).
+ *   <li>A flipped bit is reported or harmless, and the engine opens again once the bit is restored (HAZARDS D5).
  * </ul>
  */
 final class CrashSimulation {
@@ -38,8 +42,9 @@ final class CrashSimulation {
     private static final int MAX_STEPS_PER_RUN = 30;
 
     /** A run ends early once it has written this many files, which bounds the time that a seed takes. */
-    private static final int MAX_FILES_PER_RUN = 8;
+    private static final int MAX_FILES_PER_RUN = 6;
 
+    private static final int CONSECUTIVE_FAILED_SYNCS = 3;
     private static final long AMPLE_BYTES = 1L << 40;
 
     private final Path dir;
@@ -53,6 +58,9 @@ final class CrashSimulation {
 
     /** The free space that the engine sees, which selects the policy of its cleaner. */
     private long freeBytes = AMPLE_BYTES;
+
+    /** The end of the log after plain Xodus last wrote to it. */
+    private long plainXodusLogEnd;
 
     private XodusLogFiles files;
     private @Nullable EngineProcess process;
@@ -93,14 +101,29 @@ final class CrashSimulation {
 
     private List<String> runAndTrace(long seed) throws IOException {
         try {
-            for (int run = 0; run < RUNS; run++) {
-                recover();
-                runUntilCrash();
+            if (random.nextInt(4) == 0) {
+                // Child addresses grow by a byte within the next files.
+                long address = XodusLogFiles.fileStartOf(1L << 8 * random.nextInt(4, 6)) - FILE_BYTES;
+                PlainXodus.createLogAt(address, this::openFiles);
+                history.set(0, TableContents.EMPTY.withTable(StorageEngine.META_TABLE, new TreeMap<>()));
             }
             recover();
+            for (int run = 0; run < RUNS; run++) {
+                runUntilCrash();
+                recover();
+                if (random.nextInt(4) == 0) {
+                    failConsecutiveSyncs();
+                }
+            }
             checkDiskSpaceBound();
             stop();
             checkWithPlainXodus();
+            recover();
+            if (random.nextBoolean()) {
+                checkCorruptionIsDetected();
+            } else {
+                checkSpaceReturnsOnFullDisk();
+            }
             return trace;
         } catch (RuntimeException | AssertionError e) {
             String problem = String.valueOf(e).strip().replaceAll("\\s+", " ");
@@ -178,22 +201,40 @@ final class CrashSimulation {
         }
     }
 
+    /** Fails the first sync of several runs in a row, so that each builds on the recovery from a torn one. */
+    private void failConsecutiveSyncs() throws IOException {
+        FaultKind kind = chooseFaultKind();
+        for (int i = 0; i < CONSECUTIVE_FAILED_SYNCS; i++) {
+            disk.schedule(new Fault(kind, Operation.SYNC, 0));
+            if (perform("flush", process::flush)) {
+                perform("sync", process::sync);
+            }
+            recover();
+        }
+    }
+
+    private FaultKind chooseFaultKind() {
+        return random.nextBoolean()
+                ? FaultKind.POWER_FAILURE
+                : random.nextBoolean() ? FaultKind.IO_ERROR : FaultKind.PROCESS_DEATH;
+    }
+
     private Fault chooseFault(int maxSkippedCalls, int maxSkippedWrites) {
-        FaultKind kind = FaultKind.values()[Math.min(random.nextInt(4), FaultKind.POWER_FAILURE.ordinal())];
         Operation operation =
                 random.nextInt(4) == 0 ? Operation.SYNC : Operation.values()[random.nextInt(Operation.values().length)];
-        boolean isFrequent = operation == Operation.WRITE || operation == Operation.SYNC;
+        boolean isFrequent = operation == Operation.WRITE || operation == Operation.WRITE_BACK;
         int bound = isFrequent && random.nextBoolean() ? maxSkippedWrites : maxSkippedCalls;
-        return new Fault(kind, operation, random.nextInt(bound));
+        return new Fault(chooseFaultKind(), operation, random.nextInt(bound));
     }
 
     private void performRandomStep(EngineProcess running) throws IOException {
         switch (random.nextInt(16)) {
             case 0, 1 -> perform("sync", running::sync);
-            case 2, 3 -> perform("read", running::readSomeKeys);
+            case 2 -> perform("read", running::readSomeKeys);
+            case 3 -> perform("read", running::readAllLengths);
             case 4 -> perform("view", running::openOrCloseView);
             case 5, 6, 7 -> perform("cleaning", running::runSomeTasks);
-            case 8 -> perform("cleaning", running::idle);
+            case 8 -> perform("cleaning", random.nextBoolean() ? running::idle : running::cleanWithOpenView);
             default -> perform("flush", running::flush);
         }
     }
@@ -279,12 +320,78 @@ final class CrashSimulation {
         process.idle();
         assertThat(disk.writtenBytes()).as("the bytes written while idle").isEqualTo(writtenBytes);
         process.readSomeKeys();
+        process.readAllLengths();
+    }
+
+    private void checkSpaceReturnsOnFullDisk() {
+        freeBytes = random.nextInt(3) == 0 ? 0 : random.nextLong(XodusCleaner.LOW_SPACE_THRESHOLD_BYTES);
+        trace.add("all tables are dropped on a nearly full disk");
+        process.flush();
+        process.cleanWithOpenView();
+        process.idle();
+        boolean isSignificant = current().valueBytes() > FILE_BYTES / 2; // A stalled cleaner ignores small changes.
+        process.dropStateTables();
+        process.idle();
+        if (isSignificant) {
+            assertThat(XodusLogFiles.listFileStartAddresses(dir))
+                    .as("the files that remain without tables")
+                    .hasSizeLessThanOrEqualTo(2);
+        }
+        current().assertMatches("a scan", process.scanAll());
+    }
+
+    private void checkCorruptionIsDetected() throws IOException {
+        for (int i = random.nextInt(3); i >= 0; i--) {
+            process.flush();
+            process.sync();
+        }
+        kill();
+        List<Long> addresses = XodusLogFiles.listFileStartAddresses(dir);
+        // The last file is corrupted last, because recovery may then truncate it.
+        for (int age : new int[] {random.nextInt(1, 4), 1, 0}) {
+            if (age < addresses.size()) {
+                checkFlippedBit(addresses.get(addresses.size() - 1 - age), age == 0);
+            }
+        }
+    }
+
+    private void checkFlippedBit(long address, boolean isLastFile) throws IOException {
+        Path file = XodusLogFiles.pathOf(dir, address);
+        List<ChecksumTrailer> trailers = ChecksumTrailer.read(file, address);
+        // Corruption of what only the last sync wrote cannot be distinguished from a power failure during that sync.
+        int length = !isLastFile
+                ? FILE_BYTES
+                : trailers.size() < 2
+                        ? 0
+                        : Math.min(
+                                trailers.get(0).syncedLength(), trailers.get(1).syncedLength());
+        if (length == 0) {
+            return;
+        }
+        int position = random.nextInt(length);
+        trace.add("a bit flips after " + position + " bytes of the file at " + address);
+        disk.flipBit(file, position);
+        if (isLastFile && new DurableLogEnd(dir).hasCorruptTail()) {
+            return;
+        }
+        try {
+            process = new EngineProcess(openFiles(), random, workload, history);
+            current().assertMatches("a scan with a flipped bit", process.scanAll());
+        } catch (RuntimeException e) {
+            assertThat(e).hasMessageContaining(file + " is corrupt near byte");
+            trace.add("corruption is reported");
+        }
+        kill();
+        disk.flipBit(file, position);
+        process = new EngineProcess(openFiles(), random, workload, history);
+        kill();
     }
 
     private void checkWithPlainXodus() {
         boolean cleans = random.nextInt(3) == 0;
         trace.add(cleans ? "plain Xodus cleans and reads" : "plain Xodus reads");
         PlainXodus.run(openFiles(), env -> {
+            SegmentChecker.check(env.getLog(), plainXodusLogEnd);
             List<Long> addresses = XodusLogFiles.listFileStartAddresses(dir);
             for (long address : addresses.subList(0, addresses.size() - 1)) {
                 if (cleans && random.nextBoolean()) {
@@ -293,6 +400,7 @@ final class CrashSimulation {
                 }
             }
             current().assertMatches("plain Xodus", PlainXodus.readAll(env));
+            plainXodusLogEnd = env.getLog().getHighAddress();
         });
         disk.endProcess();
     }

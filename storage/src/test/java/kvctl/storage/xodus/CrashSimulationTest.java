@@ -7,7 +7,11 @@ import java.net.URLClassLoader;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import java.util.function.LongFunction;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -22,6 +26,8 @@ class CrashSimulationTest {
     private static final long FIRST_SEED = Long.getLong("kvctl.crash.firstSeed", 1);
     private static final int SEEDS = Integer.getInteger("kvctl.crash.seeds", IS_LONG ? 300 : 20);
     private static final int FULL_SIZE_SEEDS = Integer.getInteger("kvctl.crash.fullSizeSeeds", IS_LONG ? 3 : 1);
+
+    private static final int THREADS = 2;
 
     /** This many seeds are enough to reach every kind of event. */
     private static final int MIN_SEEDS_FOR_COVERAGE = 300;
@@ -67,13 +73,22 @@ class CrashSimulationTest {
         loader.close();
     }
 
+    @Tag("slow")
     @Test
-    void D8_D9_D10_engineMatchesTheModelAfterCrashesAtRandomFileOperations() {
+    void D5_D8_D9_D10_engineMatchesTheModelAfterCrashesAtRandomFileOperations() throws Exception {
         Map<String, Integer> events = new TreeMap<>();
-        for (long seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
-            scaledSimulation.apply(seed).forEach(line -> events.merge(line.split(" after ")[0], 1, Integer::sum));
+        ExecutorService threads = Executors.newFixedThreadPool(THREADS);
+        try {
+            List<Future<List<String>>> traces = LongStream.range(FIRST_SEED, FIRST_SEED + SEEDS)
+                    .mapToObj(seed -> threads.submit(() -> scaledSimulation.apply(seed)))
+                    .toList();
+            for (Future<List<String>> trace : traces) {
+                trace.get().forEach(line -> events.merge(line.split(" after ")[0], 1, Integer::sum));
+            }
+        } finally {
+            threads.shutdownNow();
         }
-        System.out.printf("crash simulator: %d seeds passed, with the events %s%n", SEEDS, events);
+        System.out.printf("crash simulator: %d seeds passed with %d starts%n", SEEDS, events.get("recovery"));
         if (SEEDS >= MIN_SEEDS_FOR_COVERAGE) {
             assertThat(events)
                     .containsKeys(
@@ -83,6 +98,7 @@ class CrashSimulationTest {
                             "PROCESS_DEATH at WRITE during recovery",
                             "IO_ERROR at SYNC during flush",
                             "lost unsynced writes",
+                            "corruption is reported",
                             "the cleaner deleted files",
                             "plain Xodus cleans and reads");
         }
@@ -97,7 +113,9 @@ class CrashSimulationTest {
     }
 
     @Test
-    void seedDeterminesTheWholeRun() {
-        assertThat(scaledSimulation.apply(FIRST_SEED)).isEqualTo(scaledSimulation.apply(FIRST_SEED));
+    void sameSeedProducesSameTrace() {
+        for (long seed = FIRST_SEED; seed < FIRST_SEED + 3; seed++) {
+            assertThat(scaledSimulation.apply(seed)).isEqualTo(scaledSimulation.apply(seed));
+        }
     }
 }

@@ -5,6 +5,7 @@ import static kvctl.storage.xodus.ChecksumTrailer.PAGE_BYTES;
 import static kvctl.storage.xodus.XodusLogFiles.FILE_BYTES;
 
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
@@ -23,11 +24,19 @@ final class CrashWorkload {
     /** A node must fit in a file together with its key and 256 children. */
     private static final int MAX_VALUE_BYTES = FILE_BYTES - 4_096;
 
+    /** Values are slices of this array, which is faster than generating each one. */
+    private static final byte[] RANDOM_BYTES = new byte[2 * FILE_BYTES];
+
+    static {
+        new SplittableRandom(0).nextBytes(RANDOM_BYTES);
+    }
+
     private enum KeyShape {
         /** Keys of one or two arbitrary bytes, which give nodes up to 256 children. */
         BINARY,
         LONG_SUFFIX,
-        LONG_PREFIX,
+        /** Keys that share a prefix, whose length is near a power of two or near the limit. */
+        SHARED_PREFIX,
         /** Most keys are prefixes of others. */
         NESTED,
         /** Each key is a prefix of all longer ones, beginning with the empty key. */
@@ -39,6 +48,7 @@ final class CrashWorkload {
     private final SplittableRandom random;
     private final KeyShape[] shapes;
     private final int[] valueSizes;
+    private final String sharedPrefix;
     private final int keyCount;
     private final int tableCount;
 
@@ -53,6 +63,7 @@ final class CrashWorkload {
         valueSizes = random.ints(3, 0, sizes.length).map(index -> sizes[index]).toArray();
         int keysInFourFiles = 12 * FILE_BYTES / (valueSizes[0] + valueSizes[1] + valueSizes[2] + 1);
         keyCount = Math.min(keysInFourFiles, 4 << random.nextInt(9));
+        sharedPrefix = "x".repeat(Math.min(MAX_KEY_BYTES - 8, (32 << random.nextInt(6)) - random.nextInt(3) / 2));
         tableCount = 1 + random.nextInt(3);
     }
 
@@ -65,7 +76,7 @@ final class CrashWorkload {
         return switch (shapes[random.nextInt(shapes.length)]) {
             case BINARY -> (char) (number * 37 % 256) + (number < 256 ? "" : String.valueOf((char) (number / 256)));
             case LONG_SUFFIX -> (number + "x".repeat(MAX_KEY_BYTES)).substring(0, MAX_KEY_BYTES - number % 3);
-            case LONG_PREFIX -> "x".repeat(MAX_KEY_BYTES - 8) + number;
+            case SHARED_PREFIX -> sharedPrefix + number;
             case NESTED -> Integer.toString(number, 3).replace("0", "aa");
             case CHAIN -> "a".repeat(number % 80);
             case EXTREME_BYTES ->
@@ -77,7 +88,7 @@ final class CrashWorkload {
         };
     }
 
-    /** Returns a generated key, or a key that differs from one only at its end. */
+    /** Returns a generated key, or a key that differs from one only in the last bytes. */
     String generateLookupKey() {
         String key = generateKey();
         String prefix = key.substring(0, Math.max(0, key.length() - random.nextInt(3)));
@@ -123,8 +134,7 @@ final class CrashWorkload {
     }
 
     private byte[] generateValue(int length) {
-        byte[] value = new byte[Math.max(0, Math.min(MAX_VALUE_BYTES, length))];
-        random.nextBytes(value);
-        return value;
+        int start = random.nextInt(RANDOM_BYTES.length - MAX_VALUE_BYTES);
+        return Arrays.copyOfRange(RANDOM_BYTES, start, start + Math.max(0, Math.min(MAX_VALUE_BYTES, length)));
     }
 }

@@ -9,12 +9,14 @@ import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Deque;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Objects;
+import java.util.Random;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
 import kvctl.storage.common.RowCursor;
@@ -51,7 +53,7 @@ final class EngineProcess {
         this.workload = workload;
         this.history = history;
         // The page cache takes the first MiB of a quarter of this memory, and the inner nodes take the rest.
-        long cacheBytes = (4 << 20) + random.nextInt(SizeScale.scale(2 << 20));
+        long cacheBytes = (4 << 20) + random.nextInt(SizeScale.scale(256 << 10 << random.nextInt(4)));
         StorageConfig config = new StorageConfig(cacheBytes, 0, 1_000, 6 << 20);
         engine = new XodusEngine(Path.of(files.getLocation()), config, files, tasks::add);
     }
@@ -116,6 +118,14 @@ final class EngineProcess {
         return state.withTable(table, rows);
     }
 
+    void dropStateTables() {
+        List<String> tables = current().tables().keySet().stream()
+                .filter(XodusTransaction::isPatriciaTree)
+                .toList();
+        history.add(current().withoutTables(tables));
+        engine.write(batch -> tables.forEach(batch::dropTable));
+    }
+
     void sync() {
         engine.sync();
         history.subList(0, history.size() - 1).clear();
@@ -144,6 +154,16 @@ final class EngineProcess {
         }
     }
 
+    /** Opens a view just after the cleaner has started, and reads the view once no background task remains. */
+    void cleanWithOpenView() {
+        engine.refreshReadView();
+        engine.runMaintenance(true);
+        runTasks(random.nextInt(4));
+        View view = openView();
+        runTasks(MAX_TASKS_TO_SETTLE);
+        checkAndClose(view);
+    }
+
     private void runTasks(int maxTasks) {
         for (int i = 0; i < maxTasks && !tasks.isEmpty(); i++) {
             tasks.remove().run();
@@ -155,11 +175,15 @@ final class EngineProcess {
     /** Opens a view, or checks and closes an open one. */
     void openOrCloseView() {
         if (random.nextInt(MAX_VIEWS) >= views.size()) {
-            TableContents expected = current().withoutTables(List.of(StorageEngine.META_TABLE));
-            views.add(new View(engine.openView(StorageEngine.STATE_TABLE_PREFIX), expected));
+            views.add(openView());
         } else {
             checkAndClose(views.remove(random.nextInt(views.size())));
         }
+    }
+
+    private View openView() {
+        TableContents expected = current().withoutTables(List.of(StorageEngine.META_TABLE));
+        return new View(engine.openView(StorageEngine.STATE_TABLE_PREFIX), expected);
     }
 
     void closeViews() {
@@ -200,6 +224,18 @@ final class EngineProcess {
                 }
                 checkLookup(table, next); // The cursor must survive other reads, which share its cache.
             }
+        }
+    }
+
+    /** Looks up the length of every value in a table in random order, so that the caches evict and reuse entries. */
+    void readAllLengths() {
+        engine.refreshReadView();
+        String table = workload.chooseStateTable();
+        NavigableMap<String, ByteBuffer> rows = current().rows(table);
+        List<String> keys = new ArrayList<>(rows.keySet());
+        Collections.shuffle(keys, new Random(random.nextLong()));
+        for (String key : keys) {
+            check(engine.valueLength(table, encodeKey(key)) == lengthOf(rows.get(key)), "a value's length", table, key);
         }
     }
 

@@ -1,5 +1,6 @@
 package kvctl.storage.xodus;
 
+import static kvctl.storage.engine.StorageEngine.META_TABLE;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.ByteBuffer;
@@ -8,6 +9,7 @@ import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import jetbrains.exodus.ArrayByteIterable;
 import jetbrains.exodus.ByteIterable;
 import jetbrains.exodus.env.Cursor;
@@ -18,6 +20,7 @@ import jetbrains.exodus.env.Store;
 import jetbrains.exodus.env.StoreConfig;
 import jetbrains.exodus.env.Transaction;
 import jetbrains.exodus.env.TreeRootEnvironment;
+import jetbrains.exodus.io.Block;
 import jetbrains.exodus.log.LogConfig;
 
 /** Opens the files of an engine with Xodus's own trees and cleaner, as earlier releases do. */
@@ -33,6 +36,34 @@ final class PlainXodus {
         } finally {
             files.closeReaders();
         }
+    }
+
+    /**
+     * Creates a database with an empty metadata table, whose log continues at a file's start address as if the files
+     * before it had been cleaned. A commit record is valid at any address, so that file begins with a copy of the log.
+     */
+    static void createLogAt(long address, Supplier<XodusLogFiles> openFiles) {
+        run(
+                openFiles.get(),
+                env -> env.executeInExclusiveTransaction(
+                        txn -> env.openStore(META_TABLE, XodusTransaction.storeConfigFor(META_TABLE), txn)));
+        XodusLogFiles files = openFiles.get();
+        Block first = files.getBlocks().iterator().next();
+        byte[] records = new byte[(int) first.length()];
+        first.read(records, 0, 0, records.length);
+        files.closeReaders();
+        byte[] padding = new byte[XodusLogFiles.FILE_BYTES - records.length];
+        Arrays.fill(padding, (byte) (XodusLogReader.PADDING_TYPE ^ XodusLogReader.HIGH_BIT));
+        append(files, 0, records.length, padding);
+        append(files, address, 0, records);
+        files.syncDirectory();
+    }
+
+    private static void append(XodusLogFiles files, long fileAddress, int fileLength, byte[] bytes) {
+        files.openOrCreateBlock(fileAddress, fileLength);
+        files.write(bytes, 0, bytes.length);
+        files.sync();
+        files.close();
     }
 
     /** Reads all rows with cursors, and checks that lookups and the stored row counts agree with them. */

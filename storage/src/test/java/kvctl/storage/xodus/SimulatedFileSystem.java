@@ -30,7 +30,10 @@ final class SimulatedFileSystem extends LogFileSystem {
         CREATE,
         SET_LENGTH,
         WRITE,
+        /** A sync of a file whose checksum trailer has been written. */
         SYNC,
+        /** A sync of data only. */
+        WRITE_BACK,
         SYNC_DIRECTORY,
         DELETE
     }
@@ -128,7 +131,8 @@ final class SimulatedFileSystem extends LogFileSystem {
     @Override
     void sync(RandomAccessFile file) throws IOException {
         Inode inode = ((TrackedFile) file).inode;
-        boolean fails = injectsFault(Operation.SYNC);
+        boolean hasNewTrailer = inode.dirtySectors.length() > XodusLogFiles.FILE_BYTES / SECTOR_BYTES;
+        boolean fails = injectsFault(hasNewTrailer ? Operation.SYNC : Operation.WRITE_BACK);
         if (!fails) {
             inode.writeBack(1);
             inode.durableLength = inode.length;
@@ -194,6 +198,17 @@ final class SimulatedFileSystem extends LogFileSystem {
 
     long usedBytes() {
         return (long) entries.size() * FILE_LENGTH;
+    }
+
+    /** Corrupts a byte both in the page cache and on the disk. A second call restores it. */
+    void flipBit(Path file, int position) throws IOException {
+        Inode inode = entries.get(file);
+        inode.cached[position] ^= 1;
+        inode.durable[position] ^= 1;
+        try (RandomAccessFile real = super.open(file)) {
+            real.seek(position);
+            real.write(inode.cached[position]);
+        }
     }
 
     /** Closes all files and clears the faults. The page cache survives. */

@@ -70,6 +70,13 @@ record TableContents(Map<String, NavigableMap<String, ByteBuffer>> tables) {
                 .sum();
     }
 
+    long valueBytes() {
+        return tables.values().stream()
+                .flatMap(rows -> rows.values().stream())
+                .mapToLong(ByteBuffer::remaining)
+                .sum();
+    }
+
     /** Fails with the first difference unless the rows that {@code reader} has returned are equal to these. */
     void assertMatches(String reader, TableContents actual) {
         if (equals(actual)) {
