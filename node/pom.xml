@@ -73,6 +73,13 @@
       <scope>test</scope>
     </dependency>
     <dependency>
+      <groupId>kvctl</groupId>
+      <artifactId>storage</artifactId>
+      <version>${project.version}</version>
+      <type>test-jar</type>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
       <groupId>redis.clients</groupId>
       <artifactId>jedis</artifactId>
       <scope>test</scope>

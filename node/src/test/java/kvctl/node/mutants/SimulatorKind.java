@@ -21,7 +21,9 @@ public enum SimulatorKind {
     /** Simulates a whole cluster, with nodes, controller, groups, shard migrations and clients. */
     CLUSTER("cluster", 0),
     /** Simulates a whole cluster whose clients use transactions, TTLs and watches. */
-    TXN("txn", 0);
+    TXN("txn", 0),
+    /** Simulates crashes of the real storage engine of one node. */
+    ENGINE("engine", 1);
 
     private final String methodName;
 

@@ -5,6 +5,7 @@ import kvctl.node.sim.ClusterSize;
 import kvctl.node.sim.RuleViolationException;
 import kvctl.node.sim.SnapshotUnderLoadTest;
 import kvctl.sim.SeedRun;
+import kvctl.storage.xodus.ScaledCrashSimulation;
 
 /**
  * Entry points that run one simulation seed and return its failure, or null if it passes. Mutation tests need no trace,
@@ -47,5 +48,15 @@ public final class SingleSeedRunner {
                                 .withTxnWorkload(true),
                         0)
                 .violation();
+    }
+
+    /** Simulates crashes of the storage engine. {@code nodes} is ignored. */
+    public static Throwable engine(long seed, int nodes) {
+        try {
+            new ScaledCrashSimulation().apply(seed);
+            return null;
+        } catch (AssertionError violation) {
+            return violation;
+        }
     }
 }
