@@ -124,12 +124,15 @@ final class CrashSimulation {
             } else {
                 checkSpaceReturnsOnFullDisk();
             }
+            kill();
             return trace;
         } catch (RuntimeException | AssertionError e) {
+            Throwable closeFailure = catchThrowable(this::kill);
+            if (closeFailure != null) {
+                e.addSuppressed(closeFailure);
+            }
             String problem = String.valueOf(e).strip().replaceAll("\\s+", " ");
             throw new AssertionError("crash seed %d: %s%n%s".formatted(seed, problem, String.join("\n", trace)), e);
-        } finally {
-            catchThrowable(this::kill); // An engine that has violated a property may also fail to close.
         }
     }
 

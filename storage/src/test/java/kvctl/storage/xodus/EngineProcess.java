@@ -53,7 +53,7 @@ final class EngineProcess {
         this.workload = workload;
         this.history = history;
         // The page cache takes the first MiB of a quarter of this memory, and the inner nodes take the rest.
-        long cacheBytes = (4 << 20) + random.nextInt(SizeScale.scale(256 << 10 << random.nextInt(4)));
+        long cacheBytes = (4L << 20) + random.nextInt(SizeScale.scale(256 << 10 << random.nextInt(4)));
         StorageConfig config = new StorageConfig(cacheBytes, 0, 1_000, 6 << 20);
         engine = new XodusEngine(Path.of(files.getLocation()), config, files, tasks::add);
     }

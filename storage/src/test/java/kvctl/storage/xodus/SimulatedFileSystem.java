@@ -24,6 +24,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class SimulatedFileSystem extends LogFileSystem {
     private static final int SECTOR_BYTES = 512;
+    private static final int DATA_SECTORS = XodusLogFiles.FILE_BYTES / SECTOR_BYTES;
     private static final int FILE_LENGTH = XodusLogFiles.FILE_BYTES + ChecksumTrailer.BYTES;
 
     enum Operation {
@@ -65,10 +66,15 @@ final class SimulatedFileSystem extends LogFileSystem {
         int length;
         int durableLength;
 
-        /** Makes the given share of the dirty sectors durable, and marks all of them as clean. */
-        void writeBack(double share) {
+        /** Makes some dirty sectors durable. The trailer often overtakes its data, which is the hardest case. */
+        void writeBackPartly() {
+            writeBack(new double[] {0, 1, 0.95, random.nextDouble()}[random.nextInt(4)], 0.7);
+        }
+
+        /** Makes the given shares of the dirty sectors durable, and marks all of them as clean. */
+        void writeBack(double dataShare, double trailerShare) {
             dirtySectors.stream()
-                    .filter(sector -> share == 1 || random.nextDouble() < share)
+                    .filter(sector -> random.nextDouble() < (sector < DATA_SECTORS ? dataShare : trailerShare))
                     .map(sector -> sector * SECTOR_BYTES)
                     .forEach(start -> System.arraycopy(cached, start, durable, start, SECTOR_BYTES));
             dirtySectors.clear();
@@ -131,13 +137,13 @@ final class SimulatedFileSystem extends LogFileSystem {
     @Override
     void sync(RandomAccessFile file) throws IOException {
         Inode inode = ((TrackedFile) file).inode;
-        boolean hasNewTrailer = inode.dirtySectors.length() > XodusLogFiles.FILE_BYTES / SECTOR_BYTES;
+        boolean hasNewTrailer = inode.dirtySectors.length() > DATA_SECTORS;
         boolean fails = injectsFault(hasNewTrailer ? Operation.SYNC : Operation.WRITE_BACK);
         if (!fails) {
-            inode.writeBack(1);
+            inode.writeBack(1, 1);
             inode.durableLength = inode.length;
         } else if (injectedFault.kind() == FaultKind.IO_ERROR) {
-            inode.writeBack(chooseSurvivingShare());
+            inode.writeBackPartly();
         }
         throwIf(fails);
     }
@@ -233,7 +239,7 @@ final class SimulatedFileSystem extends LogFileSystem {
                 continue;
             }
             entries.put(name, survivor);
-            survivor.writeBack(chooseSurvivingShare());
+            survivor.writeBackPartly();
             int length = random.nextBoolean() ? survivor.length : survivor.durableLength;
             Arrays.fill(survivor.durable, length, FILE_LENGTH, (byte) 0);
             if (survivor != current || length != survivor.length || !Arrays.equals(survivor.cached, survivor.durable)) {
@@ -246,10 +252,5 @@ final class SimulatedFileSystem extends LogFileSystem {
         }
         durableEntries.clear();
         durableEntries.putAll(entries);
-    }
-
-    /** Chooses the share of the unsynced sectors that reach the disk: none, all, nearly all, or any other. */
-    private double chooseSurvivingShare() {
-        return new double[] {0, 1, 0.95, random.nextDouble()}[random.nextInt(4)];
     }
 }
