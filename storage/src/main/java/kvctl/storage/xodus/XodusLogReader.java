@@ -54,7 +54,7 @@ final class XodusLogReader {
     private long recordEnd;
 
     XodusLogReader(Log log) {
-        this(log, DEFAULT_CACHED_PAGES * PAGE_BYTES, null);
+        this(log, (long) DEFAULT_CACHED_PAGES * PAGE_BYTES, null);
     }
 
     /** Creates a reader that keeps the inner nodes that it opens in the given cache, which no other reader may use. */
