@@ -196,9 +196,25 @@ public final class CommandDispatcher implements CommandRunner {
     private CommandLine createCommand(CommandTable.CommandInfo row, @Nullable Object parent) {
         Object instance = instantiateCommand(row, parent);
         CommandLine command = new CommandLine(instance);
+        acceptPrefixOption(command.getCommandSpec());
         CommandTable.subcommandsOf(row.name())
                 .forEach(child -> command.addSubcommand(child.simpleName(), createCommand(child, instance)));
         return command;
+    }
+
+    /**
+     * Lets a command whose argument is always a prefix accept {@code --prefix}, which {@code watch} and {@code delete}
+     * require. The option has no effect.
+     */
+    private static void acceptPrefixOption(CommandSpec command) {
+        for (CommandLine.Model.PositionalParamSpec parameter : command.positionalParameters()) {
+            if (parameter.paramLabel().equals("PREFIX")) {
+                command.addOption(CommandLine.Model.OptionSpec.builder("--prefix")
+                        .type(boolean.class)
+                        .hidden(true)
+                        .build());
+            }
+        }
     }
 
     /** Instantiates a command's class by reflection, injecting each constructor argument according to its type. */

@@ -18,7 +18,7 @@ import picocli.CommandLine.Parameters;
         header = "Print a completion script for a shell.",
         footer = {
             "  Enable completion in the current bash session:",
-            "    source <(kvctl completion bash)",
+            "    eval \"$(kvctl completion bash)\"",
             "  Install it for zsh, into a directory in its fpath:",
             "    kvctl completion zsh > ~/.zfunc/_kvctl",
             "  Install it for fish:",

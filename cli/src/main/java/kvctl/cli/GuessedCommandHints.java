@@ -29,6 +29,12 @@ final class GuessedCommandHints {
         String message = "Unknown command '" + args.get(0) + "'.";
         String name = args.get(0).toLowerCase(Locale.ROOT);
         List<String> rest = args.subList(1, args.size());
+        if (name.equals("elect") || name.equals("election")) {
+            return UserException.usage(
+                    message,
+                    "to elect one of your own processes, in a system shell: " + prefix + " lock NAME -- COMMAND"
+                            + "\nto change the leader of a group: " + prefix + " transfer GROUP NODE");
+        }
         if (rest.isEmpty()) {
             return null;
         }

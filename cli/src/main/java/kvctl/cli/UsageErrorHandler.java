@@ -60,7 +60,8 @@ final class UsageErrorHandler
                 .report(
                         error instanceof ParameterException parseError
                                 ? toUserException(parseError, result.originalArgs())
-                                : error);
+                                : error,
+                        option -> command.getCommandSpec().findOption(option) != null);
     }
 
     /**
@@ -204,8 +205,8 @@ final class UsageErrorHandler
                     command.getCommandSpec().positionalParameters().get(0).originalStringValues();
             return UserException.usage(
                     "Unknown option '--prefix'.",
-                    "to read all keys with a prefix: kvctl scan "
-                            + (keys.isEmpty() ? "PREFIX" : CliText.quoteForHint(keys.get(0))));
+                    "to read all keys with a prefix: "
+                            + CliText.commandForHint("scan", keys.isEmpty() ? "PREFIX" : keys.get(0), ""));
         }
         if (arg.startsWith("-") && arg.length() > 1) {
             List<String> optionNames = new ArrayList<>();
@@ -334,7 +335,7 @@ final class UsageErrorHandler
      * known option.
      *
      * @return null if there is no such argument, if the command takes neither keys nor values, or if the command line
-     *     is not safe to suggest
+     *     would fail or is not safe to suggest
      */
     private static @Nullable String suggestDoubleDash(CommandSpec command, List<String> args) {
         if (!takesKeysOrValues(command)) {
@@ -344,9 +345,11 @@ final class UsageErrorHandler
         String start = commandLineThroughCommandName(command, args);
         StringBuilder before = new StringBuilder(start);
         StringBuilder after = new StringBuilder();
+        int operands = 0;
         for (int i = first; i < args.size(); i++) {
             String arg = args.get(i);
             OptionSpec option = command.optionsMap().get(arg.replaceFirst("(?s)=.*", ""));
+            operands += option == null ? 1 : 0;
             if (option != null) {
                 boolean hasNext = option.arity().max() > 0 && arg.indexOf('=') < 0 && i + 1 < args.size();
                 before.append(' ')
@@ -360,7 +363,7 @@ final class UsageErrorHandler
                 before.append(' ').append(CliText.quoteForHint(arg));
             }
         }
-        if (after.isEmpty() || args.contains("--")) {
+        if (after.isEmpty() || args.contains("--") || !acceptsOperandCount(command, operands)) {
             return null;
         }
         return before.length() + after.length() < MAX_SUGGESTION_LENGTH
@@ -371,5 +374,15 @@ final class UsageErrorHandler
                                 command.positionalParameters().stream()
                                         .map(ArgSpec::paramLabel)
                                         .toList());
+    }
+
+    private static boolean acceptsOperandCount(CommandSpec command, int count) {
+        long min = 0;
+        long max = 0;
+        for (ArgSpec parameter : command.positionalParameters()) {
+            min += parameter.arity().min();
+            max += parameter.arity().max();
+        }
+        return min <= count && count <= max;
     }
 }

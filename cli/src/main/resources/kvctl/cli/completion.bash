@@ -1,4 +1,4 @@
-# kvctl completion for bash; load it by: source <(kvctl completion bash)
+# kvctl completion for bash; load it by: eval "$(kvctl completion bash)"
 _kvctl() {
   local program=${COMP_WORDS[0]} word=${2-${COMP_WORDS[COMP_CWORD]}} kind value
   COMPREPLY=()

@@ -81,4 +81,11 @@ final class HintSafetyTest extends FakeNodeTestBase {
         Process sh = new ProcessBuilder("sh", "-c", "printf '[%s]' " + suggested).start();
         assertThat(sh.getInputStream()).hasContent("[" + key + "][two words]");
     }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"elect", "election", "timeout"})
+    void guessedCommandIsNotCorrectedToAFault(String name) {
+        assertThat(kv.run(name)).isEqualTo(2);
+        assertThat(kv.err()).doesNotContain("campaign");
+    }
 }

@@ -40,6 +40,9 @@ final class NewcomerHintsTest extends FakeNodeTestBase {
                 "decrby k 5; kvctl incr k -5",
                 "setex k 10 v; kvctl put k v --ttl 10s",
                 "setnx k v; kvctl put k v --if-version 0",
+                "elect; kvctl lock NAME -- COMMAND",
+                "elect leader; kvctl transfer GROUP NODE",
+                "scan --bogus x; kvctl help scan",
                 "repair; Did you mean 'mend'?",
                 "fix; Did you mean 'mend'?",
                 "partition solo all --one-way; kvctl partition 'solo | all' --one-way"
@@ -97,5 +100,22 @@ final class NewcomerHintsTest extends FakeNodeTestBase {
     @Test
     void emptyPercentageIsAUsageError() {
         assertError(2, "'drop' needs links, followed by a percentage.", "drop", "n1-n2", "");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"scan --prefix id:", "scan id: --prefix", "keys --prefix id:", "export --prefix id:"})
+    void commandThatTakesPrefixAcceptsPrefixOption(String line) {
+        assertThat(kv.run("-e", "put id:1 a", "-e", "put other b")).isZero();
+        assertThat(kv.run(line.split(" "))).as(kv.err()).isZero();
+        assertThat(kv.out()).contains("id:1").doesNotContain("other");
+    }
+
+    @Test
+    void lessonListOnTerminalSaysHowToStartOne() {
+        assertThat(kv.run("lesson")).isZero();
+        assertThat(kv.err()).isEmpty();
+        kv.simulateTerminal();
+        assertThat(kv.run("lesson")).isZero();
+        assertThat(kv.err()).isEqualTo("To start a lesson: kvctl lesson NAME\n");
     }
 }

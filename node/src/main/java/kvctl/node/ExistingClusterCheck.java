@@ -41,10 +41,12 @@ final class ExistingClusterCheck {
         long deadlineMs = MonotonicClock.nowMs() + TIMEOUT_MS;
         while (topology.present().stream().noneMatch(node -> node.id() != self.id() && isListening(node))) {
             if (MonotonicClock.nowMs() >= deadlineMs) {
-                throw new NodeException(self.name() + " has no data, and no other node is running. This topology can't"
-                        + " create a cluster, because " + removed.name() + " is marked as removed. To join cluster '"
-                        + topology.cluster() + "', start its other nodes first. For a new cluster,"
-                        + " 'kvctl topology export -f FILE' writes a topology with the remaining nodes.");
+                throw new NodeException(
+                        self.name() + " has no data, and no other node is running. This topology can't"
+                                + " create a cluster, because " + removed.name()
+                                + " is marked as removed. To join cluster '"
+                                + topology.cluster() + "', start its other nodes first. For a new cluster,"
+                                + " 'kvctl topology export -f FILE --format PLATFORM' writes a topology with the remaining nodes.");
             }
             LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(RETRY_DELAY_MS));
         }

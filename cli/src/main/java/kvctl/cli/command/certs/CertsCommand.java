@@ -364,7 +364,7 @@ final class CertsCommand implements Callable<Integer> {
                     ExitCode.CONFLICT,
                     "The token in " + name
                             + " starts with #, so it would be read as a comment once the file has a second token.",
-                    "replace it by hand, and restart all nodes with --at-once");
+                    "replace it by hand, then run kvctl restart all --at-once");
         }
     }
 
@@ -400,8 +400,8 @@ final class CertsCommand implements Callable<Integer> {
     }
 
     private String formatRotationCommand(String option, RotationStep step) {
-        return "kvctl cluster certs -f " + file + (out == null ? "" : " --out " + out) + " " + option + " "
-                + step.argumentName();
+        return CertsHint.command(file) + (out == null ? "" : " --out " + CliText.quoteForHint(out.toString())) + " "
+                + option + " " + step.argumentName();
     }
 
     /**
@@ -497,7 +497,8 @@ final class CertsCommand implements Callable<Integer> {
         }
         shell.printInfo("      a node on another machine needs ca.pem, its own certificate and key, and both tokens");
         shell.printInfo("      clients on other machines need ca.pem, client.pem, client-key.pem and a token:");
-        shell.printInfo("        kvctl -c HOST:PORT --tls " + certsDir.getFileName() + " --token-file "
-                + certsDir.getFileName() + "/" + AccessPolicy.DATA_TOKEN_FILE + " status");
+        shell.printInfo("        kvctl -c HOST:PORT --tls "
+                + CliText.quoteForHint(String.valueOf(certsDir.getFileName())) + " --token-file "
+                + CliText.quoteForHint(certsDir.getFileName() + "/" + AccessPolicy.DATA_TOKEN_FILE) + " status");
     }
 }

@@ -6,6 +6,7 @@ import kvctl.cli.core.options.TtlOption;
 import kvctl.cli.core.output.KeyTextCodec;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.WriteRequest;
+import kvctl.cli.core.syntax.CliText;
 import kvctl.client.Programs;
 import kvctl.client.Result;
 import kvctl.protocol.Op;
@@ -106,7 +107,7 @@ public final class CasCommand implements Callable<Integer> {
             throw new UserException(
                     ExitCode.USAGE,
                     "'" + version + "' is not a valid VERSION: it must be a number.",
-                    "kvctl get " + KeyTextCodec.quoteForCommand(KeyTextCodec.parse(key)) + " -o json",
+                    CliText.commandForHint("get", key, " -o json"),
                     e);
         }
     }
@@ -114,8 +115,7 @@ public final class CasCommand implements Callable<Integer> {
     private int compareAndSetByValue(byte[] k, byte[] v) {
         if (requestIdOption.id() != null) {
             throw UserException.usage(
-                    "A cas by value can't be retried with --request-id.",
-                    "kvctl get " + KeyTextCodec.quoteForCommand(k));
+                    "A cas by value can't be retried with --request-id.", CliText.commandForHint("get", key, ""));
         }
         byte[] expectedValue = Bytes.fromText(version);
         Result result = shell.keyValueConnection().write("cas", k, client -> Programs.cas(client, k, expectedValue, v));
@@ -126,7 +126,7 @@ public final class CasCommand implements Callable<Integer> {
             throw new UserException(
                     ExitCode.CONFLICT,
                     "Key " + KeyTextCodec.formatForMessage(k) + state + "; nothing was changed.",
-                    "kvctl get " + KeyTextCodec.quoteForCommand(k));
+                    CliText.commandForHint("get", key, ""));
         }
         return WriteRequest.printResult(shell, "cas", k, result);
     }
@@ -149,8 +149,8 @@ public final class CasCommand implements Callable<Integer> {
     private static UserException conflictError(byte[] key, long expectedVersion, long actual) {
         String state = "Key " + KeyTextCodec.formatForMessage(key) + " " + describeMismatch(expectedVersion, actual);
         String hint = actual == 0
-                ? "kvctl cas " + KeyTextCodec.quoteForCommand(key) + " 0 VALUE"
-                : "kvctl get " + KeyTextCodec.quoteForCommand(key) + " -o json";
+                ? CliText.commandForHint("cas", Bytes.toText(key), "") + " 0 VALUE"
+                : CliText.commandForHint("get", Bytes.toText(key), " -o json");
         return new UserException(ExitCode.CONFLICT, state + "; nothing was changed.", hint);
     }
 

@@ -3,7 +3,6 @@ package kvctl.cli.command.data;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Console;
-import kvctl.cli.core.output.KeyTextCodec;
 import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.ClusterConnection;
@@ -103,9 +102,7 @@ public final class KeysCommand implements Callable<Integer> {
             for (Response.Row row : page) {
                 count++;
                 if (isForTerminal && count > MAX_TERMINAL_KEYS) {
-                    shell.printInfo(
-                            "-- more: kvctl scan " + (prefix.isEmpty() ? "" : CliText.quoteForHint(prefix) + " ")
-                                    + "--from " + KeyTextCodec.quoteForCommand(row.key()) + " --keys-only");
+                    ScanCommand.printHowToContinue(shell, prefix, row.key(), " --keys-only");
                     return count;
                 } else if (isForTerminal) {
                     console.println(Bytes.toPrintable(row.key(), false));

@@ -126,12 +126,20 @@ public final class ScanCommand implements Callable<Integer> {
             shell.printInfo("No keys match.");
         }
         if (nextKey != null && shell.console().isStderrTty()) {
-            shell.printInfo(
-                    "-- more: kvctl scan " + (prefix.isEmpty() ? "" : CliText.quoteForHint(prefix) + " ") + "--from "
-                            + KeyTextCodec.quoteForCommand(nextKey) + (shard == null ? "" : " --shard " + shard)
-                            + (keysOnly ? " --keys-only" : ""));
+            printHowToContinue(
+                    shell,
+                    prefix,
+                    nextKey,
+                    (shard == null ? "" : " --shard " + shard) + (keysOnly ? " --keys-only" : ""));
         }
         return 0;
+    }
+
+    /** Prints the command that continues a list at {@code nextKey}. Each of the options has a leading space. */
+    static void printHowToContinue(Shell shell, String prefix, byte[] nextKey, String options) {
+        String all = " --from " + KeyTextCodec.quoteForCommand(nextKey) + options;
+        shell.printInfo(
+                "-- more: " + (prefix.isEmpty() ? "kvctl scan" + all : CliText.commandForHint("scan", prefix, all)));
     }
 
     /**

@@ -142,7 +142,7 @@ public final class TopologyExportCommand implements Callable<Integer> {
         }
         String prefix = "next  ";
         for (String step : isExisting ? List.of(EXISTING_CLUSTER_STEP) : bundle.nextSteps()) {
-            shell.printInfo(prefix + step.replace("DIR", CliText.quote(outputDir.toString())));
+            shell.printInfo(prefix + step.replace("DIR", CliText.quoteForHint(outputDir.toString())));
             prefix = "      ";
         }
         return 0;

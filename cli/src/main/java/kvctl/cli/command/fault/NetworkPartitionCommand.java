@@ -86,7 +86,7 @@ public final class NetworkPartitionCommand implements Callable<Integer> {
         if (sides.size() == 1 && args.size() > 1 && links.includesAllNodes(sides.get(0))) {
             throw UserException.usage(
                     "All nodes are on the same side of the partition.",
-                    "separate the sides with |: kvctl partition " + CliText.quote(String.join(" | ", args))
+                    "separate the sides with |: kvctl partition " + CliText.quoteForHint(String.join(" | ", args))
                             + (oneWay ? " --one-way" : ""));
         }
         return createLinkCutFault(command, links.linksToCutForPartition(sides, oneWay), resolver);

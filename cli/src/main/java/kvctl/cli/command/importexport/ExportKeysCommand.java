@@ -115,7 +115,7 @@ public final class ExportKeysCommand implements Callable<Integer> {
         }
         if (keys == 0 && prefix.matches(FILE_NAME_REGEX)) {
             shell.printInfo("No key begins with '" + prefix + "'. To write a file: " + shell.suggestedCommandPrefix()
-                    + " export --out " + (prefix.equals("-") ? "FILE" : CliText.quote(prefix)));
+                    + " export --out " + (prefix.equals("-") ? "FILE" : CliText.quoteForHint(prefix)));
         }
         return 0;
     }

@@ -107,7 +107,7 @@ final class SessionRecorder implements ReplListener {
 
     /** Returns the shell command that replays the recorded script. */
     String formatReplayCommand() {
-        return "kvctl -f " + CliText.quote(file.toString());
+        return "kvctl -f " + CliText.quoteForHint(file.toString());
     }
 
     @Override

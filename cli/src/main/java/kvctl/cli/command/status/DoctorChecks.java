@@ -352,7 +352,7 @@ final class DoctorChecks {
     }
 
     private void reportPermissionProblem(@Nullable String node, FileFlaw problem) {
-        String path = CliText.quote(problem.path());
+        String path = CliText.quoteForHint(problem.path());
         String runPrompt = node == null || local.isLocal() ? "Run:\n" : "Run on the machine of " + node + ":\n";
         if (problem.isOpen()) {
             addFinding(
@@ -372,7 +372,7 @@ final class DoctorChecks {
                     PROBLEM,
                     node,
                     problem.path() + " belongs to " + owner + ", and " + problem.user() + " can't read and write it.",
-                    runPrompt + "sudo chown -R " + CliText.quote(problem.user()) + " " + path);
+                    runPrompt + "sudo chown -R " + CliText.quoteForHint(problem.user()) + " " + path);
         }
     }
 

@@ -62,7 +62,7 @@ public final class ReadOptions {
         if (nodes.size() != 1) {
             throw UserException.usage(
                     "'" + selector + "' is more than one node.",
-                    "name one node; --from each asks the replicas in turn");
+                    "name one node; --from-node each asks the replicas in turn");
         }
         return nodes.get(0);
     }

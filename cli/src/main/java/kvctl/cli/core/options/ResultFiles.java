@@ -44,7 +44,8 @@ public final class ResultFiles {
             Path directory = file.toAbsolutePath().getParent();
             boolean missing = directory != null && !Files.exists(directory);
             throw UserException.usage(
-                    formatWriteError(file, e), missing ? "mkdir -p " + CliText.quote(directory.toString()) : null);
+                    formatWriteError(file, e),
+                    missing ? "mkdir -p " + CliText.quoteForHint(directory.toString()) : null);
         }
     }
 

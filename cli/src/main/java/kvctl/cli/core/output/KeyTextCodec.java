@@ -51,10 +51,11 @@ public final class KeyTextCodec {
             return null;
         }
         byte[] prefix = Bytes.fromText(literalPrefix);
-        return "keys are matched by prefix, not by pattern: kvctl keys "
+        return "keys are matched by prefix, not by pattern: "
                 + (literalPrefix.isEmpty()
-                        ? "lists all keys"
-                        : quoteForCommand(prefix) + " lists all keys that start with " + formatForMessage(prefix));
+                        ? "kvctl keys lists all keys"
+                        : CliText.commandForHint("keys", literalPrefix, "") + " lists all keys that start with "
+                                + formatForMessage(prefix));
     }
 
     /** Returns the text before the first {@code *} or {@code ?}, or null if the key contains neither. */

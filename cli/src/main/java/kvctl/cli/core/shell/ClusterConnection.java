@@ -451,7 +451,7 @@ public final class ClusterConnection implements AutoCloseable {
         try {
             return awaitResult(key, future);
         } catch (Shell.CancelledException e) {
-            throw cancelledWriteError(description, "kvctl get " + KeyTextCodec.quoteForCommand(key), e);
+            throw cancelledWriteError(description, CliText.commandForHint("get", Bytes.toText(key), ""), e);
         } finally {
             shell.setInFlightWrite(null);
         }
@@ -602,7 +602,7 @@ public final class ClusterConnection implements AutoCloseable {
         return ". This takes a prefix, not a pattern"
                 + (literalPrefix.isEmpty()
                         ? ". To list all keys, omit the prefix: kvctl keys"
-                        : ": kvctl keys " + CliText.quoteForHint(literalPrefix));
+                        : ": " + CliText.commandForHint("keys", literalPrefix, ""));
     }
 
     private @Nullable String suggestSimilarKeys(byte[] key) {

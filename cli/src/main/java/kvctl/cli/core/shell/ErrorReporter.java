@@ -8,11 +8,13 @@ import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.time.Instant;
+import java.util.function.Predicate;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.JsonWriter;
 import kvctl.cli.core.output.LargeValues;
 import kvctl.cli.core.output.MessageWrapper;
+import kvctl.cli.core.syntax.ShellHints;
 import kvctl.client.KvException;
 import kvctl.cluster.local.KvctlHome;
 import kvctl.protocol.BuildInfo;
@@ -51,12 +53,21 @@ public final class ErrorReporter {
 
     /** Prints the error and returns its exit code. */
     public int report(Throwable error) {
+        return report(error, option -> true);
+    }
+
+    /**
+     * Prints the error of a command and returns its exit code.
+     *
+     * @param hasOption tests whether the command has an option, which the hint may then recommend
+     */
+    public int report(Throwable error, Predicate<String> hasOption) {
         if (error instanceof Console.BrokenPipeException) {
             // Record the broken pipe in a flag, because picocli would swallow an exception thrown here.
             shell.setOutputClosed(true);
             return ExitCode.OK.code();
         }
-        UserException userError = toUserException(error);
+        UserException userError = adaptClientHint(toUserException(error), hasOption);
         lastError = userError;
         if (muted) {
             return userError.code().code();
@@ -70,6 +81,18 @@ public final class ErrorReporter {
             shell.console().printErr(formatStackTrace(error).stripTrailing());
         }
         return userError.code().code();
+    }
+
+    /** Adapts the hint of an error if it comes from the Java client. */
+    private static UserException adaptClientHint(UserException error, Predicate<String> hasOption) {
+        String hint = error.hint();
+        if (hint == null
+                || !(error.getCause() instanceof KvException cause)
+                || cause.hint().filter(hint::startsWith).isEmpty()) {
+            return error;
+        }
+        return new UserException(error.code(), error.getMessage(), ClientHints.adapt(hint, hasOption), cause)
+                .partlyDone(error.isPartlyDone());
     }
 
     /** Converts any exception to a {@link UserException} with a message and an exit code. */
@@ -185,7 +208,7 @@ public final class ErrorReporter {
                 .writeNumber(error.code().code());
         json.writeFieldName("message").writeString(LargeValues.abbreviate(error.getMessage()));
         if (error.hint() != null) {
-            json.writeFieldName("hint").writeString(LargeValues.abbreviate(error.hint()));
+            json.writeFieldName("hint").writeString(ShellHints.requoteEscapes(LargeValues.abbreviate(error.hint())));
         }
         if (shell.scriptPosition() != null) {
             json.writeFieldName("at").writeString(shell.scriptPosition().toString());

@@ -96,7 +96,7 @@ public record GlobalSettings(
     }
 
     private static String formatOption(String name, @Nullable String value) {
-        return value == null ? "" : " " + name + " " + CliText.quote(value);
+        return value == null ? "" : " " + name + " " + CliText.quoteForHint(value);
     }
 
     private static OutputFormat parseFormat(String text) {

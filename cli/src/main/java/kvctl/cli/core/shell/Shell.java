@@ -15,6 +15,7 @@ import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.cli.core.syntax.ReplHints;
+import kvctl.cli.core.syntax.ShellHints;
 import kvctl.client.KvClient;
 import kvctl.client.Result;
 import kvctl.cluster.Cluster;
@@ -216,7 +217,7 @@ public final class Shell implements AutoCloseable {
 
     /** Returns the text with its suggested commands as the user would type them: in the REPL, without {@code kvctl}. */
     public String formatHint(String text) {
-        return isRepl ? ReplHints.omitProgramName(text) : text;
+        return isRepl ? ReplHints.omitProgramName(text) : ShellHints.requoteEscapes(text);
     }
 
     /** Echoes a command to standard error before it runs. */
@@ -341,7 +342,7 @@ public final class Shell implements AutoCloseable {
      * Returns the start of a command line that addresses this shell's cluster: {@code kvctl} or {@code kvctl -c NAME}.
      */
     public String suggestedCommandPrefix() {
-        return baseSettings.cluster() == null ? "kvctl" : "kvctl -c " + CliText.quote(baseSettings.cluster());
+        return baseSettings.cluster() == null ? "kvctl" : "kvctl -c " + CliText.quoteForHint(baseSettings.cluster());
     }
 
     /**

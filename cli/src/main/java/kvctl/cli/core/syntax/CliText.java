@@ -69,6 +69,16 @@ public final class CliText {
                 : "'" + text.replace("'", "'\\''") + "'";
     }
 
+    /**
+     * Formats a suggested command with one operand, which follows {@code --} if it would be read as an option.
+     *
+     * @param options the quoted options, each with a leading space
+     */
+    public static String commandForHint(String command, String operand, String options) {
+        String quoted = quoteForHint(operand);
+        return "kvctl " + command + (operand.startsWith("-") ? options + " -- " + quoted : " " + quoted + options);
+    }
+
     /** Joins the arguments of a suggested command, and quotes each with {@link #quoteForHint}. */
     public static String joinForHint(List<String> args) {
         return String.join(" ", args.stream().map(CliText::quoteForHint).toList());

@@ -134,7 +134,7 @@ public final class CommandTable {
             throttle      breaks   command.fault.ThrottleLinksCommand        page
             disk          breaks   command.fault.DiskFaultCommand*           page
             clock         breaks   command.fault.ClockFaultCommand*          page
-            campaign      changes  command.shard.ForceElectionCommand*       page   : elect election timeout
+            campaign      changes  command.shard.ForceElectionCommand*       page
             client        writes   command.data.ClientPlacementCommand
             faults        reads    command.fault.ListFaultsCommand
             heal          changes  command.fault.HealFaultsCommand           page

@@ -10,13 +10,13 @@ public final class ReplHints {
      * Matches a suggested command. The match includes the arguments, so that a quoted value is never mistaken for
      * another command. A command that follows a pipe is for the system shell and does not match.
      */
-    private static final Pattern SUGGESTED_COMMAND = Pattern.compile("(;\\s)?(?<![\\w/.-]|\\| )kvctl "
-            + "(([a-z-]+)(?: (?:(?:'[^']*'|\"[^\"]*\"|\\\\')++|(?!kvctl )[^\\s;]+))*+)");
+    private static final Pattern SUGGESTED_COMMAND = Pattern.compile("(;\\s| &&\\s)?(?<![\\w/.-]|\\| )kvctl "
+            + "(([a-z-]+)(?: (?:(?:'[^']*'|\"[^\"]*\"|\\\\')++|(?!kvctl |&& )[^\\s;]+))*+)");
 
     private ReplHints() {}
 
     /**
-     * Removes {@code kvctl} from the commands in a hint. A command that follows a semicolon gets its own line, because
+     * Removes {@code kvctl} from the commands in a hint. A command that follows a semicolon or {@code &&} gets its own line, because
      * the REPL reads one command per line.
      */
     public static String omitProgramName(String hint) {
@@ -25,8 +25,14 @@ public final class ReplHints {
 
     private static String rewrite(MatchResult match) {
         String command = match.group(2);
-        // "node run" starts a server, usually on another machine, so it is not typed in the REPL.
-        if (!CommandTable.isTopLevelCommand(match.group(3)) || command.startsWith("node run")) {
+        // Only a system shell can redirect the output.
+        boolean isRedirected = Tokenizer.tokenize(command).tokens().stream()
+                .anyMatch(token -> token.quote() == 0 && token.text().equals(">"));
+        // "node run" starts a server, usually on another machine, and "lock" is not available in the REPL.
+        if (!CommandTable.isTopLevelCommand(match.group(3))
+                || command.startsWith("node run")
+                || command.startsWith("lock ")
+                || isRedirected) {
             return match.group();
         }
         return match.group(1) == null ? command : "\n" + command;

@@ -84,7 +84,7 @@ public final class ClusterCommand {
     static boolean takesValue(String name, String option) {
         return switch (option) {
             case "--wait" -> PROCESS_COMMANDS.contains(name);
-            case "--prefix" -> !name.equals("delete") && !name.equals("watch");
+            case "--prefix" -> !List.of("delete", "keys", "scan", "watch").contains(name);
             case "--count" -> !name.equals("scan");
             default -> !FLAGS.contains(option);
         };

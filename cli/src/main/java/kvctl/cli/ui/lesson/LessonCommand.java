@@ -67,6 +67,9 @@ public final class LessonCommand implements Callable<Integer> {
     public Integer call() {
         if (name == null) {
             listByLecture(Lecture.builtInLessons(shell));
+            if (shell.isTableOutput()) {
+                shell.printInfo("To start a lesson: kvctl lesson NAME");
+            }
             return 0;
         }
         try (Lecture lecture = Lecture.open(shell, name);

@@ -277,8 +277,8 @@ public final class CheckCommand implements Callable<Integer> {
             shell.printInfo("The last request that failed: " + recording.lastFailure());
         }
         if (settings.findings() == null) {
-            shell.printInfo(
-                    "The workload's keys stay in the cluster: kvctl keys " + CliText.quote(settings.keyPrefix()));
+            shell.printInfo("The workload's keys stay in the cluster: kvctl keys "
+                    + CliText.quoteForHint(settings.keyPrefix()));
         } else {
             settings.findings().printDiagnostics(verdict, raftViolation, recording);
         }
@@ -326,7 +326,8 @@ public final class CheckCommand implements Callable<Integer> {
     private void writeReproScript(Verdict verdict, ConsistencyCheckRun.Recording recording, RunSettings settings) {
         Path script = ReproScript.defaultPath(settings.report(), settings.seed());
         // With --keep-going, the reproduction script continues even if one of its faults cannot be injected again.
-        String command = shell.suggestedCommandPrefix() + " -f " + CliText.quote(script.toString()) + " --keep-going";
+        String command =
+                shell.suggestedCommandPrefix() + " -f " + CliText.quoteForHint(script.toString()) + " --keep-going";
         ReproScript reproScript =
                 ReproScript.forViolation(verdict, recording.timeline(), settings.workloadArgs(), command);
         if (reproScript == null) {

@@ -20,6 +20,7 @@ final class ReplHintsTest {
     @Test
     void commandSequenceIsSplitIntoLines() {
         assertThat(ReplHints.omitProgramName("kvctl faults; kvctl heal f1")).isEqualTo("faults\nheal f1");
+        assertThat(ReplHints.omitProgramName("kvctl mend && kvctl restore a")).isEqualTo("mend\nrestore a");
     }
 
     @ParameterizedTest
@@ -28,6 +29,8 @@ final class ReplHintsTest {
                 "without --port, kvctl finds a free one",
                 "kvctl -f crash.kv",
                 "kvctl node run --node n1",
+                "kvctl bench -o json > FILE",
+                "kvctl lock NAME -- COMMAND",
                 "zcat a.gz | kvctl restore -",
                 "/usr/bin/kvctl status"
             })
