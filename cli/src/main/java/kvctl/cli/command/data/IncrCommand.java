@@ -6,6 +6,7 @@ import kvctl.cli.core.output.KeyTextCodec;
 import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
+import kvctl.client.KvException;
 import kvctl.client.Result;
 import kvctl.protocol.Txn;
 import picocli.CommandLine.Command;
@@ -50,8 +51,13 @@ public final class IncrCommand implements Callable<Integer> {
     public Integer call() {
         byte[] k = KeyTextCodec.parse(key);
         ValueArgumentReader.warnAboutInvisibleCharacters(shell, key, null);
-        Result result =
-                shell.keyValueConnection().transact("incr", Txn.of(Txn.Write.incr(k, delta)), requestIdOption.id());
+        Txn txn = Txn.of(Txn.Write.incr(k, delta));
+        Result result;
+        try {
+            result = shell.keyValueConnection().transact("incr", txn, requestIdOption.id());
+        } catch (KvException e) {
+            throw IncrementErrors.explain(shell, txn, e);
+        }
         OutputFormat format = shell.settings().outputFormat();
         if (format == OutputFormat.AUTO || format == OutputFormat.RAW) {
             shell.console().println(Long.toString(result.sum()));

@@ -1,17 +1,22 @@
 package kvctl.cli.command.data;
 
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Stack;
 import java.util.concurrent.Callable;
+import kvctl.cli.core.options.ValueArgument;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.KeyTextCodec;
 import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.WriteRequest;
+import kvctl.cli.core.syntax.CliText;
+import kvctl.client.KvException;
 import kvctl.client.Result;
 import kvctl.protocol.Response;
 import kvctl.protocol.Txn;
+import kvctl.text.Bytes;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import picocli.CommandLine.Command;
@@ -22,6 +27,7 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
 
 /** Implements {@code kvctl txn}, which runs a conditional transaction on the keys of one shard. */
 @Command(
@@ -44,14 +50,18 @@ import picocli.CommandLine.Parameters;
 public final class TxnCommand implements Callable<Integer> {
     private final Shell shell;
 
+    @Spec
+    private CommandSpec spec;
+
     @Parameters(
             arity = "1..*",
             paramLabel = "STEP",
             completionCandidates = TxnParser.KeywordCompletions.class,
             description =
                     "Conditions: KEY is VALUE, KEY is-not VALUE, KEY version N, KEY exists, KEY absent. Writes: put KEY "
-                            + "VALUE, append KEY VALUE, delete KEY, incr KEY [N], ttl KEY TIME, persist KEY. If a key or "
-                            + "value begins with -, write -- before the first step.")
+                            + "VALUE, append KEY VALUE, delete KEY, incr KEY [N], ttl KEY TIME, persist KEY. One VALUE "
+                            + "may be -, which reads it from standard input. If a key or value begins with -, or a value "
+                            + "is a dash, write -- before the first step.")
     private List<String> steps;
 
     // Never set. Picocli needs a field for the {@code --ttl} option, but {@link TtlOptionConsumer} adds its arguments
@@ -72,8 +82,13 @@ public final class TxnCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        Txn txn = TxnParser.parse(steps);
-        Result result = shell.keyValueConnection().transact("txn", txn, requestIdOption.id());
+        Txn txn = parseSteps();
+        Result result;
+        try {
+            result = shell.keyValueConnection().transact("txn", txn, requestIdOption.id());
+        } catch (KvException e) {
+            throw IncrementErrors.explain(shell, txn, e);
+        }
         if (result.response() instanceof Response.Unmet unmet) {
             throw unmetConditionError(txn.conditions().get(unmet.condition()), unmet.version());
         }
@@ -101,6 +116,21 @@ public final class TxnCommand implements Callable<Integer> {
         return 0;
     }
 
+    /** Parses the steps twice, so that a syntax error is reported without waiting for standard input. */
+    private Txn parseSteps() {
+        List<String> values = new ArrayList<>();
+        TxnParser.parse(steps, arg -> {
+            values.add(arg);
+            return Bytes.fromText(arg);
+        });
+        if (values.stream().filter(arg -> ValueArgument.meansStdin(spec, arg)).count() > 1) {
+            throw UserException.usage(
+                    "Standard input can supply only one value, but - is given for several.",
+                    "if the values are dashes, write -- before the first step");
+        }
+        return TxnParser.parse(steps, arg -> ValueArgument.read(shell, spec, arg));
+    }
+
     /**
      * Creates the conflict error for a transaction condition that does not hold.
      *
@@ -119,7 +149,7 @@ public final class TxnCommand implements Callable<Integer> {
         return new UserException(
                 ExitCode.CONFLICT,
                 "Key " + KeyTextCodec.formatForMessage(condition.key()) + " " + state + "; nothing was changed.",
-                version == 0 ? null : "kvctl get " + KeyTextCodec.quoteForCommand(condition.key()) + " -o json");
+                version == 0 ? null : CliText.commandForHint("get", Bytes.toText(condition.key()), " -o json"));
     }
 
     /**

@@ -3,6 +3,7 @@ package kvctl.cli.command.data;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
+import java.util.function.Function;
 import kvctl.cli.core.options.TtlOption;
 import kvctl.cli.core.output.KeyTextCodec;
 import kvctl.protocol.Txn;
@@ -20,19 +21,22 @@ final class TxnParser {
     private static final String WRITE_KEYWORDS = "put, append, delete, incr, ttl or persist";
 
     private final List<String> tokens;
+    private final Function<String, byte[]> valueReader;
     private int position;
 
-    private TxnParser(List<String> tokens) {
+    private TxnParser(List<String> tokens, Function<String, byte[]> valueReader) {
+        this.valueReader = valueReader;
         this.tokens = tokens;
     }
 
     /**
      * Parses the arguments of {@code kvctl txn} into a transaction.
      *
+     * @param valueReader returns the value that a VALUE argument stands for
      * @throws UserException a usage error that names the first invalid argument
      */
-    static Txn parse(List<String> tokens) {
-        return new TxnParser(tokens).parseTxn();
+    static Txn parse(List<String> tokens, Function<String, byte[]> valueReader) {
+        return new TxnParser(tokens, valueReader).parseTxn();
     }
 
     private Txn parseTxn() {
@@ -85,7 +89,7 @@ final class TxnParser {
     }
 
     private byte[] parseValue() {
-        return Bytes.fromText(nextToken("a VALUE"));
+        return valueReader.apply(nextToken("a VALUE"));
     }
 
     private long parseTtlMs() {

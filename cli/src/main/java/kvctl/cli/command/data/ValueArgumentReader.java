@@ -1,15 +1,13 @@
 package kvctl.cli.command.data;
 
 import java.io.IOException;
-import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import kvctl.cli.core.options.ValueArgument;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.InvisibleCharacters;
-import kvctl.protocol.ByteSizeFormat;
 import kvctl.protocol.Limits;
-import kvctl.text.Bytes;
 import kvctl.text.FileErrorMessages;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
@@ -24,8 +22,7 @@ final class ValueArgumentReader {
     /**
      * Returns the value to write, after checking its size.
      *
-     * @param arg the VALUE argument, or null if there is none; {@code -} means standard input, unless the command line
-     *     contains {@code --}
+     * @param arg the VALUE argument, or null if there is none; see {@link ValueArgument}
      */
     byte[] read(Shell shell, CommandSpec spec, @Nullable String arg) {
         if (arg != null && file != null) {
@@ -40,8 +37,7 @@ final class ValueArgumentReader {
                             + " Quote a value that begins with #, because # starts a comment.",
                     "kvctl help " + spec.name());
         }
-        return requireWithinSizeLimit(
-                arg.equals("-") && !hasEndOfOptionsMarker(spec) ? readStdin(shell) : Bytes.fromText(arg));
+        return requireWithinSizeLimit(ValueArgument.read(shell, spec, arg));
     }
 
     /**
@@ -75,10 +71,6 @@ final class ValueArgumentReader {
         }
     }
 
-    private static boolean hasEndOfOptionsMarker(CommandSpec spec) {
-        return spec.commandLine().getParseResult().originalArgs().contains("--");
-    }
-
     private static byte[] readFile(Path file) {
         try {
             checkSizeLimit(Files.size(file));
@@ -87,29 +79,6 @@ final class ValueArgumentReader {
             throw UserException.usage("There is no file " + file + ".", null);
         } catch (IOException e) {
             throw UserException.usage("Cannot read " + file + ": " + FileErrorMessages.reason(e) + ".", null);
-        }
-    }
-
-    private static byte[] readStdin(Shell shell) {
-        if (shell.isStdinReservedForCommands()) {
-            throw UserException.usage(
-                    "Standard input is already used for the commands, so it can't supply a value, too.",
-                    "use --from-file FILE");
-        }
-        try {
-            InputStream in = shell.console().in();
-            byte[] value = in.readNBytes(Limits.MAX_VALUE_BYTES + 1);
-            if (value.length > Limits.MAX_VALUE_BYTES) {
-                // The "value too large" error cannot give the total size, because a pipe has no length and may never
-                // end.
-                throw UserException.usage(
-                        "Standard input is larger than the limit for a value, "
-                                + ByteSizeFormat.format(Limits.MAX_VALUE_BYTES) + ".",
-                        null);
-            }
-            return value;
-        } catch (IOException e) {
-            throw UserException.usage("Cannot read standard input: " + e.getMessage() + ".", null);
         }
     }
 }

@@ -7,12 +7,14 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import kvctl.cli.core.monitor.NodePollResult;
+import kvctl.cli.core.options.ValueArgument;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.KeyTextCodec;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.ConsistencyLevels;
 import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.CliText;
 import kvctl.cli.core.syntax.CommandTable;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
@@ -21,7 +23,6 @@ import kvctl.client.Ways;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Shards;
 import kvctl.protocol.Way;
-import kvctl.text.Bytes;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
@@ -65,9 +66,7 @@ public final class ExplainCommand {
     private final Shell shell;
     private String operation;
     private String keyArg;
-
-    /** The VALUE argument of the traced write as the user typed it, or null if the traced request is a read. */
-    private @Nullable String valueArg;
+    private boolean isWrite;
 
     public ExplainCommand(Shell shell) {
         this.shell = shell;
@@ -77,10 +76,16 @@ public final class ExplainCommand {
     final class WriteSubcommand implements Callable<Integer> {
         private final CommandTable.CommandInfo row;
 
+        @Spec
+        private CommandSpec spec;
+
         @Parameters(index = "0", paramLabel = "KEY", description = "The key, 1 to 1024 bytes.")
         private String key;
 
-        @Parameters(index = "1", paramLabel = "VALUE", description = "The value, or the text to add.")
+        @Parameters(
+                index = "1",
+                paramLabel = "VALUE",
+                description = "The value, or the text to add; - reads it from standard input.")
         private String value;
 
         WriteSubcommand(CommandTable.CommandInfo row) {
@@ -88,17 +93,13 @@ public final class ExplainCommand {
         }
 
         @Spec
-        void addUsageExample(CommandSpec spec) {
-            spec.usageMessage().footer("  See where the time goes:", "    kvctl " + row.name() + " city Delhi");
+        void addUsageExample(CommandSpec command) {
+            command.usageMessage().footer("  See where the time goes:", "    kvctl " + row.name() + " city Delhi");
         }
 
         @Override
         public Integer call() {
-            if (value.equals("-")) {
-                throw UserException.usage(
-                        "'explain' does not read standard input.", "kvctl " + row.simpleName() + " does");
-            }
-            return explain(row.simpleName(), key, value);
+            return explain(row.simpleName(), key, ValueArgument.read(shell, spec, value));
         }
     }
 
@@ -115,13 +116,12 @@ public final class ExplainCommand {
         }
     }
 
-    private int explain(String operationName, String keyText, @Nullable String valueText) {
+    private int explain(String operationName, String keyText, byte @Nullable [] value) {
         operation = operationName;
         keyArg = keyText;
-        valueArg = valueText;
+        isWrite = value != null;
         shell.rejectRawFormat("explain");
         byte[] key = KeyTextCodec.parse(keyArg);
-        byte[] value = valueArg == null ? null : Bytes.fromText(valueArg);
         ShardMap map = shell.connection().fetchShardMap();
         ShardMap.Group group = map.group(map.shardGroups()[Shards.forKey(key, map.shardGroups().length)]);
         int followers = countNodesSupportingTracing(map, group) - 1;
@@ -186,7 +186,8 @@ public final class ExplainCommand {
                                     NodePollResult.pollOlderReleaseNode(client, id, NodePollResult.SHORT_TIMEOUT_MS))
                             .isOlderRelease()) {
                 String message = map.nodeName(id) + " runs an older release, which can't explain a request.";
-                throw new UserException(ExitCode.CONFLICT, message, "without the explanation: kvctl " + operation);
+                String command = CliText.commandForHint(operation, keyArg, "") + (isWrite ? " VALUE" : "");
+                throw new UserException(ExitCode.CONFLICT, message, "without the explanation: " + command);
             }
         }
         return tracingNodes;
@@ -245,7 +246,7 @@ public final class ExplainCommand {
                         span.isAfterResponse() ? null : span.durationMs(),
                         span.isAfterResponse() ? span.durationMs() : null);
             }
-            if (valueArg == null) {
+            if (!isWrite) {
                 rows.writeTrailingField("value", result.value());
             }
         }
@@ -254,7 +255,7 @@ public final class ExplainCommand {
     private void printTrace(byte[] key, List<String> route, ShardMap map, List<TraceRenderer.Span> spans) {
         shell.console().println(KeyTextCodec.formatForMessage(key) + " -> " + String.join(" -> ", route));
         new TraceRenderer(shell.console(), map)
-                .render(spans, valueArg != null)
+                .render(spans, isWrite)
                 .forEach(line -> shell.console().println(line));
         shell.console().flush();
     }

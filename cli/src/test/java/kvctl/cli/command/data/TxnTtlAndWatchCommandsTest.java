@@ -221,4 +221,46 @@ final class TxnTtlAndWatchCommandsTest extends FakeNodeTestBase {
                 .contains(":3:1: ttl_ms is '-1', which is not a number of milliseconds.");
         assertThat(dir).isDirectoryNotContaining("glob:**.part");
     }
+
+    @Test
+    void dashMeansStandardInputInEveryValueOfTransaction() {
+        kv.setInput("piped");
+        runAndGetOutput("txn put k -");
+        runAndGetOutput("txn if k is - then append k !");
+        runAndGetOutput("txn append k -");
+        assertThat(runAndGetOutput("get k")).isEqualTo("piped!piped");
+        assertThat(runAndGetFirstErrorLine(2, "txn put k - append k -")).contains("only one value");
+        kv.setInput("txn put k -\n");
+        assertThat(runAndGetFirstErrorLine(2, "-f -")).contains("Standard input is already used");
+        assertThat(runAndGetOutput("get k")).isEqualTo("piped!piped");
+    }
+
+    @Test
+    void dashInTransactionIsLiteralAsKeyOrAfterEndOfOptions() {
+        kv.setInput("piped");
+        runAndGetOutput("txn -- put k - --ttl 1h append k -");
+        assertThat(runAndGetOutput("get k")).isEqualTo("--");
+        runAndGetOutput("txn put k -- -");
+        assertThat(runAndGetOutput("get k")).isEqualTo("-");
+        runAndGetOutput("txn put - v");
+        assertThat(runAndGetOutput("get -")).isEqualTo("v");
+    }
+
+    @Test
+    void incrementNamesTrailingNewlineAndSuggestsHowToRemoveIt() {
+        for (int number : List.of(5, -5)) {
+            kv.setInput(number + "\n");
+            runAndGetOutput("put n - --ttl 1h");
+            for (String line : List.of("txn incr n", "incr n")) {
+                assertThat(runAndGetFirstErrorLine(2, line)).contains("not an integer");
+                assertThat(kv.err()).contains("the value of 'n' ends in a newline");
+            }
+            runAndGetOutput(kv.err().substring(kv.err().indexOf("kvctl ") + "kvctl ".length()));
+            assertThat(runAndGetOutput("incr n")).isEqualTo((number + 1) + "\n");
+            assertThat(runAndGetOutput("ttl n")).startsWith("36");
+        }
+        runAndGetOutput("put n \"five\\n\"");
+        runAndGetFirstErrorLine(2, "incr n");
+        assertThat(kv.err()).doesNotContain("newline");
+    }
 }

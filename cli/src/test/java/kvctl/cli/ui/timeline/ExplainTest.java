@@ -9,6 +9,7 @@ import java.util.Map;
 import kvctl.cli.FakeNode;
 import kvctl.cli.TestConsole;
 import kvctl.cli.core.monitor.NodePollResult;
+import kvctl.protocol.Limits;
 import kvctl.protocol.NodeSight;
 import kvctl.protocol.NodeSight.Stretch;
 import kvctl.protocol.ShardMap;
@@ -139,7 +140,10 @@ class ExplainTest {
             assertThat(kv.err()).startsWith("solo runs an older release, which can't explain a request.\n");
             assertThat(kv.run("get", "a")).isEqualTo(3);
             assertThat(kv.run("explain", "put", "a")).isEqualTo(2);
+            kv.in = new byte[Limits.MAX_VALUE_BYTES + 1];
             assertThat(kv.run("explain", "put", "a", "-")).isEqualTo(2);
+            assertThat(kv.err()).startsWith("Standard input is larger than the limit");
+            assertThat(kv.run("explain", "put", "a", "--", "-")).isEqualTo(7);
             assertThat(kv.run("explain", "get", "a", "1")).isEqualTo(2);
             assertThat(kv.run("explain", "scan", "a")).isEqualTo(2);
         }

@@ -1,0 +1,58 @@
+package kvctl.cli.command.data;
+
+import kvctl.cli.core.output.KeyTextCodec;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.CliText;
+import kvctl.client.KvException;
+import kvctl.client.Reads;
+import kvctl.client.Result;
+import kvctl.protocol.Txn;
+import kvctl.text.Bytes;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
+
+/** Explains an increment that failed because the value ends in a newline, which is invisible when it is printed. */
+final class IncrementErrors {
+    private IncrementErrors() {}
+
+    /** Returns the failure of a transaction with a hint about the newline, or unchanged if it has another cause. */
+    static RuntimeException explain(Shell shell, Txn txn, KvException failure) {
+        if (!Txn.NO_INTEGER.equals(failure.getMessage())) {
+            return failure;
+        }
+        for (Txn.Write write : txn.writes()) {
+            String hint = write.action() == Txn.Action.INCR ? describeNewline(shell, write.key()) : null;
+            if (hint != null) {
+                return new UserException(ExitCode.of(failure.code().exitCode()), Txn.NO_INTEGER, hint, failure);
+            }
+        }
+        return failure;
+    }
+
+    /** Returns a hint if the key holds an integer followed by a newline, and null otherwise. */
+    private static @Nullable String describeNewline(Shell shell, byte[] key) {
+        Result current;
+        try {
+            current = shell.keyValueConnection().get(key, Reads.LINEARIZABLE);
+        } catch (KvException | UserException e) {
+            return null; // A failure to build the hint must not hide the original error.
+        }
+        byte[] value = current.value();
+        String text = value == null ? "" : Bytes.toText(value);
+        String number = text.replaceFirst("\r?\n\\z", "");
+        if (number.equals(text) || Txn.integer(Bytes.fromText(number)) == null) {
+            return null;
+        }
+        // A put removes the TTL unless it sets one.
+        String ttl = current.ttl()
+                .map(left -> " --ttl " + (left.toSeconds() + 1) + "s")
+                .orElse("");
+        boolean hasDash = key[0] == '-' || number.startsWith("-");
+        String operands = CliText.quoteForHint(Bytes.toText(key)) + " " + number;
+        String options = "--if-version " + current.version() + ttl;
+        return "the value of " + KeyTextCodec.formatForMessage(key) + " ends in a newline, as the output of echo does"
+                + "\nto remove it: " + shell.settings().commandPrefix() + " put "
+                + (hasDash ? options + " -- " + operands : operands + " " + options);
+    }
+}
