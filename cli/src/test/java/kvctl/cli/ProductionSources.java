@@ -17,19 +17,27 @@ final class ProductionSources {
     /** Returns the top-level class of each production source file that contains a match for {@code content}. */
     static List<Class<?>> classesWithSourceMatching(Pattern content) throws IOException, ClassNotFoundException {
         List<Class<?>> classes = new ArrayList<>();
+        for (Path file : filesMatching(content)) {
+            classes.add(
+                    loadClass(file.toString().replaceAll("[/\\\\]", ".").replaceAll(".*src.main.java.|.java$", "")));
+        }
+        return classes;
+    }
+
+    /** Returns the production source files that contain a match for {@code content}. */
+    static List<Path> filesMatching(Pattern content) throws IOException {
+        List<Path> matches = new ArrayList<>();
         for (String module : MODULES) {
-            Path root = Path.of("..", module, "src/main/java");
-            try (Stream<Path> files = Files.walk(root)) {
-                for (Path file : files.toList()) {
-                    String path = root.relativize(file).toString();
-                    if (path.matches("[^-]+\\.java")
+            try (Stream<Path> files = Files.walk(Path.of("..", module, "src/main/java"))) {
+                for (Path file : files.sorted().toList()) {
+                    if (file.getFileName().toString().matches("[^-]+\\.java")
                             && content.matcher(Files.readString(file)).find()) {
-                        classes.add(loadClass(path.replace(".java", "").replaceAll("[/\\\\]", ".")));
+                        matches.add(file);
                     }
                 }
             }
         }
-        return classes;
+        return matches;
     }
 
     private static Class<?> loadClass(String name) throws ClassNotFoundException {

@@ -96,6 +96,7 @@ public final class SimulatedShell implements AutoCloseable {
             code = commands.run(addSeedIfMissing(args));
         }
         shell.console().flush();
+        HintChecker.checkStderr(kv.err());
         return new CommandResult(line, code, kv.out(), kv.err());
     }
 

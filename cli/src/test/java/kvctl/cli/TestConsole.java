@@ -16,11 +16,16 @@ public final class TestConsole {
     public byte[] in = new byte[0];
     public Console.TtyFlags terminals = Console.TtyFlags.NONE;
 
-    /** Clears the captured output, runs a command line as {@code main} does, and returns its exit code. */
+    /**
+     * Clears the captured output, runs a command line as {@code main} does, checks its hints and returns its exit code.
+     */
     public int run(String... args) {
         outBytes.reset();
         errBytes.reset();
-        return Main.run(console(), args);
+        int code = Main.run(console(), args);
+        HintChecker.checkStderr(err());
+        HintChecker.checkRecommendedOptions(err(), args);
+        return code;
     }
 
     /**

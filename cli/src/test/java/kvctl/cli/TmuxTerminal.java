@@ -91,6 +91,20 @@ public final class TmuxTerminal {
         Awaitility.await()
                 .atMost(TIMEOUT)
                 .untilAsserted(() -> assertThat(captureScreen().strip()).endsWith(text));
+        checkHintsAbovePrompt();
+    }
+
+    /** Checks the hints on the screen if it ends with a prompt, because only then is no line half written. */
+    private void checkHintsAbovePrompt() {
+        String screen;
+        try {
+            screen = runTmux("capture-pane", "-t", "r", "-p", "-J").strip();
+        } catch (Exception e) {
+            throw new IllegalStateException(e);
+        }
+        if (screen.endsWith(">")) {
+            HintChecker.checkReplScreen(screen);
+        }
     }
 
     /** Returns the zero-based column of the cursor. */

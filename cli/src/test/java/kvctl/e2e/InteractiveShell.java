@@ -12,6 +12,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import kvctl.cli.HintChecker;
 
 /**
  * An interactive shell on a pseudo-terminal, without any user configuration, into which tests paste text as a person
@@ -86,6 +87,7 @@ final class InteractiveShell implements AutoCloseable {
         int markerIndex = all.indexOf(markerLine, readOffset);
         String output = all.substring(readOffset, markerIndex);
         readOffset = markerIndex + marker.length() + 2;
+        HintChecker.checkScreen(output);
         return output;
     }
 

@@ -19,6 +19,7 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import kvctl.cli.BuildArtifacts;
+import kvctl.cli.HintChecker;
 import kvctl.client.KvClient;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Launch;
@@ -81,15 +82,23 @@ public final class KvctlRunner {
         }
     }
 
-    /** A command that is still running, and the files that receive its output. */
-    public record RunningCommand(Process process, Path out, Path err) {
+    /**
+     * A command that is still running, and the files that receive its output.
+     *
+     * @param isCurrentBuild whether the command runs the jar under test, whose hints are checked
+     */
+    public record RunningCommand(Process process, Path out, Path err, boolean isCurrentBuild) {
         String readStderr() {
             return readFile(err);
         }
 
         public CommandResult awaitExit() throws InterruptedException {
             assertThat(process.waitFor(COMMAND_TIMEOUT_S, TimeUnit.SECONDS)).isTrue();
-            return new CommandResult(process.exitValue(), readFile(out), readFile(err));
+            CommandResult result = new CommandResult(process.exitValue(), readFile(out), readFile(err));
+            if (isCurrentBuild) {
+                HintChecker.checkStderr(result.err());
+            }
+            return result;
         }
     }
 
@@ -173,7 +182,9 @@ public final class KvctlRunner {
         Files.createDirectories(home);
         Map<String, String> variables = new HashMap<>(System.getenv());
         configureEnvironment(variables);
-        return InProcessRunnerHolder.INSTANCE.run(variables, args);
+        CommandResult result = InProcessRunnerHolder.INSTANCE.run(variables, args);
+        HintChecker.checkStderr(result.err());
+        return result;
     }
 
     /**
@@ -253,7 +264,7 @@ public final class KvctlRunner {
                 .redirectOutput(out.toFile())
                 .redirectError(err.toFile());
         configureEnvironment(builder.environment());
-        return new RunningCommand(builder.start(), out, err);
+        return new RunningCommand(builder.start(), out, err, jar.equals(BuildArtifacts.COMMAND));
     }
 
     private void configureEnvironment(Map<String, String> variables) {

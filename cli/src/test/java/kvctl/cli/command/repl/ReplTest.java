@@ -18,6 +18,7 @@ import java.util.function.Consumer;
 import kvctl.cli.CommandDispatcher;
 import kvctl.cli.FakeNode;
 import kvctl.cli.FakeShardedCluster;
+import kvctl.cli.HintChecker;
 import kvctl.cli.TestConsole;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.shell.GlobalSettings;
@@ -639,7 +640,9 @@ final class ReplTest {
             action.accept(new Repl(shell, new CommandDispatcher(shell), terminal));
             terminal.flush();
         }
-        return screen.toString(StandardCharsets.UTF_8).replace("\r", "");
+        String text = screen.toString(StandardCharsets.UTF_8).replace("\r", "");
+        HintChecker.checkReplScreen(text);
+        return text;
     }
 
     @Test
