@@ -17,6 +17,7 @@ import kvctl.cli.core.shell.CommandLineExecutor;
 import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.HelpPrinter;
+import kvctl.cli.core.shell.InterruptPolicy;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.WriteRequest;
 import kvctl.cli.core.syntax.CommandTable;
@@ -60,7 +61,12 @@ public final class CommandDispatcher implements CommandRunner {
     }
 
     private int expandTildesAndExecute(CommandLine tree, String... args) {
-        return tree.execute(TildeExpansion.expandArguments(shell, tree.getCommandSpec(), args));
+        InterruptPolicy outerPolicy = shell.interruptPolicy();
+        try {
+            return tree.execute(TildeExpansion.expandArguments(shell, tree.getCommandSpec(), args));
+        } finally {
+            shell.setInterruptPolicy(outerPolicy);
+        }
     }
 
     /**
@@ -341,6 +347,11 @@ public final class CommandDispatcher implements CommandRunner {
                         "'" + last.commandSpec().qualifiedName() + "' needs a subcommand.");
             }
             checkFormatAndStoreSupported(last.commandSpec());
+            if (shell.interruptPolicy() == InterruptPolicy.QUICK) {
+                // A command that runs as a step of another one keeps the policy of the outer command.
+                String name = last.commandSpec().qualifiedName();
+                shell.setInterruptPolicy(InterruptPolicy.forCommand(name.substring(name.indexOf(' ') + 1)));
+            }
             return new CommandLine.RunLast().execute(result);
         }
 

@@ -8,6 +8,7 @@ import kvctl.cli.command.data.IncrCommand;
 import kvctl.cli.command.node.NodeRunCommand;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.TtyDetector;
+import kvctl.cli.core.shell.CancellableInputStream;
 import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.WriteRequest;
@@ -38,42 +39,49 @@ public final class Main {
      * terminate the process.
      */
     public static int run(Console console, String... args) {
+        GlobalSettings settings;
         try {
-            GlobalSettings settings;
-            try {
-                settings = GlobalSettings.fromEnvironment(console.env());
-            } catch (UserException e) {
-                console.printErr(e.getMessage() + "\nhint: " + e.hint());
-                return e.code().code();
-            }
-            try (Shell shell = new Shell(console, settings)) {
-                if (console.ownsProcessStreams()) {
-                    Runtime.getRuntime().addShutdownHook(new InFlightWriteShutdownHook(shell));
-                }
-                if (args.length > 0 && args[0].equals(CompletionRequestHandler.COMMAND)) {
-                    return new CompletionRequestHandler(shell)
-                            .handle(List.of(args).subList(1, args.length));
-                }
-                boolean isNodeRun = args.length > 2 && args[0].equals("node") && args[1].equals("run");
-                Callable<Integer> fastPath =
-                        isNodeRun ? NodeRunCommand.tryParseWithoutPicocli(shell, args) : parseFastPath(shell, args);
-                if (fastPath == null) {
-                    if (console.ownsProcessStreams()) {
-                        HostResolver.shortenJvmCache(); // The command may run for a long time, as watch does.
-                    }
-                    return new CommandDispatcher(shell).runFromSystemShell(args);
-                }
-                shell.setBaseSettings(isNodeRun ? settings : settings.withoutAdminToken());
-                useEpollSelectorProvider();
-                return run(shell, fastPath);
-            }
+            settings = GlobalSettings.fromEnvironment(console.env());
+        } catch (UserException e) {
+            console.printErr(e.getMessage() + "\nhint: " + e.hint());
+            return e.code().code();
+        }
+        Shell shell = new Shell(console, settings);
+        try (shell) {
+            return dispatch(shell, args);
         } catch (Console.BrokenPipeException e) {
             // A broken pipe, as in "scan | head", is not an error: the reader already has all the output that it wants.
             return ExitCode.OK.code();
         } catch (UserException e) { // Flushing the remaining output failed.
             console.printErr(e.getMessage());
             return e.code().code();
+        } finally {
+            shell.shutdownHook().setCommandRunning(false);
         }
+    }
+
+    private static int dispatch(Shell shell, String... args) {
+        Console console = shell.console();
+        boolean isNodeRun = args.length > 2 && args[0].equals("node") && args[1].equals("run");
+        if (console.ownsProcessStreams() && !isNodeRun) {
+            Runtime.getRuntime().addShutdownHook(shell.shutdownHook());
+            console.setIn(new CancellableInputStream(shell, console.in()));
+        }
+        if (args.length > 0 && args[0].equals(CompletionRequestHandler.COMMAND)) {
+            return new CompletionRequestHandler(shell).handle(List.of(args).subList(1, args.length));
+        }
+        Callable<Integer> fastPath =
+                isNodeRun ? NodeRunCommand.tryParseWithoutPicocli(shell, args) : parseFastPath(shell, args);
+        if (fastPath == null) {
+            if (console.ownsProcessStreams()) {
+                HostResolver.shortenJvmCache(); // The command may run for a long time, as watch does.
+            }
+            return new CommandDispatcher(shell).runFromSystemShell(args);
+        }
+        shell.setBaseSettings(
+                isNodeRun ? shell.baseSettings() : shell.baseSettings().withoutAdminToken());
+        useEpollSelectorProvider();
+        return run(shell, fastPath);
     }
 
     /**
@@ -118,27 +126,6 @@ public final class Main {
             return command.call();
         } catch (Exception e) {
             return shell.errorReporter().report(e);
-        }
-    }
-
-    /**
-     * A shutdown hook that warns the user, if Ctrl-C or another signal interrupts an in-flight write, that the write
-     * may still be applied.
-     */
-    private static final class InFlightWriteShutdownHook extends Thread {
-        private final Shell shell;
-
-        InFlightWriteShutdownHook(Shell shell) {
-            super("kvctl-exit");
-            this.shell = shell;
-        }
-
-        @Override
-        public void run() {
-            String inFlightWrite = shell.inFlightWrite();
-            if (inFlightWrite != null) {
-                shell.console().printErr(inFlightWrite + " was interrupted: outcome unknown, it may still be applied.");
-            }
         }
     }
 }

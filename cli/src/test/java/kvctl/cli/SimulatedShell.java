@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
+import java.util.concurrent.CompletableFuture;
 import java.util.random.RandomGenerator;
 import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.options.NodeSelector;
@@ -98,6 +99,19 @@ public final class SimulatedShell implements AutoCloseable {
         shell.console().flush();
         HintChecker.checkStderr(kv.err());
         return new CommandResult(line, code, kv.out(), kv.err());
+    }
+
+    /** Runs a command, and cancels it as Ctrl-C in the REPL does if it is still running after the given virtual time. */
+    public CommandResult runAndCancelAfter(long delayMs, String line) {
+        CompletableFuture<Void> timer = new CompletableFuture<>();
+        CompletableFuture<Void> cancellation = timer.thenRun(shell::cancel);
+        cluster.later(delayMs, () -> timer.complete(null));
+        try {
+            return run(line);
+        } finally {
+            cancellation.cancel(false);
+            shell.clearCancellation();
+        }
     }
 
     /** Appends a deterministic {@code --seed} option if the command would otherwise choose a random seed. */

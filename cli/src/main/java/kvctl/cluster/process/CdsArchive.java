@@ -213,8 +213,13 @@ public final class CdsArchive {
             Files.write(dataList, classes);
         } finally {
             started.forEach(node -> ProcessRef.of(node.pid()).ifPresent(ProcessRef::terminate));
-            for (Process node : started) {
-                awaitExit(node);
+            // After an interrupt, the first wait fails, and the remaining nodes must not outlive the build.
+            try {
+                for (Process node : started) {
+                    awaitExit(node);
+                }
+            } finally {
+                started.forEach(CdsArchive::killAndAwaitExit);
             }
         }
     }
@@ -350,9 +355,14 @@ public final class CdsArchive {
                 throw new IOException("java did not exit within " + CHILD_EXIT_TIMEOUT_MS / 1000 + " s");
             }
         } catch (InterruptedException e) {
-            process.destroyForcibly();
+            killAndAwaitExit(process);
             Thread.currentThread().interrupt();
             throw new IOException("interrupted", e);
         }
+    }
+
+    /** Kills a process and waits for its exit even if this thread is interrupted, so that its files can be deleted. */
+    private static void killAndAwaitExit(Process process) {
+        process.destroyForcibly().onExit().join();
     }
 }

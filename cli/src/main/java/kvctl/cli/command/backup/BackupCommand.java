@@ -197,8 +197,12 @@ public final class BackupCommand implements Callable<Integer> {
      * is down or too old for this request does not fail the backup.
      */
     private void notifyNodesOfBackup(ClusterView view) {
-        connection.sendAndAwait(
-                client -> view.queryEachNode(id -> client.admin().recordBackupAsync(id, NOTIFY_TIMEOUT)));
+        try {
+            connection.sendAndAwait(
+                    client -> view.queryEachNode(id -> client.admin().recordBackupAsync(id, NOTIFY_TIMEOUT)));
+        } catch (Shell.CancelledException e) {
+            // The file is already complete, so the backup has succeeded.
+        }
     }
 
     /**

@@ -16,9 +16,11 @@ import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.CancellableInputStream;
 import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.KeyProgress;
 import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.CliText;
 import kvctl.client.KvException;
 import kvctl.client.Reads;
 import kvctl.client.RequestId;
@@ -94,6 +96,7 @@ public final class RestoreBackupCommand implements Callable<Integer> {
     private long versionFloor;
     private long sentKeys;
     private long restoredKeys;
+    private boolean hasSentKeys;
 
     /** The batches that have not been sent yet, by shard id. */
     private final Map<Integer, Batch> pendingBatches = new HashMap<>();
@@ -125,9 +128,26 @@ public final class RestoreBackupCommand implements Callable<Integer> {
         Path path = Path.of(file);
         boolean isStream =
                 file.equals("-") || Files.exists(path) && !Files.isRegularFile(path) && !Files.isDirectory(path);
-        Path input = isStream ? spoolToTempFile() : path;
+        hasSentKeys = false;
         try {
-            summary = BackupSummary.verifyAndSummarize(input, file);
+            restoreFrom(isStream ? spoolToTempFile() : path, isStream);
+        } catch (Shell.CancelledException e) {
+            throw cancelledError(isStream, e);
+        }
+        try (RowWriter rows = shell.openConfirmationRowWriter(
+                "restore",
+                Column.ofText("file"),
+                Column.ofInteger("shards"),
+                Column.ofInteger("keys"),
+                Column.ofDurationMs("took_ms", "TIME"))) {
+            rows.writeRow(file, shards, restoredKeys, (System.nanoTime() - startNs) / 1_000_000);
+        }
+        return 0;
+    }
+
+    private void restoreFrom(Path input, boolean isTempFile) throws IOException {
+        try {
+            summary = shell.callCancellably(() -> BackupSummary.verifyAndSummarize(input, file));
             connection = shell.connection();
             NodeVersionChecker.requireNodesSupportCommand(connection, "restore");
             shards = connection.fetchShardMap().shardGroups().length;
@@ -148,19 +168,29 @@ public final class RestoreBackupCommand implements Callable<Integer> {
                 awaitOldestBatch();
             }
         } finally {
-            if (isStream) {
+            if (isTempFile) {
                 Files.delete(input);
             }
         }
-        try (RowWriter rows = shell.openConfirmationRowWriter(
-                "restore",
-                Column.ofText("file"),
-                Column.ofInteger("shards"),
-                Column.ofInteger("keys"),
-                Column.ofDurationMs("took_ms", "TIME"))) {
-            rows.writeRow(file, shards, restoredKeys, (System.nanoTime() - startNs) / 1_000_000);
+    }
+
+    private UserException cancelledError(boolean isStream, Shell.CancelledException cause) {
+        if (!hasSentKeys) {
+            return new UserException(
+                    ExitCode.INTERRUPTED,
+                    "Cancelled: no key was restored.",
+                    "run the command again to start over",
+                    cause);
         }
-        return 0;
+        return new UserException(
+                ExitCode.INTERRUPTED,
+                "Cancelled: the restore is incomplete. At least " + sentKeys + " of " + summary.keys()
+                        + " keys were restored.",
+                isStream
+                        ? "to restore the rest, run the command again with --missing"
+                        : "to restore the rest: " + shell.settings().commandPrefix() + " restore " + CliText.quote(file)
+                                + " --missing",
+                cause);
     }
 
     /**
@@ -174,9 +204,13 @@ public final class RestoreBackupCommand implements Callable<Integer> {
                     "Standard input is already used for the commands, so it can't supply a backup, too.", null);
         }
         Path copy = Files.createTempFile("kvctl-restore", ".backup");
-        try (InputStream in = isStdin ? shell.console().in() : Files.newInputStream(Path.of(file))) {
+        copy.toFile().deleteOnExit(); // A signal may end the process before the command deletes the file.
+        try (InputStream in = isStdin ? shell.console().in() : CancellableInputStream.open(shell, Path.of(file))) {
             Files.copy(in, copy, StandardCopyOption.REPLACE_EXISTING);
             return copy;
+        } catch (Shell.CancelledException e) {
+            Files.deleteIfExists(copy);
+            throw e;
         } catch (IOException e) {
             Files.deleteIfExists(copy);
             throw new UserException(
@@ -249,6 +283,8 @@ public final class RestoreBackupCommand implements Callable<Integer> {
                         || inFlightCostBytes() + batch.costBytes() > MAX_IN_FLIGHT_COST_BYTES)) {
             awaitOldestBatch();
         }
+        shell.throwIfCancelled();
+        hasSentKeys = true;
         sentBatches.add(new SentBatch(shard, batch, requestRestore(shard, batch, null)));
     }
 

@@ -3,7 +3,7 @@ package kvctl.cli.command.checkpoint;
 import java.io.IOException;
 import java.util.concurrent.Callable;
 import kvctl.cli.command.launch.ClusterLock;
-import kvctl.cli.core.output.ConfirmPrompt;
+import kvctl.cli.core.shell.ConfirmPrompt;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.local.Checkpoint;
 import kvctl.cluster.local.ClusterDir;
@@ -44,9 +44,7 @@ final class CheckpointDeleteCommand implements Callable<Integer> {
         ClusterDir dir = ClusterDir.selected(
                 KvctlHome.locate(shell.console().env()), shell.settings().cluster());
         Checkpoint checkpoint = Checkpoint.requireExisting(dir, name);
-        if (!yes
-                && !ConfirmPrompt.confirm(
-                        shell.console(), "Delete checkpoint '" + name + "' of '" + dir.name() + "'?")) {
+        if (!yes && !ConfirmPrompt.confirm(shell, "Delete checkpoint '" + name + "' of '" + dir.name() + "'?")) {
             throw new UserException(
                     ExitCode.UNSAFE, "Not confirmed: nothing was deleted.", "--yes deletes without asking");
         }

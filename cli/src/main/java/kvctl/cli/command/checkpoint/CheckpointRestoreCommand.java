@@ -10,8 +10,8 @@ import kvctl.cli.command.launch.LocalNodeStarter;
 import kvctl.cli.command.node.NodeProcessCommand;
 import kvctl.cli.core.options.TopologyFiles;
 import kvctl.cli.core.output.Column;
-import kvctl.cli.core.output.ConfirmPrompt;
 import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.ConfirmPrompt;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.local.Checkpoint;
 import kvctl.cluster.local.CheckpointManifest;
@@ -84,8 +84,7 @@ final class CheckpointRestoreCommand implements Callable<Integer> {
         String saved = Instant.ofEpochMilli(manifest.savedMs()).toString();
         if (!yes
                 && !ConfirmPrompt.confirm(
-                        shell.console(),
-                        "Everything written to '" + dir.name() + "' since " + saved + " will be lost.")) {
+                        shell, "Everything written to '" + dir.name() + "' since " + saved + " will be lost.")) {
             throw new UserException(
                     ExitCode.UNSAFE, "Not confirmed: nothing was changed.", "--yes restores without asking");
         }

@@ -37,7 +37,10 @@ final class CdsArchiveSetupCommand implements Callable<Integer> {
     public Integer call() throws IOException {
         CdsArchive archive = new CdsArchive(shell.console().env(), NodeJar.current());
         try {
-            archive.build();
+            shell.callInterruptibly(() -> {
+                archive.build();
+                return archive;
+            });
         } catch (IOException e) {
             throw new UserException(
                     ExitCode.CONFIG,

@@ -15,8 +15,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import kvctl.cli.command.launch.ClusterLock;
 import kvctl.cli.core.output.Column;
-import kvctl.cli.core.output.ConfirmPrompt;
 import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.ConfirmPrompt;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.local.Checkpoint;
 import kvctl.cluster.local.ClusterDir;
@@ -78,7 +78,7 @@ final class ClusterCleanCommand implements Callable<Integer> {
             leftovers.addAll(findUnfinishedCheckpoint(dir));
         }
         boolean mustConfirm = !dryRun && !yes && leftovers.stream().anyMatch(LeftoverResource::needsConfirmation);
-        if (mustConfirm && !ConfirmPrompt.confirm(shell.console(), confirmationPrompt(leftovers))) {
+        if (mustConfirm && !ConfirmPrompt.confirm(shell, confirmationPrompt(leftovers))) {
             throw new UserException(
                     ExitCode.UNSAFE,
                     "Not confirmed: nothing was removed.",

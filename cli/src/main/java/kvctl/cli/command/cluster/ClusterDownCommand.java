@@ -8,8 +8,8 @@ import java.util.Optional;
 import java.util.concurrent.Callable;
 import kvctl.cli.command.launch.ClusterLock;
 import kvctl.cli.core.output.Column;
-import kvctl.cli.core.output.ConfirmPrompt;
 import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.ConfirmPrompt;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
@@ -86,6 +86,7 @@ public final class ClusterDownCommand implements Callable<Integer> {
                 Column.ofInteger("killed"),
                 Column.ofBoolean("purged"))) {
             for (ClusterDir dir : dirs) {
+                shell.throwIfCancelled();
                 try {
                     ClusterLock.withLock(shell, dir, () -> stopCluster(dir, rows));
                 } catch (UserException | IOException | UncheckedIOException e) {
@@ -138,7 +139,7 @@ public final class ClusterDownCommand implements Callable<Integer> {
     private void confirmPurge(List<ClusterDir> dirs) {
         String names = String.join(
                 ", ", dirs.stream().map(dir -> "'" + dir.name() + "'").toList());
-        if (!ConfirmPrompt.confirm(shell.console(), "Delete all data of " + names + "?")) {
+        if (!ConfirmPrompt.confirm(shell, "Delete all data of " + names + "?")) {
             throw new UserException(
                     ExitCode.UNSAFE, "Not confirmed: nothing was stopped or deleted.", "--yes deletes without asking");
         }

@@ -4,11 +4,11 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.ToIntFunction;
 import kvctl.cli.core.output.Column;
-import kvctl.cli.core.output.ConfirmPrompt;
 import kvctl.cli.core.output.KeyTextCodec;
 import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.ClusterConnection;
+import kvctl.cli.core.shell.ConfirmPrompt;
 import kvctl.cli.core.shell.KeyProgress;
 import kvctl.cli.core.shell.RequestPipeline;
 import kvctl.cli.core.shell.Shell;
@@ -49,11 +49,19 @@ final class MultiKeyDelete {
      * states what is known about the outcome of the deletes.
      */
     static int run(Shell shell, Ack ack, boolean mustExist, ToIntFunction<MultiKeyDelete> action) {
-        shell.setInFlightWrite("delete of several keys");
+        MultiKeyDelete delete = new MultiKeyDelete(shell, ack, mustExist);
         try {
-            return action.applyAsInt(new MultiKeyDelete(shell, ack, mustExist));
+            return action.applyAsInt(delete);
         } catch (Shell.CancelledException e) {
-            throw ClusterConnection.cancelledWriteError(shell.inFlightWrite(), null, e);
+            String description = shell.inFlightWrite();
+            if (description == null) {
+                throw new UserException(ExitCode.INTERRUPTED, "Cancelled: nothing was deleted.", null, e);
+            }
+            throw delete.connection.cancelledWriteError(
+                    description,
+                    "at least " + formatKeyCount(delete.deleted)
+                            + " deleted so far; run the command again to delete the rest",
+                    e);
         } finally {
             shell.setInFlightWrite(null);
         }
@@ -83,7 +91,7 @@ final class MultiKeyDelete {
         long count = KeyProgress.UNKNOWN_TOTAL;
         if (!page.isEmpty() && !skipConfirmation && shell.console().isInteractive()) {
             count = page.size() + connection.await(scan.count());
-            if (!ConfirmPrompt.confirm(shell.console(), "Delete " + formatKeyCount(count) + prefixClause + "?")) {
+            if (!ConfirmPrompt.confirm(shell, "Delete " + formatKeyCount(count) + prefixClause + "?")) {
                 throw new UserException(
                         ExitCode.UNSAFE, "Not confirmed: nothing was deleted.", "--yes deletes without asking");
             }
@@ -106,6 +114,7 @@ final class MultiKeyDelete {
     }
 
     private void sendDelete(byte[] key) {
+        shell.setInFlightWrite("delete of several keys");
         pipeline.send(key, key, 0, () -> connection.sendWrite(new WriteRequest(Op.DELETE, key, 0, null, null, ack)));
     }
 

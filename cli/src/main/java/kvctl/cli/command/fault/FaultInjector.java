@@ -48,6 +48,28 @@ final class FaultInjector {
         FaultSpec spec = createFaultWithResolvedNodes(faultFactory);
         ActiveFaults active = ActiveFaults.fetch(resolver);
         String id = FaultIdAllocator.allocate(shell, active);
+        if (!options.shouldMoveFaultOnRoleChange()) {
+            injectAndReport(id, spec, active, durationMs);
+            return 0;
+        }
+        try {
+            injectAndReport(id, spec, active, durationMs);
+        } catch (Shell.CancelledException e) {
+            healIgnoringCancellation(id);
+            throw e;
+        }
+        moveFaultOnRoleChanges(id, spec, faultFactory, durationMs);
+        return 0;
+    }
+
+    private void healIgnoringCancellation(String id) {
+        shell.callIgnoringCancellation(() -> faults.heal(List.of(id)));
+        if (shell.isCancelled()) {
+            shell.printInfo(id + " was healed.");
+        }
+    }
+
+    private void injectAndReport(String id, FaultSpec spec, ActiveFaults active, long durationMs) {
         long injectedNs = shell.clock().nowNs();
         Set<String> unresponsive = sendToNodes(id, spec, durationMs);
         RunningFaults.Proof probeResult = faults.prove(spec, unresponsive, injectedNs);
@@ -71,10 +93,6 @@ final class FaultInjector {
                             + " cut links still let messages through.",
                     "kvctl faults; kvctl heal " + id);
         }
-        if (options.shouldMoveFaultOnRoleChange()) {
-            moveFaultOnRoleChanges(id, spec, faultFactory, durationMs);
-        }
-        return 0;
     }
 
     /**
@@ -150,7 +168,7 @@ final class FaultInjector {
                 }
             }
         } finally {
-            faults.heal(List.of(id));
+            healIgnoringCancellation(id);
         }
     }
 

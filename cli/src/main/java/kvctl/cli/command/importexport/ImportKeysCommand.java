@@ -17,6 +17,7 @@ import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.KeyTextCodec;
 import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.CancellableInputStream;
 import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.KeyProgress;
 import kvctl.cli.core.shell.RequestPipeline;
@@ -173,7 +174,10 @@ public final class ImportKeysCommand implements Callable<Integer> {
                     : new UserException(e.code(), e.getMessage(), appendPartialImportHint(e.hint()), e)
                             .partlyDone(written > 0);
         } catch (Shell.CancelledException e) {
-            throw ClusterConnection.cancelledWriteError("import of " + options.file(), null, e);
+            String hint = String.format(
+                    "at least %,d %s written so far; it is safe to import the same input again",
+                    written, written == 1 ? "key" : "keys");
+            throw connection.cancelledWriteError("import of " + options.file(), hint, e);
         } finally {
             shell.setInFlightWrite(null);
         }
@@ -275,7 +279,7 @@ public final class ImportKeysCommand implements Callable<Integer> {
             warnings.add("The file is not UTF-8, so it was read as ISO 8859-1.");
             return Files.newBufferedReader(path, StandardCharsets.ISO_8859_1);
         }
-        return new TextDecoder(Files.newInputStream(path));
+        return new TextDecoder(CancellableInputStream.open(shell, path));
     }
 
     /** Supplies the values of {@code --format} for tab completion. */

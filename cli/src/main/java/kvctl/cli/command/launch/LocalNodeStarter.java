@@ -40,6 +40,8 @@ public record LocalNodeStarter(Shell shell, ClusterDir dir, Topology topology) {
         NodeStartupCoordinator boot = launchWithoutWaiting(nodes, new StartupProgressPrinter(shell));
         if (waitMs > 0 && boot.awaitReady(waitMs, shell::isCancelled)) {
             boot.leaderElectionBlockers().forEach(each -> shell.printInfo("The nodes have started, but " + each + "."));
+        } else if (waitMs > 0) {
+            shell.throwIfCancelled();
         }
     }
 
@@ -52,6 +54,7 @@ public record LocalNodeStarter(Shell shell, ClusterDir dir, Topology topology) {
         if (waitMs > 0 && boot.awaitReady(waitMs, shell::isCancelled) && boot.readinessError() != null) {
             throw boot.readinessError();
         }
+        shell.throwIfCancelled();
     }
 
     /** Launches the node processes and returns without waiting for them to become ready. */

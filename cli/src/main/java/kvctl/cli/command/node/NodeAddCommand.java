@@ -34,7 +34,7 @@ import picocli.CommandLine.Parameters;
 
 /**
  * Implements {@code kvctl node add}, which adds a node to a running cluster and moves a share of the replicas to it.
- * If a node fails to start, the nodes that the command added are removed again. An interrupted command can be repeated.
+ * If a node fails to start, or the command is cancelled before replicas begin to move, the nodes that the command added are removed again. An interrupted command can be repeated.
  */
 @Command(
         name = "add",
@@ -103,6 +103,8 @@ public final class NodeAddCommand implements Callable<Integer> {
             return addRemoteNode(names.get(0));
         }
         LocalMembershipManager cluster = new LocalMembershipManager(shell);
+        addedNodes.clear(); // The REPL reuses this object, and a rollback must not remove the nodes of an earlier run.
+        createdFiles.clear();
         try {
             for (String name : names) {
                 boolean isNew = cluster.withLock(() -> addLocalNode(cluster, name, waitMs));
@@ -110,17 +112,18 @@ public final class NodeAddCommand implements Callable<Integer> {
                     shell.printInfo("Node '" + name + "' already exists.");
                 }
             }
-        } catch (Shell.CancelledException e) {
-            throw e; // The user does not want to wait for a rollback either.
         } catch (IOException | RuntimeException e) {
-            throw rollBack(cluster, shell.errorReporter().toUserException(e));
+            UserException failure = shell.isCancelled() && !addedNodes.isEmpty()
+                    ? new UserException(ExitCode.INTERRUPTED, "Cancelled.", "run the command again to start over", e)
+                    : shell.errorReporter().toUserException(e);
+            throw shell.callIgnoringCancellation(() -> rollBack(cluster, failure));
         }
         if (!empty) {
             // Rebalance the replicas even if the node already existed, because an earlier "node add" may have failed at
             // this step.
             try {
                 rebalanceReplicas();
-            } catch (KvException | UserException e) {
+            } catch (KvException | UserException | Shell.CancelledException e) {
                 // The nodes are running and may already hold replicas, so removing them would not be a rollback.
                 shell.printInfo(
                         "The nodes were added, but may not have their replicas yet; run the same command again to continue.");
@@ -144,7 +147,7 @@ public final class NodeAddCommand implements Callable<Integer> {
             }
             try {
                 cluster.removeNodeWithoutReplicas(name);
-            } catch (KvException | UserException e) {
+            } catch (KvException | UserException | Shell.CancelledException e) {
                 remaining.add(name);
                 createdFiles.remove(name);
             }
@@ -251,7 +254,14 @@ public final class NodeAddCommand implements Callable<Integer> {
         createdFiles.put(name, NodeCertificates.issueForNewNode(shell, cluster.dir(), next, next.node(name)));
         Launch launch = cluster.dir().launch().map(Launch::now).orElse(Launch.PLAIN);
         ClusterStartPlan.checkPortsAndDataDirsAvailable(cluster.dir(), next, next.node(name), launch);
-        registerWithController(name, Topology.DEFAULT_HOST, nodePort);
+        try {
+            registerWithController(name, Topology.DEFAULT_HOST, nodePort);
+        } catch (UserException e) {
+            if (e.getCause() instanceof Shell.CancelledException) {
+                addedNodes.add(name); // The request was sent, so the controller may have registered the node.
+            }
+            throw e;
+        }
         addedNodes.add(name);
         cluster.addMissingNodesToTopology();
         return cluster.topology().node(name);

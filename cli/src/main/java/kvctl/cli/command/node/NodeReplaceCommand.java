@@ -8,8 +8,8 @@ import kvctl.cli.command.certs.NodeSecurityCheck;
 import kvctl.cli.command.launch.LocalNodeStarter;
 import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.output.Column;
-import kvctl.cli.core.output.ConfirmPrompt;
 import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.ConfirmPrompt;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.process.NodeProcessManager;
 import kvctl.node.BootstrapRecord;
@@ -63,7 +63,7 @@ final class NodeReplaceCommand implements Callable<Integer> {
         boolean needsConfirmation = !yes
                 && shell.console().isInteractive()
                 && !BootstrapRecord.hasLostData(cluster.dir().dataDir(name));
-        if (needsConfirmation && !ConfirmPrompt.confirm(shell.console(), "Delete all data on " + name + "?")) {
+        if (needsConfirmation && !ConfirmPrompt.confirm(shell, "Delete all data on " + name + "?")) {
             throw new UserException(
                     ExitCode.UNSAFE, "Not confirmed: nothing was deleted.", "--yes deletes without asking");
         }

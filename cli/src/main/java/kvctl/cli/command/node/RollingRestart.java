@@ -90,6 +90,7 @@ final class RollingRestart implements AutoCloseable {
         for (Topology.Node node : remaining) {
             awaitOthersCaughtUp(node, nodes, Math.max(waitMs, MIN_REJOIN_TIMEOUT_MS));
             transferLeaderships(node.id());
+            shell.throwIfCancelled();
             boolean isLast = node.equals(remaining.get(remaining.size() - 1));
             starter.restart(List.of(node), () -> {}, isLast ? waitMs : Math.max(waitMs, MIN_REJOIN_TIMEOUT_MS));
             restarted.add(node.id());

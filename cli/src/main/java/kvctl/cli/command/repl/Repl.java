@@ -18,6 +18,7 @@ import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.TerminalSettings;
 import kvctl.cli.core.shell.CommandLineExecutor;
 import kvctl.cli.core.shell.CommandRunner;
+import kvctl.cli.core.shell.InterruptPolicy;
 import kvctl.cli.core.shell.ReplListener;
 import kvctl.cli.core.shell.ScriptPosition;
 import kvctl.cli.core.shell.Shell;
@@ -89,6 +90,7 @@ public final class Repl {
         this.reader = createLineReader();
         this.metaCommands = new MetaCommands(shell, this, commands);
         shell.enterReplMode();
+        shell.setInterruptPolicy(InterruptPolicy.QUICK); // Discards the policy of the command that opened the REPL.
         shell.console().setTerminal(terminal);
     }
 
@@ -246,7 +248,9 @@ public final class Repl {
                 pinCurrentCluster();
                 printPendingNotices();
                 updateConsoleSize();
+                shell.shutdownHook().setCommandRunning(false);
                 String text = readInput();
+                shell.shutdownHook().setCommandRunning(true);
                 if (text == null || !runInput(text)) {
                     break;
                 }
@@ -399,6 +403,8 @@ public final class Repl {
             shell.setScriptPosition(null);
             commandRunning = false;
             shell.console().flush();
+            // After SIGTERM the process exits here, because JLine's shutdown hook has closed the terminal.
+            shell.shutdownHook().setCommandRunning(true);
         }
         return true;
     }

@@ -102,6 +102,9 @@ public final class ScriptRunner {
         if (all.isEmpty()) {
             runFile("-");
         }
+        if (shell.isCancelled() && !shell.settings().outputFormat().isJson()) {
+            shell.printInfo("The script was interrupted, so any remaining commands were not run.");
+        }
         return firstFailureCode;
     }
 

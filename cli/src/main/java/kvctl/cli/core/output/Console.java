@@ -72,10 +72,10 @@ public final class Console {
         }
     }
 
-    private final InputStream in;
     private final OutputStream err;
     private final Map<String, String> env;
     private final TtyFlags ttyFlags;
+    private InputStream in;
     private OutputStream out;
     private boolean outIsTty;
     private boolean midLine;
@@ -125,6 +125,10 @@ public final class Console {
 
     public InputStream in() {
         return in;
+    }
+
+    public void setIn(InputStream stream) {
+        in = stream;
     }
 
     public Map<String, String> env() {

@@ -469,11 +469,12 @@ public final class ClusterConnection implements AutoCloseable {
     }
 
     /** Creates the "outcome unknown" error for a write that the user cancelled while it was in flight. */
-    public static UserException cancelledWriteError(
+    public UserException cancelledWriteError(
             String description, @Nullable String hint, Shell.CancelledException cause) {
+        String verb = shell.shutdownHook().signalExitCode() == null ? "cancelled" : "interrupted";
         return new UserException(
                 ExitCode.UNKNOWN_OUTCOME,
-                description + " was cancelled: outcome unknown, it may still be applied.",
+                description + " was " + verb + ": outcome unknown, it may still be applied.",
                 hint,
                 cause);
     }

@@ -67,10 +67,13 @@ public final class ErrorReporter {
             shell.setOutputClosed(true);
             return ExitCode.OK.code();
         }
-        UserException userError = adaptClientHint(toUserException(error), hasOption);
+        UserException userError = applySignalExitCode(adaptClientHint(toUserException(error), hasOption));
         lastError = userError;
         if (muted) {
             return userError.code().code();
+        }
+        if (shell.isCancelled()) {
+            flushIgnoringBrokenPipe();
         }
         if (shell.settings().outputFormat().isJson()) {
             shell.console().printErr(formatAsJson(userError));
@@ -95,6 +98,20 @@ public final class ErrorReporter {
                 .partlyDone(error.isPartlyDone());
     }
 
+    /** Gives an error the exit code of the signal that is terminating the process, if there is one. */
+    private UserException applySignalExitCode(UserException error) {
+        ExitCode code = shell.shutdownHook().signalExitCode();
+        return code == null ? error : new UserException(code, error.getMessage(), error.hint(), error);
+    }
+
+    private void flushIgnoringBrokenPipe() {
+        try {
+            shell.console().flush();
+        } catch (Console.BrokenPipeException e) {
+            // Ctrl-C also ends the other programs of a pipeline, which must not suppress the error message.
+        }
+    }
+
     /** Converts any exception to a {@link UserException} with a message and an exit code. */
     public UserException toUserException(Throwable error) {
         if (error instanceof UserException userError) {
@@ -102,7 +119,8 @@ public final class ErrorReporter {
         }
         if (error instanceof Shell.CancelledException || error instanceof InterruptedException) {
             // A second Ctrl-C interrupts the command's thread.
-            return new UserException(ExitCode.INTERRUPTED, "Cancelled.", null);
+            return new UserException(
+                    ExitCode.INTERRUPTED, "Cancelled.", shell.interruptPolicy().hint());
         }
         if (error instanceof InvalidPathException path) {
             return invalidPathError(path);

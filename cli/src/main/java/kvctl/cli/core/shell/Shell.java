@@ -1,5 +1,7 @@
 package kvctl.cli.core.shell;
 
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -28,12 +30,13 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The state that the commands of one invocation, script or REPL session share: the streams, the settings and the
- * cluster connection. Not thread-safe, except that any thread may call {@link #cancel} and {@link #inFlightWrite}.
+ * cluster connection. Not thread-safe, except that any thread may call {@link #cancel}, {@link #interruptPolicy} and {@link #inFlightWrite}.
  */
 public final class Shell implements AutoCloseable {
     private final Console console;
     private final @Nullable Cluster injectedCluster;
     private final ErrorReporter errors = new ErrorReporter(this);
+    private final GracefulShutdownHook shutdownHook = new GracefulShutdownHook(this);
     private GlobalSettings baseSettings;
     private GlobalSettings settings;
     private @Nullable ScriptPosition position;
@@ -50,6 +53,7 @@ public final class Shell implements AutoCloseable {
 
     private volatile @Nullable CompletableFuture<?> currentWait;
     private volatile boolean cancelled;
+    private volatile InterruptPolicy interruptPolicy = InterruptPolicy.QUICK;
     private volatile @Nullable String inFlightWrite;
 
     /** The result and latency of a request, for the timing line that the REPL prints. */
@@ -363,9 +367,7 @@ public final class Shell implements AutoCloseable {
         CompletableFuture<T> copy = future.copy();
         currentWait = copy;
         try {
-            if (cancelled) {
-                throw new CancelledException();
-            }
+            throwIfCancelled();
             clock().await(copy, Time.FOREVER_MS);
             return copy.get();
         } catch (CancellationException e) {
@@ -384,14 +386,76 @@ public final class Shell implements AutoCloseable {
         }
     }
 
+    /**
+     * Runs a blocking or lengthy task on another thread, and waits for its result or until {@link #cancel} is called. A
+     * cancelled task is abandoned, so it must not have effects that need cleaning up.
+     */
+    public <T> T callCancellably(Poll.CheckedSupplier<T, IOException> task) throws IOException {
+        if (!console.ownsProcessStreams()) {
+            return task.get(); // No signal reaches this shell, and its clock may be simulated.
+        }
+        CompletableFuture<T> result = CompletableFuture.supplyAsync(
+                () -> {
+                    try {
+                        return task.get();
+                    } catch (IOException e) {
+                        throw new UncheckedIOException(e);
+                    }
+                },
+                runnable -> new Thread(runnable, "kvctl-task").start());
+        try {
+            return await(result);
+        } catch (UncheckedIOException e) {
+            throw e.getCause();
+        }
+    }
+
+    /**
+     * Runs a task on this thread, which {@link #cancel} interrupts in the meantime. Use this for code that responds to
+     * thread interrupts and does not know the shell. The failure of a cancelled task is reported as the cancellation.
+     */
+    public <T> T callInterruptibly(Poll.CheckedSupplier<T, IOException> task) throws IOException {
+        CompletableFuture<Void> finished = new CompletableFuture<>();
+        Thread thread = Thread.currentThread();
+        CompletableFuture<Void> interruptSent = finished.exceptionally(cancellation -> {
+            thread.interrupt();
+            return null;
+        });
+        currentWait = finished;
+        try {
+            throwIfCancelled();
+            return task.get();
+        } catch (IOException | RuntimeException e) {
+            throwIfCancelled();
+            throw e;
+        } finally {
+            currentWait = null;
+            if (!finished.complete(null)) {
+                interruptSent.join();
+                Thread.interrupted(); // The interrupt must not affect the caller's cleanup.
+            }
+        }
+    }
+
+    /** Runs cleanup steps that must wait for the cluster even after a cancellation. A second Ctrl-C cancels them. */
+    public <T, E extends Exception> T callIgnoringCancellation(Poll.CheckedSupplier<T, E> cleanup) throws E {
+        boolean wasCancelled = cancelled;
+        cancelled = false;
+        try {
+            return cleanup.get();
+        } finally {
+            if (wasCancelled) {
+                cancelled = true;
+            }
+        }
+    }
+
     /** Sleeps for the given time, or until {@link #cancel} is called. */
     public void sleep(long ms) {
         CompletableFuture<Void> never = new CompletableFuture<>();
         currentWait = never;
         try {
-            if (cancelled) {
-                throw new CancelledException();
-            }
+            throwIfCancelled();
             if (clock().await(never, ms)) {
                 throw new CancelledException();
             }
@@ -472,6 +536,26 @@ public final class Shell implements AutoCloseable {
 
     public boolean isCancelled() {
         return cancelled;
+    }
+
+    /** Throws {@link CancelledException} if the running command has been cancelled. */
+    public void throwIfCancelled() {
+        if (cancelled) {
+            throw new CancelledException();
+        }
+    }
+
+    public InterruptPolicy interruptPolicy() {
+        return interruptPolicy;
+    }
+
+    public void setInterruptPolicy(InterruptPolicy policy) {
+        interruptPolicy = policy;
+    }
+
+    /** Returns this shell's shutdown hook, which has no effect unless it is registered with the runtime. */
+    public GracefulShutdownHook shutdownHook() {
+        return shutdownHook;
     }
 
     /** Thrown from a blocking call when the running command is cancelled. */

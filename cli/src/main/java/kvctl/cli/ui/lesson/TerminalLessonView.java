@@ -7,9 +7,9 @@ import java.util.List;
 import java.util.Locale;
 import java.util.function.BooleanSupplier;
 import kvctl.cli.core.output.Color;
-import kvctl.cli.core.output.ConfirmPrompt;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.TextWidth;
+import kvctl.cli.core.shell.ConfirmPrompt;
 import kvctl.cli.core.shell.Shell;
 import org.jspecify.annotations.Nullable;
 

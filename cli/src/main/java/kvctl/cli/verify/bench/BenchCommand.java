@@ -70,6 +70,9 @@ public final class BenchCommand implements Callable<Integer> {
      */
     private static final long DRAIN_TIMEOUT_MS = 5_000;
 
+    /** How long a fill continues while all of its writes fail. It is longer than a leader election. */
+    private static final long MAX_FILL_OUTAGE_MS = 5_000;
+
     private final Shell shell;
     private final Supplier<SystemUnderTest> clusterFactory;
 
@@ -202,6 +205,11 @@ public final class BenchCommand implements Callable<Integer> {
         long waitMs = durationMs == 0 ? POLL_INTERVAL_MS : Math.min(durationMs, POLL_INTERVAL_MS);
         while (waitMs > 0 && !stop.isStopRequested() && !load.awaitCompletion(waitMs)) {
             long nowNs = shell.clock().nowNs();
+            if (load.isFill() && load.statistics().outageMs(nowNs) >= MAX_FILL_OUTAGE_MS) {
+                shell.printInfo(
+                        "Stopping, because no write has succeeded for " + Durations.format(MAX_FILL_OUTAGE_MS) + ".");
+                break;
+            }
             if (showProgress && nowNs - startNs >= (seconds + 1) * SECOND_NS) {
                 BenchResult current = load.statistics().snapshot(nowNs);
                 seconds = (nowNs - startNs) / SECOND_NS;
@@ -252,6 +260,10 @@ public final class BenchCommand implements Callable<Integer> {
             // If no request succeeded, the exception thrown below reports the failure instead. With --fill, which
             // writes every key once, only some writes may have failed, so the failure counts are always printed.
             printFailures("failed: ", statistics);
+        }
+        if (plan.fill() && result.all().count() < plan.requests()) {
+            shell.printInfo("At least " + result.all().count() + " of " + plan.requests()
+                    + " keys were written; run the command again to write all of them.");
         }
         if (isFatal) {
             throw statistics.lastFailure();

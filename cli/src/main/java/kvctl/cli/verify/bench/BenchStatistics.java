@@ -24,6 +24,7 @@ final class BenchStatistics {
     private final long startNs;
     private @Nullable KvException lastFailure;
     private boolean hasResponse;
+    private boolean hasFailedSinceLastSuccess;
     private boolean ended;
     private long endNs;
     private long lastResponseNs;
@@ -49,6 +50,7 @@ final class BenchStatistics {
     synchronized void recordSuccess(BenchWorkload.OperationType op, boolean found, long sentNs, long nowNs) {
         latencies.get(op).recordValue(Math.min(MAX_LATENCY_US, Math.max(0, nowNs - sentNs) / 1_000));
         notFound += found ? 0 : 1;
+        hasFailedSinceLastSuccess = false;
         long atNs = ended && nowNs - endNs > 0 ? endNs : nowNs;
         if (!hasResponse) {
             hasResponse = true;
@@ -69,6 +71,12 @@ final class BenchStatistics {
         }
         failureCounts.merge(failure.code(), 1L, Long::sum);
         lastFailure = failure;
+        hasFailedSinceLastSuccess = true;
+    }
+
+    /** Returns the time since the last success or the start of the run, or 0 if no request has failed since then. */
+    synchronized long outageMs(long nowNs) {
+        return hasFailedSinceLastSuccess ? (nowNs - (hasResponse ? lastResponseNs : startNs)) / 1_000_000 : 0;
     }
 
     /**

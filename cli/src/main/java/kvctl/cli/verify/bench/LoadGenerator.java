@@ -81,6 +81,10 @@ public final class LoadGenerator {
         return load;
     }
 
+    boolean isFill() {
+        return plan.fill();
+    }
+
     BenchStatistics statistics() {
         return statistics;
     }

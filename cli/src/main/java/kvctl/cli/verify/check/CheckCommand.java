@@ -147,14 +147,18 @@ public final class CheckCommand implements Callable<Integer> {
         long fromNs = System.nanoTime();
         TxnCheck.Finding txnFinding = historyFiles.txnHistory() == null
                 ? null
-                : TxnHistoryChecker.check(historyFiles.txnHistory(), MinimumLoad.ANY);
-        Verdict verdict =
-                txnFinding == null ? HistoryChecker.check(history, MinimumLoad.ANY, reads) : txnFinding.verdict();
-        verdict = initial == null && txnFinding == null
-                ? HistoryChecker.adjustVerdictForUnknownInitialValue(history, verdict)
-                : verdict;
+                : shell.callCancellably(() -> TxnHistoryChecker.check(historyFiles.txnHistory(), MinimumLoad.ANY));
+        Verdict verdict = txnFinding == null ? checkFileHistory(history, reads) : txnFinding.verdict();
         printVerdict(verdict, txnFinding, history, null, 0, (System.nanoTime() - fromNs) / 1_000_000);
         return exitCodeFor(verdict, writeHtmlReport(report, verdict, history, null, historyFiles.reportTitle()));
+    }
+
+    private Verdict checkFileHistory(History history, @Nullable Reads reads) throws IOException {
+        boolean isInitialValueKnown = initial != null;
+        return shell.callCancellably(() -> {
+            Verdict verdict = HistoryChecker.check(history, MinimumLoad.ANY, reads);
+            return isInitialValueKnown ? verdict : HistoryChecker.adjustVerdictForUnknownInitialValue(history, verdict);
+        });
     }
 
     // --- Running a workload ---

@@ -79,6 +79,19 @@ final class BenchTest {
         assertThat(scanKeys("fill:")).hasSize(3000).contains("fill:00000000000", "fill:00000002999");
     }
 
+    @Test
+    void fillStopsSoonAfterAllNodesHaveDied() {
+        kvctl.run("delay all 5ms").assertSuccess();
+        kvctl.cluster().later(100, () -> kvctl.cluster().kill(List.of("n1", "n2", "n3")));
+        long startNs = kvctl.cluster().nowNs();
+
+        SimulatedShell.CommandResult result = kvctl.run("bench --fill --keys 20000 --timeout 1s");
+
+        assertThat(result.code()).isIn(4, 5, 6);
+        assertThat(result.err()).contains("no write has succeeded for 5", " of 20000 keys were written");
+        assertThat(kvctl.cluster().nowNs() - startNs).as("virtual time").isLessThan(10_000_000_000L);
+    }
+
     @ParameterizedTest
     @CsvSource({"--fill --keys 4", "--ops 4 --warmup 0"})
     void failsWithoutQuorum(String options) {

@@ -1,0 +1,61 @@
+package kvctl.cli.core.shell;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+
+/**
+ * An input stream whose reads throw {@link Shell.CancelledException} once the running command is cancelled. A read from
+ * a pipe or a terminal cannot be interrupted, so a read that may block runs on another thread. That thread consumes the
+ * next input even after a cancellation, so this stream is not suitable for the REPL's terminal.
+ */
+public final class CancellableInputStream extends InputStream {
+    private static final int MAX_BLOCKING_READ_BYTES = 1 << 16;
+
+    private final Shell shell;
+    private final InputStream in;
+
+    public CancellableInputStream(Shell shell, InputStream in) {
+        this.shell = shell;
+        this.in = in;
+    }
+
+    /** Opens a file. The wait for the writer of a named pipe can be cancelled too. */
+    public static InputStream open(Shell shell, Path file) throws IOException {
+        return new CancellableInputStream(shell, shell.callCancellably(() -> Files.newInputStream(file)));
+    }
+
+    @Override
+    public int read() throws IOException {
+        byte[] one = new byte[1];
+        return read(one, 0, 1) < 0 ? -1 : one[0] & 0xff;
+    }
+
+    @Override
+    public int read(byte[] bytes, int offset, int length) throws IOException {
+        shell.throwIfCancelled();
+        if (length == 0 || available() > 0) {
+            return in.read(bytes, offset, length);
+        }
+        // An abandoned read must not write to the caller's array.
+        byte[] buffer = new byte[Math.min(length, MAX_BLOCKING_READ_BYTES)];
+        int count = shell.callCancellably(() -> in.read(buffer));
+        System.arraycopy(buffer, 0, bytes, offset, Math.max(0, count));
+        return count;
+    }
+
+    @Override
+    public int available() {
+        try {
+            return in.available();
+        } catch (IOException e) {
+            return 0; // A named pipe does not support the query. The next read reports any real failure.
+        }
+    }
+
+    @Override
+    public void close() throws IOException {
+        in.close();
+    }
+}

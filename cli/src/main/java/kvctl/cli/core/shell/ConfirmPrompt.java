@@ -1,0 +1,86 @@
+package kvctl.cli.core.shell;
+
+import java.io.ByteArrayOutputStream;
+import java.io.IOError;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.util.Locale;
+import kvctl.cli.core.output.Console;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import org.jline.reader.EndOfFileException;
+import org.jline.reader.LineReader;
+import org.jline.reader.LineReaderBuilder;
+import org.jline.reader.UserInterruptException;
+import org.jline.terminal.Terminal;
+import org.jspecify.annotations.Nullable;
+
+/** Asks the user to confirm a destructive operation. */
+public final class ConfirmPrompt {
+    private ConfirmPrompt() {}
+
+    /**
+     * Asks the question and returns whether the user typed {@code yes}. Returns false immediately if the console is not
+     * interactive.
+     *
+     * @throws UserException if the user interrupts the question
+     */
+    public static boolean confirm(Shell shell, String question) {
+        Console console = shell.console();
+        if (!console.isInteractive()) {
+            return false;
+        }
+        try {
+            String typed = ask(shell, question + " Type yes to continue:");
+            boolean isYes =
+                    typed != null && typed.strip().toLowerCase(Locale.ROOT).equals("yes");
+            if (isYes) {
+                console.setImpliedOption("--yes");
+            }
+            return isYes;
+        } catch (Shell.CancelledException e) {
+            throw new UserException(ExitCode.INTERRUPTED, "Cancelled: nothing was changed.", null, e);
+        } catch (IOException e) {
+            return false;
+        }
+    }
+
+    private static @Nullable String ask(Shell shell, String prompt) throws IOException {
+        Terminal terminal = shell.console().terminal();
+        if (terminal == null) {
+            shell.console().printErr(prompt);
+            return readLine(shell.console());
+        }
+        // In the REPL, an abandoned read from standard input would consume the next command.
+        shell.console().flush();
+        LineReader reader = LineReaderBuilder.builder()
+                .terminal(terminal)
+                .option(LineReader.Option.DISABLE_EVENT_EXPANSION, true)
+                .build();
+        return shell.callInterruptibly(() -> {
+            try {
+                return reader.readLine(prompt.replace("%", "%%") + "\n");
+            } catch (UserInterruptException e) {
+                shell.cancel();
+                throw e;
+            } catch (EndOfFileException | IOError e) {
+                shell.throwIfCancelled(); // SIGTERM closes the terminal.
+                return null;
+            }
+        });
+    }
+
+    /** Reads one line from standard input, or returns null at the end of the input. */
+    public static @Nullable String readLine(Console console) throws IOException {
+        ByteArrayOutputStream line = new ByteArrayOutputStream();
+        int c = console.in().read();
+        if (c < 0) {
+            return null;
+        }
+        while (c >= 0 && c != '\n') {
+            line.write(c);
+            c = console.in().read();
+        }
+        return line.toString(StandardCharsets.UTF_8);
+    }
+}
