@@ -96,7 +96,9 @@ public final class RestoreBackupCommand implements Callable<Integer> {
     private long versionFloor;
     private long sentKeys;
     private long restoredKeys;
-    private boolean hasSentKeys;
+
+    /** The number of keys in all batches sent so far, including those without a response. */
+    private long submittedKeys;
 
     /** The batches that have not been sent yet, by shard id. */
     private final Map<Integer, Batch> pendingBatches = new HashMap<>();
@@ -128,7 +130,7 @@ public final class RestoreBackupCommand implements Callable<Integer> {
         Path path = Path.of(file);
         boolean isStream =
                 file.equals("-") || Files.exists(path) && !Files.isRegularFile(path) && !Files.isDirectory(path);
-        hasSentKeys = false;
+        submittedKeys = 0;
         try {
             restoreFrom(isStream ? spoolToTempFile() : path, isStream);
         } catch (Shell.CancelledException e) {
@@ -175,7 +177,7 @@ public final class RestoreBackupCommand implements Callable<Integer> {
     }
 
     private UserException cancelledError(boolean isStream, Shell.CancelledException cause) {
-        if (!hasSentKeys) {
+        if (submittedKeys == 0) {
             return new UserException(
                     ExitCode.INTERRUPTED,
                     "Cancelled: no key was restored.",
@@ -184,7 +186,7 @@ public final class RestoreBackupCommand implements Callable<Integer> {
         }
         return new UserException(
                 ExitCode.INTERRUPTED,
-                "Cancelled: the restore is incomplete. At least " + sentKeys + " of " + summary.keys()
+                "Cancelled: between " + sentKeys + " and " + submittedKeys + " of " + summary.keys()
                         + " keys were restored.",
                 isStream
                         ? "to restore the rest, run the command again with --missing"
@@ -284,7 +286,7 @@ public final class RestoreBackupCommand implements Callable<Integer> {
             awaitOldestBatch();
         }
         shell.throwIfCancelled();
-        hasSentKeys = true;
+        submittedKeys += batch.rows.size();
         sentBatches.add(new SentBatch(shard, batch, requestRestore(shard, batch, null)));
     }
 

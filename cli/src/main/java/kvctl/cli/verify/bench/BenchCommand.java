@@ -208,7 +208,8 @@ public final class BenchCommand implements Callable<Integer> {
             if (load.isFill() && load.statistics().outageMs(nowNs) >= MAX_FILL_OUTAGE_MS) {
                 shell.printInfo(
                         "Stopping, because no write has succeeded for " + Durations.format(MAX_FILL_OUTAGE_MS) + ".");
-                break;
+                load.stop();
+                return; // Waiting for the requests in flight would take another request timeout.
             }
             if (showProgress && nowNs - startNs >= (seconds + 1) * SECOND_NS) {
                 BenchResult current = load.statistics().snapshot(nowNs);
