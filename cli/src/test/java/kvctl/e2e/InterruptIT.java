@@ -118,6 +118,45 @@ final class InterruptIT {
         assertThat(workDir).isEmptyDirectory();
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"bench", "check run", "verify"})
+    void workloadStopsWhileItConnects(String line) throws Exception {
+        try (ServerSocket server = new ServerSocket(0, 50, InetAddress.getLoopbackAddress())) {
+            server.setSoTimeout((int) TIMEOUT.toMillis());
+            RunningCommand command = start("", "-c 127.0.0.1:" + server.getLocalPort() + " " + line);
+            try (Socket connection = server.accept()) {
+                assertThat(connection.getInputStream().read()).isNotNegative();
+                assertThat(interrupt(command, "TERM").err()).contains("Cancelled.");
+            }
+        }
+    }
+
+    @Test
+    void faultOfBackgroundNemesisIsHealed() throws Exception {
+        Files.writeString(workDir.resolve("script"), "nemesis start --faults disk --every 1s --for 1h\nsleep 1h\n");
+        RunningCommand script = start("", "-f script");
+        awaitCondition(() -> !kvctl.run("faults", "--no-header").out().isEmpty());
+
+        interrupt(script, "TERM");
+
+        assertThat(kvctl.run("faults", "--no-header").assertSuccess().out()).isEmpty();
+    }
+
+    @Test
+    void pipedProgramIsTerminated() throws Exception {
+        Files.writeString(workDir.resolve("script"), "echo x \\| touch started; sleep 600\n");
+        RunningCommand script = start("", "-f script");
+        awaitCondition(() -> Files.exists(workDir.resolve("started")));
+        List<ProcessHandle> programs = script.process().descendants().toList();
+
+        interrupt(script, "TERM");
+
+        assertThat(programs).isNotEmpty();
+        // A zombie counts as alive, but has no command.
+        awaitCondition(
+                () -> programs.stream().allMatch(each -> each.info().command().isEmpty()));
+    }
+
     @Test
     void restoreFromPipeDeletesItsCopy() throws Exception {
         Path pipe = createNamedPipe();

@@ -11,6 +11,8 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.logging.Level;
+import java.util.logging.Logger;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -27,6 +29,13 @@ import org.junit.jupiter.api.io.TempDir;
 final class SwarmIT {
     /** The number of clusters that may exist at once. One of them is under load, and the others are becoming idle. */
     private static final int MAX_CLUSTERS = 4;
+
+    /** Hundreds of clients would each report every killed node. The field keeps the logger and its level alive. */
+    private static final Logger CLIENT_LOGGER = Logger.getLogger("kvctl.client");
+
+    static {
+        CLIENT_LOGGER.setLevel(Level.SEVERE);
+    }
 
     @Test
     void nodesSurviveGeneratedLoadsAndReleaseDiskSpace(@TempDir Path directory) throws Exception {

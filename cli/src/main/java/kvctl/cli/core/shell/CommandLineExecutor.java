@@ -76,6 +76,12 @@ public final class CommandLineExecutor {
         } catch (IOException e) {
             return shell.errorReporter().report(UserException.usage("Cannot run sh: " + e.getMessage() + ".", null));
         }
+        ShutdownAction terminateOnSignal = new ShutdownAction(() -> {
+            List<ProcessHandle> descendants = process.descendants().toList();
+            process.toHandle().destroy();
+            descendants.forEach(ProcessHandle::destroy);
+        });
+        process.onExit().thenRun(terminateOnSignal::close);
         Thread pump = console.ownsProcessStreams() ? null : startOutputPump(process.getInputStream(), console);
         Console.OutputDestination previous = console.redirectOutput(
                 new Console.OutputDestination(new Console.PipeOutputStream(process.getOutputStream()), false));

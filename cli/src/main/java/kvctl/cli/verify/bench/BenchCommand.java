@@ -104,8 +104,8 @@ public final class BenchCommand implements Callable<Integer> {
 
     private int runBenchmark(BenchPlan plan, BenchResultWriter report) throws InterruptedException {
         List<KvClient> connections = new ArrayList<>();
-        try (StopSignalHandler stop = new StopSignalHandler(shell);
-                SystemUnderTest cluster = clusterFactory.get()) {
+        try (SystemUnderTest cluster = clusterFactory.get();
+                StopSignalHandler stop = new StopSignalHandler(shell)) {
             KeySpace keys =
                     KeySpace.forDataset(plan.dataset(), cluster.shardMap().shardGroups().length);
             List<KvClient> views = new ArrayList<>();

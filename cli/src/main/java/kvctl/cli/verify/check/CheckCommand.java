@@ -466,9 +466,9 @@ public final class CheckCommand implements Callable<Integer> {
         public Integer call() throws Exception {
             long forMs = Durations.parseMs(time);
             RunSettings settings = resolveSettings(options);
-            try (StopSignalHandler stop = new StopSignalHandler(shell);
-                    ConsistencyCheckRun check =
-                            startCheck(options, settings, nemesis, kinds, forMs, /* repeatSchedule= */ false)) {
+            try (ConsistencyCheckRun check =
+                            startCheck(options, settings, nemesis, kinds, forMs, /* repeatSchedule= */ false);
+                    StopSignalHandler stop = new StopSignalHandler(shell)) {
                 long elapsedMs = 0;
                 while (elapsedMs < forMs
                         && !shouldStopEarly(check, settings, elapsedMs)

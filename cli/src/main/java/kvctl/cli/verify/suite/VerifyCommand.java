@@ -166,11 +166,11 @@ public final class VerifyCommand implements Callable<Integer> {
             VerifyReport.printCaseList(shell, scenarios);
             return 0;
         }
-        try (StopSignalHandler stop = new StopSignalHandler(shell);
-                SystemUnderTest cluster = clusterOpener.get()) {
+        try (SystemUnderTest cluster = clusterOpener.get()) {
             requireHealthyCluster(shell, "'verify'");
             requireNoLeftoverGroups(cluster.shardMap());
-            try (VerifyReport report = new VerifyReport(shell)) {
+            try (StopSignalHandler stop = new StopSignalHandler(shell);
+                    VerifyReport report = new VerifyReport(shell)) {
                 return run(scenarios, cluster, report, stop);
             }
         }
