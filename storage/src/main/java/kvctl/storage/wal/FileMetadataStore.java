@@ -135,7 +135,10 @@ public final class FileMetadataStore implements MetadataStore {
         markBuffer.putLong(0, position);
         markBuffer.putInt(8, 0);
         markBuffer.putInt(12, computeCrc(markBytes, 0, 12));
-        mappedMark.put(0, markBytes);
+        // Storing the same bytes would dirty the page, and the kernel would write it back for as long as the node idles.
+        if (!mappedMark.equals(markBuffer)) {
+            mappedMark.put(0, markBytes);
+        }
     }
 
     @Override
