@@ -188,8 +188,8 @@ final class ReadmeIT {
                 .flatMap(match -> match.group(1).lines())
                 .filter(line -> line.contains("kvctl ") && !line.endsWith(":"))
                 .map(String::strip)
-                // Skip "source" lines, which would execute the arguments that this test only echoes.
-                .filter(line -> !line.startsWith("source "))
+                // Skip "eval" lines, which would execute the arguments that this test only echoes.
+                .filter(line -> !line.startsWith("eval "))
                 .toList();
         assertThat(examples).hasSizeGreaterThan(100);
         assertShellsTokenizeIdentically(List.of(new MarkdownPage.CommandBlock("help", examples, List.of())));
