@@ -221,7 +221,11 @@ public final class Shell implements AutoCloseable {
 
     /** Returns the text with its suggested commands as the user would type them: in the REPL, without {@code kvctl}. */
     public String formatHint(String text) {
-        return isRepl ? ReplHints.omitProgramName(text) : ShellHints.requoteEscapes(text);
+        if (isRepl) {
+            return ReplHints.omitProgramName(text);
+        }
+        // Most hints have no escapes, and need not load a class that the start archive lacks.
+        return text.indexOf('\\') < 0 ? text : ShellHints.requoteEscapes(text);
     }
 
     /** Echoes a command to standard error before it runs. */
