@@ -135,7 +135,7 @@ public final class FileMetadataStore implements MetadataStore {
         markBuffer.putLong(0, position);
         markBuffer.putInt(8, 0);
         markBuffer.putInt(12, computeCrc(markBytes, 0, 12));
-        // Storing the same bytes would dirty the page, and the kernel would write it back for as long as the node idles.
+        // Storing the same bytes would dirty the page, so an idle node would keep writing to its disk.
         if (!mappedMark.equals(markBuffer)) {
             mappedMark.put(0, markBytes);
         }
