@@ -84,8 +84,8 @@ final class ShardSnapshotRegistry {
             openViews.remove(id);
             return new Refused(
                     Code.CONFLICT,
-                    "The node ended this backup to protect its disk: it could not free old data while the backup was"
-                            + " reading, and new writes had used half of the free space. Run it again with a faster"
+                    "The node closed the shard snapshot to protect its disk: it cannot free old data while a snapshot"
+                            + " is open, and new writes had used half of the free space. A backup needs a faster"
                             + " destination, fewer writes or more free disk space.",
                     0);
         }

@@ -264,6 +264,8 @@ public final class BackupCommand implements Callable<Integer> {
             } catch (KvException e) {
                 if (!e.code().retryable() || attempt == MAX_SHARD_ATTEMPTS) {
                     throw e;
+                } else if (e.code() == KvException.Code.CONFLICT) {
+                    shell.printInfo("Saving shard " + shard + " again. " + e.getMessage());
                 }
             }
             shell.sleep(RETRY_DELAY_MS);
