@@ -193,7 +193,8 @@ final class DeploymentIT {
         operator.run(fromOutput(steps, "rebalance"));
         operator.run(CONNECT);
         operator.run("kvctl wait healthy");
-        assertThat(machines.get(4).journal()).contains("FOLLOWER");
+        await().atMost(Duration.ofMinutes(1))
+                .untilAsserted(() -> assertThat(machines.get(4).journal()).containsPattern("in term \\d+, leader n\\d"));
         operator.awaitWrite();
     }
 

@@ -81,7 +81,7 @@ final class StateChangeLogger {
         logDiskAndFaultChanges();
     }
 
-    private static void logReplicaStart(String group, RaftStatus current) {
+    private void logReplicaStart(String group, RaftStatus current) {
         LOG.info(
                 "{}: replica starts, term {}, log {}..{}, applied {}{}",
                 group,
@@ -90,6 +90,18 @@ final class StateChangeLogger {
                 current.lastLogIndex(),
                 current.lastApplied(),
                 current.recovering() ? ", must recover its data before it votes" : "");
+        if (current.leaderId() != 0) {
+            logRole(group, current);
+        }
+    }
+
+    private void logRole(String group, RaftStatus status) {
+        LOG.info(
+                "{}: {} in term {}, leader {}",
+                group,
+                status.role(),
+                status.currentTerm(),
+                core.nodeName(status.leaderId()));
     }
 
     private void logReplicaChanges(String group, RaftStatus before, RaftStatus current) {
@@ -113,12 +125,7 @@ final class StateChangeLogger {
                 || before.currentTerm() != current.currentTerm()
                 || before.leaderId() != current.leaderId();
         if (hasChanged) {
-            LOG.info(
-                    "{}: {} in term {}, leader {}",
-                    group,
-                    current.role(),
-                    current.currentTerm(),
-                    core.nodeName(current.leaderId()));
+            logRole(group, current);
         }
     }
 

@@ -29,6 +29,7 @@ import kvctl.storage.common.StorageConfig;
 import kvctl.storage.common.StorageIdentity;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.function.Executable;
 import org.slf4j.LoggerFactory;
 
 /** Tests the event loop of a single node with in-memory storage. */
@@ -38,6 +39,7 @@ class NodeLoopTest {
 
     private final Inbox inbox = new Inbox(100, 1 << 20, 100, 1 << 20);
     private final CompletableFuture<Throwable> fatal = new CompletableFuture<>();
+    private final ListAppender<ILoggingEvent> logged = new ListAppender<>();
     private Storage storage;
     private NodeCore core;
     private NodeLoop loop;
@@ -51,6 +53,11 @@ class NodeLoopTest {
      * elapsed.
      */
     private void start(String topologyYaml, NodeCore.PeerTransport transport) {
+        createLoop(topologyYaml, transport);
+        loop.start("loop");
+    }
+
+    private void createLoop(String topologyYaml, NodeCore.PeerTransport transport) {
         Topology topology = Topology.parse("t", "cluster: test\n" + topologyYaml);
         storage =
                 Storage.openSimulated(new MemoryDisk(), new StorageIdentity("test", "n1", 1), 1, StorageConfig.DEFAULT);
@@ -68,7 +75,6 @@ class NodeLoopTest {
                 new NodeLoop.OutputSinks(() -> {}, () -> {}, new NodeMetrics()),
                 FaultRegistry.createDisabled(),
                 fatal::complete);
-        loop.start("loop");
     }
 
     private NodeCore.ProcessDetails throwSimulatedBug() {
@@ -199,31 +205,45 @@ class NodeLoopTest {
 
     /** Requests must not produce log lines, even under enough load to compact the group's Raft log several times. */
     @Test
-    void logsStateChangesButNotRequests() throws Exception {
-        Logger logger = (Logger) LoggerFactory.getLogger(StateChangeLogger.class);
-        ListAppender<ILoggingEvent> lines = new ListAppender<>();
-        lines.start();
-        logger.addAppender(lines);
-        logger.setLevel(Level.INFO);
-        try {
+    void logsStateChangesButNotRequests() throws Throwable {
+        List<String> lines = recordLogUntilStop(() -> {
             start();
-            await().atMost(10, TimeUnit.SECONDS).until(() -> lines.list.size() >= 4);
+            await().atMost(10, TimeUnit.SECONDS).until(() -> logged.list.size() >= 4);
             for (int seq = 1; seq <= 200; seq++) {
                 put(seq);
             }
-            loop.stop();
-            assertThat(loop.awaitTermination(10_000)).isTrue();
-        } finally {
-            logger.detachAppender(lines);
-            logger.setLevel(null);
-        }
-        assertThat(lines.list)
-                .extracting(ILoggingEvent::getFormattedMessage)
+        });
+        assertThat(lines)
                 .containsExactlyInAnyOrder(
                         "controller: replica starts, term 0, log 1..0, applied 0",
                         "g1: replica starts, term 0, log 1..0, applied 0",
                         "controller: LEADER in term 1, leader n1",
                         "g1: LEADER in term 1, leader n1");
+    }
+
+    /** The leader's first message often reaches an added replica before the loop polls that replica's state. */
+    @Test
+    void logsLeaderThatReplicaFollowsFromItsStart() throws Throwable {
+        createLoop("nodes: { n1: , n2: , n3: }\ngroups: { g1: [n1, n2, n3] }", new AcknowledgingTransport());
+        core.receive(1, 2, new Message.AppendEntries(4, 2, 0, 0, List.of(), 0, 0, 1), MonotonicClock.nowMs());
+        assertThat(recordLogUntilStop(() -> loop.start("loop"))).contains("g1: FOLLOWER in term 4, leader n2");
+    }
+
+    /** Runs an action that starts the loop, stops the loop, and returns the state changes that it has logged. */
+    private List<String> recordLogUntilStop(Executable action) throws Throwable {
+        Logger logger = (Logger) LoggerFactory.getLogger(StateChangeLogger.class);
+        logged.start();
+        logger.addAppender(logged);
+        logger.setLevel(Level.INFO);
+        try {
+            action.execute();
+            loop.stop();
+            assertThat(loop.awaitTermination(10_000)).isTrue();
+        } finally {
+            logger.detachAppender(logged);
+            logger.setLevel(null);
+        }
+        return logged.list.stream().map(ILoggingEvent::getFormattedMessage).toList();
     }
 
     @Test
