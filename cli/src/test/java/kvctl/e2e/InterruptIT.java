@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -21,10 +20,6 @@ import java.util.concurrent.Callable;
 import kvctl.cli.core.shell.InterruptPolicy;
 import kvctl.e2e.KvctlRunner.CommandResult;
 import kvctl.e2e.KvctlRunner.RunningCommand;
-import org.jline.terminal.Size;
-import org.jline.terminal.impl.jni.JniNativePty;
-import org.jline.terminal.impl.jni.JniTerminalProvider;
-import org.jline.utils.AttributedString;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -48,7 +43,6 @@ final class InterruptIT {
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
 
     private final List<Process> processes = new ArrayList<>();
-    private final ByteArrayOutputStream screen = new ByteArrayOutputStream();
     private KvctlRunner kvctl;
 
     /** A starting node creates this file, and then waits until it is deleted. */
@@ -57,7 +51,7 @@ final class InterruptIT {
     /** The working directory and temporary directory of the current test's commands. */
     private Path workDir;
 
-    private JniNativePty terminal;
+    private PseudoTerminal terminal;
 
     @BeforeAll
     void startCluster(@TempDir Path home) throws Exception {
@@ -88,8 +82,7 @@ final class InterruptIT {
     @BeforeEach
     void openTerminal(@TempDir Path dir) throws IOException {
         workDir = dir;
-        terminal = (JniNativePty) new JniTerminalProvider().open(null, new Size(200, 40));
-        screen.reset();
+        terminal = new PseudoTerminal();
     }
 
     @AfterEach
@@ -217,28 +210,27 @@ final class InterruptIT {
     @ValueSource(strings = {"delete --prefix old:", "cluster down --purge"})
     void interruptedQuestionChangesNothing(String line) throws Exception {
         RunningCommand command = startOnTerminal(line);
-        awaitScreen("Type yes to continue:");
+        terminal.awaitOutput("Type yes to continue:");
 
         interrupt(command, "INT");
-        awaitScreen("Cancelled");
-        assertThat(screen.toString(UTF_8)).doesNotContain("may still be applied");
+        assertThat(terminal.awaitOutput("Cancelled")).doesNotContain("may still be applied");
         kvctl.run("get", "old:1").assertSuccess();
     }
 
     @Test
     void replRunsNextCommandAfterInterruptedQuestion() throws Exception {
         RunningCommand repl = startOnTerminal("");
-        awaitScreen("demo.*> ");
+        terminal.awaitOutput("demo.*> ");
         enterAndAwait("delete --prefix old:", "Type yes to continue:");
         sendSignal(repl, "INT");
-        awaitScreen("Cancelled: nothing was changed.*demo.*> ");
+        terminal.awaitOutput("Cancelled: nothing was changed.*demo.*> ");
         enterAndAwait("incr after 4711", "4711.*demo.*> ");
         enterAndAwait("delete --prefix after", "Type yes to continue:");
         enterAndAwait("yes", "1 key deleted.*demo.*> ");
         enterAndAwait("delete --prefix old:", "Type yes to continue:");
 
         interrupt(repl, "TERM");
-        awaitScreen("Cancelled");
+        terminal.awaitOutput("Cancelled");
         kvctl.run("get", "old:1").assertSuccess();
     }
 
@@ -250,7 +242,7 @@ final class InterruptIT {
     }
 
     private RunningCommand startOnTerminal(String line) throws IOException {
-        return start("<" + terminal.getName() + " >" + terminal.getName() + " 2>&1", line);
+        return start(terminal.redirections(), line);
     }
 
     /** Starts a command in the working directory. SIGINT is reset, because a build in the background ignores it. */
@@ -276,18 +268,8 @@ final class InterruptIT {
     }
 
     private void enterAndAwait(String line, String pattern) throws IOException {
-        screen.reset();
-        terminal.getMasterOutput().write((line + "\r").getBytes(UTF_8));
-        awaitScreen(pattern);
-    }
-
-    private void awaitScreen(String pattern) {
-        InputStream printed = terminal.getMasterInput();
-        await().atMost(TIMEOUT).untilAsserted(() -> {
-            byte[] bytes = new byte[printed.available()];
-            screen.write(bytes, 0, printed.read(bytes));
-            assertThat(AttributedString.stripAnsi(screen.toString(UTF_8))).containsPattern("(?s)" + pattern);
-        });
+        terminal.enter(line);
+        terminal.awaitOutput(pattern);
     }
 
     private static void awaitCondition(Callable<Boolean> condition) {

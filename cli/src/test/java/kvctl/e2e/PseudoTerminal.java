@@ -1,0 +1,62 @@
+package kvctl.e2e;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import org.jline.terminal.Size;
+import org.jline.terminal.impl.jni.JniNativePty;
+import org.jline.terminal.impl.jni.JniTerminalProvider;
+import org.jline.utils.AttributedString;
+
+/** A pseudo-terminal that JLine opens. It needs no terminal emulator, so it has the printed text but no screen. */
+final class PseudoTerminal implements AutoCloseable {
+    private final JniNativePty pty;
+    private final ByteArrayOutputStream output = new ByteArrayOutputStream();
+
+    PseudoTerminal() throws IOException {
+        pty = (JniNativePty) new JniTerminalProvider().open(null, new Size(200, 40));
+    }
+
+    /** Returns the shell's redirections of all standard streams to this terminal. */
+    String redirections() {
+        return "<" + pty.getName() + " >" + pty.getName() + " 2>&1";
+    }
+
+    KvctlRunner.RunningCommand startCommand(KvctlRunner kvctl, String... args) throws IOException {
+        List<String> prefix = List.of("sh", "-c", "exec \"$@\" " + redirections(), "sh");
+        return kvctl.withHomeAndEnvironment("", prefix, Map.of("TERM", "xterm")).startCommand(args);
+    }
+
+    /** Types a line, and forgets the earlier output. */
+    void enter(String line) throws IOException {
+        output.reset();
+        pty.getMasterOutput().write((line + "\r").getBytes(UTF_8));
+    }
+
+    /** Waits until the output since the last line contains the pattern, and returns that output without colours. */
+    String awaitOutput(String pattern) {
+        InputStream printed = pty.getMasterInput();
+        await().atMost(Duration.ofMinutes(2)).untilAsserted(() -> {
+            byte[] bytes = new byte[printed.available()];
+            output.write(bytes, 0, printed.read(bytes));
+            assertThat(plainOutput()).containsPattern("(?s)" + pattern);
+        });
+        return plainOutput();
+    }
+
+    private String plainOutput() {
+        return AttributedString.stripAnsi(output.toString(UTF_8));
+    }
+
+    @Override
+    public void close() throws IOException {
+        pty.close();
+    }
+}
