@@ -182,6 +182,28 @@ final class LessonIT {
 
     @Tag("long")
     @Test
+    void authorEditsFileAndStartsOverOnTemporaryCluster(@TempDir Path temp) throws Exception {
+        String text = "== mine: Mine\nDraft\n$ kill {one}\n\nText\n$ delay {leader}-{two} fast\n";
+        Path file = Files.writeString(temp.resolve("mine.lesson"), text);
+        try (PseudoTerminal terminal = new PseudoTerminal()) {
+            KvctlRunner.RunningCommand lesson =
+                    terminal.startCommand(new KvctlRunner(temp.resolve("home")), "lesson", file.toString());
+            try {
+                assertThat(terminal.awaitOutput("Enter: next")).contains("Draft", "OLD PID");
+                Files.writeString(file, text.replace("Draft", "Edited"));
+                terminal.enter("a");
+                terminal.awaitOutput("Edited.*Enter: next");
+                terminal.enter("");
+                terminal.awaitOutput("mine.lesson:6:\\s+The\\s+lesson's\\s+command");
+                lesson.awaitExit().assertExitCode(10);
+            } finally {
+                lesson.process().destroy();
+            }
+        }
+    }
+
+    @Tag("long")
+    @Test
     void lectureCompletesInSlowMotionDespiteLeftoverFaults(@TempDir Path temp) throws Exception {
         KvctlRunner teacher = new KvctlRunner(temp.resolve("home"));
         try {

@@ -75,8 +75,9 @@ public final class BrowserMain {
     /** Parses the lessons of all lectures, and publishes those that one of the simulated clusters can run. */
     @JSExport
     public static void loadLessons(String lessonsText) {
+        List<Lesson> supported = SimulatedLessonCluster.filterSupportedLessons(Lesson.parse(lessonsText));
         lessons = new WebLessonController(
-                SimulatedLessonCluster.filterSupportedLessons(Lesson.parse(lessonsText)),
+                () -> supported,
                 () -> new SimulatedLessonCluster(simulation, () -> Poll.sleep(POLL_INTERVAL_MS)),
                 (kind, json) -> uiListener.onEvent(kind, json));
     }

@@ -5,6 +5,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
+import java.util.stream.Stream;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
@@ -89,6 +90,11 @@ final class CommandTemplate {
         return command;
     }
 
+    /** Returns the names of the variables that the command uses. */
+    Stream<String> variables() {
+        return tokens.stream().flatMap(token -> token.variables().stream());
+    }
+
     /**
      * Fills in the variables.
      *
@@ -96,11 +102,7 @@ final class CommandTemplate {
      */
     BoundCommand bind(Function<String, List<String>> variables) {
         Map<String, List<String>> values = new HashMap<>();
-        for (ArgumentTemplate token : tokens) {
-            for (String variable : token.variables()) {
-                values.put(variable, variables.apply(variable));
-            }
-        }
+        variables().forEach(variable -> values.put(variable, variables.apply(variable)));
         ClusterCommand command = ClusterCommand.of(name);
         for (Parameter parameter : parameters) {
             command = addParameter(command, parameter, values);

@@ -5,8 +5,10 @@ import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.KvException;
@@ -34,12 +36,12 @@ public final class Lecture implements AutoCloseable {
                     + "groups: { g1: [n1, n2, n3], g2: [n4, n5, n6] }";
 
     private final Shell shell;
-    private final List<Lesson> lessons;
+    private final Supplier<List<Lesson>> source;
     private final @Nullable LocalNodes temporaryNodes;
 
-    private Lecture(Shell shell, List<Lesson> lessons, @Nullable LocalNodes temporaryNodes) {
+    private Lecture(Shell shell, Supplier<List<Lesson>> source, @Nullable LocalNodes temporaryNodes) {
         this.shell = shell;
-        this.lessons = lessons;
+        this.source = source;
         this.temporaryNodes = temporaryNodes;
     }
 
@@ -48,25 +50,27 @@ public final class Lecture implements AutoCloseable {
      *
      * @throws UserException if there is none of them, or if the file has a mistake
      */
-    public static Lecture open(Shell shell, String name) {
-        List<Lesson> lessons;
+    public static Lecture open(Shell shell, CommandRunner commands, String name) {
+        Supplier<List<Lesson>> source;
         if (NAMES.contains(name)) {
-            lessons = Lesson.loadStandardLessons().stream()
+            source = () -> Lesson.loadStandardLessons().stream()
                     .filter(lesson -> lesson.lecture().equalsIgnoreCase(name))
                     .toList();
         } else if (!builtInNames().contains(name) && (name.matches(".*[./].*") || Files.exists(Path.of(name)))) {
-            lessons = LessonFile.read(name);
+            source = () -> LessonFile.read(name, commands);
         } else {
-            return new Lecture(shell, List.of(findBuiltInLesson(shell, name)), null);
+            Lesson lesson = findBuiltInLesson(shell, name);
+            return new Lecture(shell, () -> List.of(lesson), null);
         }
+        List<Lesson> lessons = source.get();
         if (fitsCurrentCluster(shell, lessons)) {
-            return new Lecture(shell, lessons, null);
+            return new Lecture(shell, source, null);
         }
         boolean isSharded = lessons.stream().anyMatch(ShardingVariables::needsSeveralGroups);
         int nodeCount = isSharded ? 6 : 5;
         shell.printInfo("Starting a temporary cluster of " + nodeCount + " nodes, which is removed at the end.");
         String settings = isSharded ? SHARDING_TOPOLOGY : RAFT_TOPOLOGY;
-        return new Lecture(shell, lessons, LocalNodes.start(nodeCount, ports -> createTopology(ports, settings)));
+        return new Lecture(shell, source, LocalNodes.start(nodeCount, ports -> createTopology(ports, settings)));
     }
 
     static List<String> builtInNames() {
@@ -119,8 +123,13 @@ public final class Lecture implements AutoCloseable {
                 "lecture", "cluster: " + LocalNodes.CLUSTER_NAME + "\nnodes: { " + nodes + " }\n" + settings);
     }
 
-    public List<Lesson> lessons() {
-        return lessons;
+    /**
+     * Returns the lessons. A file is read again each time, so that its author can edit it and start over.
+     *
+     * @throws UserException if the file now has a mistake
+     */
+    public List<Lesson> readLessons() {
+        return source.get();
     }
 
     public boolean hasTemporaryCluster() {

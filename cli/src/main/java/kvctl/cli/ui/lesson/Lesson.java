@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.stream.Stream;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * An interactive lesson, consisting of a sequence of steps. Names in braces within its text are variables whose values
@@ -27,6 +28,7 @@ public record Lesson(
      * @param question the multiple-choice question, or empty if the step has none
      * @param correctChoice the 1-based number of the correct choice
      * @param actions the commands, assertions and directives, each with its prefix
+     * @param actionPositions the file name and line number of each action, or empty for a built-in lesson
      * @param explanation the text shown after the actions have run
      */
     record Step(
@@ -35,8 +37,13 @@ public record Lesson(
             List<String> choices,
             int correctChoice,
             List<String> actions,
+            List<String> actionPositions,
             String explanation) {
-        static Step parse(List<String> lines) {
+        private static boolean isAction(String line) {
+            return line.matches("[$%!*] .*");
+        }
+
+        static Step parse(List<String> lines, List<String> actionPositions) {
             List<String> choices = new ArrayList<>();
             int correctChoice = 0;
             for (String line : lines) {
@@ -54,7 +61,8 @@ public record Lesson(
                     String.join("\n", linesWithPrefix(lines, "? ")),
                     choices,
                     correctChoice,
-                    lines.stream().filter(line -> line.matches("[$%!*] .*")).toList(),
+                    lines.stream().filter(Step::isAction).toList(),
+                    List.copyOf(actionPositions),
                     String.join("\n", linesWithPrefix(lines, "= ")));
         }
 
@@ -89,13 +97,26 @@ public record Lesson(
      * resources.
      */
     public static List<Lesson> parse(String text) {
+        return parse(text, null);
+    }
+
+    /**
+     * Parses lessons from valid text.
+     *
+     * @param fileName the user's file that contains the text, or null for built-in lessons
+     */
+    static List<Lesson> parse(String text, @Nullable String fileName) {
         List<Lesson> lessons = new ArrayList<>();
         String lecture = "";
         List<String> stepLines = new ArrayList<>();
+        List<String> actionPositions = new ArrayList<>();
+        int lineNumber = 0;
         for (String line : (text + "\n").split("\n", -1)) {
+            lineNumber++;
             if (!stepLines.isEmpty() && (line.isEmpty() || line.startsWith("=="))) {
-                lessons.get(lessons.size() - 1).steps().add(Step.parse(stepLines));
+                lessons.get(lessons.size() - 1).steps().add(Step.parse(stepLines, actionPositions));
                 stepLines.clear();
+                actionPositions.clear();
             }
             if (line.startsWith("=== ")) {
                 lecture = line.substring("=== ".length()).strip();
@@ -109,6 +130,9 @@ public record Lesson(
                 lessons.get(lessons.size() - 1).cleanupCommands().add(line.substring(2));
             } else if (!line.isEmpty() && !line.startsWith("#")) {
                 stepLines.add(line);
+                if (fileName != null && Step.isAction(line)) {
+                    actionPositions.add(fileName + ":" + lineNumber);
+                }
             }
         }
         return lessons;

@@ -14,6 +14,7 @@ import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.StopSignalHandler;
+import kvctl.cli.ui.lesson.LessonView.NavigationChoice;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -72,14 +73,14 @@ public final class LessonCommand implements Callable<Integer> {
             }
             return 0;
         }
-        try (Lecture lecture = Lecture.open(shell, name);
+        try (Lecture lecture = Lecture.open(shell, commands, name);
                 StopSignalHandler stop = new StopSignalHandler(shell)) {
             if (lecture.hasTemporaryCluster()) {
                 try (Shell temporary = new Shell(createConsoleFor(lecture), lecture.settings())) {
-                    runLessons(lecture.lessons(), temporary, stop);
+                    runLessons(lecture, temporary, stop);
                 }
             } else {
-                runLessons(lecture.lessons(), shell, stop);
+                runLessons(lecture, shell, stop);
             }
             int code = stop.exitCode();
             if (code != 0 && !shell.isRepl()) {
@@ -90,7 +91,10 @@ public final class LessonCommand implements Callable<Integer> {
         }
     }
 
-    /** Returns a console with the lecture's environment, which passes the errors of commands on to the user. */
+    /**
+     * Returns a console with the lecture's environment. It formats results as the user's console does, and passes the
+     * errors of commands on to the user.
+     */
     private Console createConsoleFor(Lecture lecture) {
         ByteArrayOutputStream errors = new ByteArrayOutputStream() {
             @Override
@@ -99,26 +103,39 @@ public final class LessonCommand implements Callable<Integer> {
                 reset();
             }
         };
-        return Console.withCapturedOutput(OutputStream.nullOutputStream(), errors, lecture.environment());
+        OutputStream nowhere = OutputStream.nullOutputStream();
+        Console console = Console.withCapturedOutput(nowhere, errors, lecture.environment());
+        console.redirectOutput(
+                new Console.OutputDestination(nowhere, shell.console().isStdoutTty()));
+        console.setTerminalSize(shell.console().width(), shell.console().height());
+        return console;
     }
 
     /** Runs the lessons in order, until the user quits one. */
-    private void runLessons(List<Lesson> lessons, Shell clusterShell, StopSignalHandler stop) {
+    private void runLessons(Lecture lecture, Shell clusterShell, StopSignalHandler stop) {
         LessonView view = new TerminalLessonView(shell, auto, stop::isStopRequested);
-        for (int i = 0; i < lessons.size(); i++) {
-            if (i > 0) {
-                shell.console().println("");
-            }
+        List<Lesson> lessons = lecture.readLessons();
+        int index = 0;
+        while (index < lessons.size()) {
+            Lesson lesson = lessons.get(index);
             // Use a new command runner, so that a background workload ("check start") in this shell does not affect the
             // lesson's commands.
             LessonCluster cluster = new ShellLessonCluster(clusterShell, commands.withShell(clusterShell));
-            LessonRunner runner = new LessonRunner(cluster, lessons.get(i), view, stop::isStopRequested);
+            LessonRunner runner = new LessonRunner(cluster, lesson, view, stop::isStopRequested);
             String score = runner.run();
+            if (runner.outcome() == NavigationChoice.RESTART) {
+                lessons = lecture.readLessons();
+                index = lessons.indexOf(Lesson.findByName(lessons, lesson.name()));
+                continue;
+            }
             if (score != null && !stop.isStopRequested()) {
                 shell.console().println("\n" + score);
             }
-            if (!runner.isComplete()) {
+            if (runner.outcome() == NavigationChoice.QUIT) {
                 return;
+            }
+            if (++index < lessons.size()) {
+                shell.console().println("");
             }
         }
     }

@@ -29,6 +29,8 @@ final class LessonEnvironment {
     /** The slow-motion factor (by which the cluster's clocks are slowed) that this object last set or observed. */
     private int currentSlowFactor = 1;
 
+    private boolean isSpeedChangeIgnored;
+
     /** The state in which the lesson's last step has left the cluster. */
     private @Nullable ObservedState expectedState;
 
@@ -120,9 +122,15 @@ final class LessonEnvironment {
         }
     }
 
+    /** Keeps the user's slow-motion factor as it is, although the cluster's factor may have changed. */
+    void ignoreSpeedChange() {
+        isSpeedChangeIgnored = true;
+    }
+
     private void refreshSlowMotionFactor() {
         int factor = SlowMotion.factor(cluster.faults());
-        userSlowFactor = factor == currentSlowFactor ? userSlowFactor : factor;
+        userSlowFactor = factor == currentSlowFactor || isSpeedChangeIgnored ? userSlowFactor : factor;
+        isSpeedChangeIgnored = false;
         currentSlowFactor = factor;
     }
 

@@ -6,20 +6,30 @@ import java.nio.file.Path;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
 import java.util.regex.Matcher;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.text.FileErrorMessages;
 import kvctl.text.TextDecoder;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
 
-/** Reads a user's lesson file, and reports its first mistake with the line number before anything runs. */
+/** Reads a user's lesson file, and reports its mistakes with their line numbers before anything runs. */
 final class LessonFile {
     private static final int MAX_BYTES = 1 << 20;
     private static final int MAX_CHOICES = 9;
+    private static final int MAX_PROBLEMS = 20;
 
     private final String fileName;
+    private final ArgumentCheck argumentCheck;
+
+    /** The first problem of each line that has one. */
+    private final SortedMap<Integer, String> problemsByLine = new TreeMap<>();
+
     private final Set<String> lessonNames = new HashSet<>();
     private final Set<String> variables = new HashSet<>();
 
@@ -38,8 +48,18 @@ final class LessonFile {
     /** The variables that the actions of the current step have defined so far. */
     private final Set<String> savedInStep = new HashSet<>();
 
-    private LessonFile(String fileName) {
+    /** The variables whose values the current lesson has so far taken from results of commands, or from the ring. */
+    private final Set<String> savedInLesson = new HashSet<>();
+
+    /** See {@link CommandChecker#findProblem}. */
+    interface ArgumentCheck {
+        @Nullable
+        String findProblem(LessonCommandLine line, Set<String> savedVariables);
+    }
+
+    private LessonFile(String fileName, ArgumentCheck argumentCheck) {
         this.fileName = fileName;
+        this.argumentCheck = argumentCheck;
     }
 
     /**
@@ -47,13 +67,13 @@ final class LessonFile {
      *
      * @throws UserException if the file cannot be read or has a mistake
      */
-    static List<Lesson> read(String fileName) {
-        try {
+    static List<Lesson> read(String fileName, CommandRunner commands) {
+        try (CommandChecker checker = new CommandChecker(commands)) {
             Path path = Path.of(fileName);
             if (!Files.isRegularFile(path) && Files.exists(path) || Files.size(path) > MAX_BYTES) {
                 throw UserException.usage(fileName + " is not a lesson file, which is text of at most 1 MiB.", null);
             }
-            return parse(fileName, TextDecoder.readFile(path));
+            return parse(fileName, TextDecoder.readFile(path), checker::findProblem);
         } catch (TextDecoder.UnreadableTextException e) {
             throw UserException.usage(fileName + ":" + e.line() + ": " + e.getMessage() + ".", null);
         } catch (IOException e) {
@@ -61,63 +81,73 @@ final class LessonFile {
         }
     }
 
-    static List<Lesson> parse(String fileName, String text) {
+    static List<Lesson> parse(String fileName, String text, ArgumentCheck argumentCheck) {
         List<String> lines = text.lines()
                 .map(line -> line.replaceAll("[\\h\\v]", " ").strip().replaceFirst("^(={1,3}|[>?+$%!*~-]) +", "$1 "))
                 .toList();
-        new LessonFile(fileName).validate(lines);
-        return Lesson.parse(String.join("\n", lines));
+        new LessonFile(fileName, argumentCheck).validate(lines);
+        return Lesson.parse(String.join("\n", lines), fileName);
     }
 
     private void validate(List<String> lines) {
-        for (int i = 0; i < lines.size(); i++) {
+        for (int i = 0; i < lines.size() && problemsByLine.size() <= MAX_PROBLEMS; i++) {
             String line = lines.get(i);
             if (line.isEmpty() || line.startsWith("==")) {
                 endStep();
             }
-            if (line.startsWith("== ")) {
+            if (line.startsWith("==") && !line.startsWith("=== ")) {
                 endLesson();
                 lessonLine = i + 1;
             }
             String problem = line.isEmpty() || line.startsWith("#") ? null : findProblem(line, i + 1);
             if (problem != null) {
-                throw error(i + 1, problem);
+                addProblem(i + 1, problem);
             }
         }
-        endStep();
-        endLesson();
-        if (lessonLine == 0) {
-            throw error(1, "The file has no lesson. A lesson begins with a line such as '== name: Title'.");
+        if (problemsByLine.size() <= MAX_PROBLEMS) {
+            endStep();
+            endLesson();
+        }
+        if (lessonLine == 0 && problemsByLine.isEmpty()) {
+            addProblem(1, "The file has no lesson. A lesson begins with a line such as '== name: Title'.");
+        }
+        if (!problemsByLine.isEmpty()) {
+            throw createError();
         }
     }
 
     private @Nullable String findProblem(String line, int number) {
         if (line.chars().anyMatch(Character::isISOControl)) {
+            hasStep = true;
             return "The line contains a control character.";
         } else if (line.startsWith("=== ")) {
             return null;
         } else if (line.startsWith("==")) {
             return beginLesson(line);
         } else if (lessonLine == 0) {
-            return "This line is not in a lesson. A lesson begins with a line such as '== name: Title'.";
+            return problemsByLine.isEmpty()
+                    ? "This line is not in a lesson. A lesson begins with a line such as '== name: Title'."
+                    : null;
         }
         char prefix = line.matches("[>?+$%!*=~-] .*") ? line.charAt(0) : ' ';
+        hasStep |= prefix != '>' && prefix != '~';
         if (prefix == ' ' && line.matches("[>?+$%!*=~-]|[$%!*~][a-z{].*")) {
             return "'" + line.charAt(0) + "' must be followed by a space and text.";
         }
-        hasStep |= prefix != '>' && prefix != '~';
         countChoices(prefix, number);
         String problem = prefix == '>' ? null : findUnknownVariable(line, prefix);
-        return problem != null || prefix == ' ' ? problem : findActionProblem(prefix, line.substring(2));
+        String actionProblem = prefix == ' ' ? null : findActionProblem(prefix, line.substring(2));
+        return problem != null ? problem : actionProblem;
     }
 
     private @Nullable String beginLesson(String line) {
+        variables.clear();
+        variables.addAll(LessonVariables.NAMES);
+        savedInLesson.clear();
         if (!line.matches("== [\\w.-]+: .+")) {
             return "A lesson begins with '==', a name of one word, a colon and a title.";
         }
         String name = line.substring("== ".length(), line.indexOf(':'));
-        variables.clear();
-        variables.addAll(LessonVariables.NAMES);
         return lessonNames.add(name) ? null : "There already is a lesson '" + name + "'.";
     }
 
@@ -150,7 +180,7 @@ final class LessonFile {
         String sample = LessonVariables.PATTERN.matcher(text).replaceAll("1");
         switch (prefix) {
             case '$', '%', '~' -> {
-                return findCommandProblem(text);
+                return findCommandProblem(text, prefix == '~');
             }
             case '!' -> {
                 boolean isKnown = LessonAssertion.isKnown(sample) || ShardAssertion.isKnown(sample);
@@ -168,13 +198,16 @@ final class LessonFile {
         }
     }
 
-    private @Nullable String findCommandProblem(String text) {
+    /** The arguments of a cleanup command are not checked, because its failure does not fail the lesson. */
+    private @Nullable String findCommandProblem(String text, boolean isCleanup) {
         try {
-            String savedFields = LessonCommandLine.parse(text).savedFields();
-            if (savedFields != null) {
-                Stream.of(savedFields.split(" ")).forEach(pair -> savedInStep.add(pair.split("=")[0]));
+            LessonCommandLine line = LessonCommandLine.parse(text);
+            savedInLesson.addAll(savedInStep);
+            String problem = isCleanup ? null : argumentCheck.findProblem(line, savedInLesson);
+            if (line.savedFields() != null) {
+                Stream.of(line.savedFields().split(" ")).forEach(pair -> savedInStep.add(pair.split("=")[0]));
             }
-            return null;
+            return problem;
         } catch (UserException e) {
             return e.getMessage();
         }
@@ -182,11 +215,12 @@ final class LessonFile {
 
     private void endStep() {
         if (questionLine > 0 && !hasQuestion) {
-            throw error(questionLine, "A choice needs a question, on a line that begins with '?'.");
+            addProblem(questionLine, "A choice needs a question, on a line that begins with '?'.");
         } else if (hasQuestion && (correctChoices != 1 || choices < 2 || choices > MAX_CHOICES)) {
-            throw error(questionLine, "A question needs two to nine choices, and exactly one must begin with '+'.");
+            addProblem(questionLine, "A question needs two to nine choices, and exactly one must begin with '+'.");
         }
         variables.addAll(savedInStep);
+        savedInLesson.addAll(savedInStep);
         savedInStep.clear();
         questionLine = 0;
         hasQuestion = false;
@@ -196,13 +230,22 @@ final class LessonFile {
 
     private void endLesson() {
         if (lessonLine > 0 && !hasStep) {
-            throw error(lessonLine, "The lesson has no step.");
+            addProblem(lessonLine, "The lesson has no step.");
         }
         hasStep = false;
     }
 
-    private UserException error(int line, String problem) {
+    private void addProblem(int line, String problem) {
+        problemsByLine.putIfAbsent(line, problem);
+    }
+
+    private UserException createError() {
+        String message = problemsByLine.entrySet().stream()
+                .limit(MAX_PROBLEMS)
+                .map(problem -> fileName + ":" + problem.getKey() + ": " + problem.getValue())
+                .collect(Collectors.joining("\n"));
         return UserException.usage(
-                fileName + ":" + line + ": " + problem, "the manual's page 'Lesson files' describes the format");
+                problemsByLine.size() > MAX_PROBLEMS ? message + "\nThe file has more mistakes." : message,
+                "the manual's page 'Lesson files' describes the format");
     }
 }

@@ -31,7 +31,7 @@ public final class LessonRunner {
 
     private int guessCount;
     private int correctCount;
-    private boolean isComplete;
+    private NavigationChoice outcome = NavigationChoice.QUIT;
 
     /**
      * Creates a runner for one lesson.
@@ -47,24 +47,19 @@ public final class LessonRunner {
     }
 
     /**
-     * Runs the lesson, repeating it whenever the user starts over, and leaves the cluster healthy.
+     * Runs the lesson, and leaves the cluster healthy.
      *
      * @return a sentence with the number of correct guesses, or null if no guess was made
      * @throws UserException if the cluster is unsuitable for the lesson or does not behave as the lesson expects
      */
     public @Nullable String run() {
-        NavigationChoice navigation;
-        do {
-            guessCount = 0;
-            correctCount = 0;
-            navigation = prepareCluster() ? runLessonOnce() : NavigationChoice.QUIT;
-        } while (navigation == NavigationChoice.RESTART);
+        outcome = prepareCluster() ? runSteps() : NavigationChoice.QUIT;
         return guessCount == 0 ? null : correctCount + " of " + guessCount + " right.";
     }
 
-    /** Returns whether {@link #run} has reached the end of the lesson, rather than being quit. */
-    boolean isComplete() {
-        return isComplete;
+    /** Returns {@code CONTINUE} if {@link #run} has reached the end of the lesson, and otherwise the user's choice. */
+    NavigationChoice outcome() {
+        return outcome;
     }
 
     /**
@@ -93,7 +88,7 @@ public final class LessonRunner {
         }
     }
 
-    private NavigationChoice runLessonOnce() {
+    private NavigationChoice runSteps() {
         List<ClusterCommand> cleanupCommands = new ArrayList<>();
         try {
             addTemporaryGroupIfNeeded(cleanupCommands);
@@ -108,15 +103,18 @@ public final class LessonRunner {
             view.onLessonStarted(lesson.title(), variables.groupId());
             NavigationChoice navigation = NavigationChoice.CONTINUE;
             for (int i = 0; i < lesson.steps().size() && navigation == NavigationChoice.CONTINUE; i++) {
+                if (i > 0) {
+                    restoreIfChanged(i);
+                }
                 view.onStepStarted(i + 1, lesson.steps().size());
                 navigation = runStep(i);
             }
-            isComplete = navigation == NavigationChoice.CONTINUE;
-            if (isComplete && !lesson.takeaway().isEmpty()) {
+            if (navigation == NavigationChoice.CONTINUE && !lesson.takeaway().isEmpty()) {
                 view.showTakeaway(lesson.takeaway());
             }
             return navigation;
         } finally {
+            takeUserExperiment();
             fixture.cleanUp(cleanupCommands);
         }
     }
@@ -159,6 +157,9 @@ public final class LessonRunner {
         if (reply.navigation() != NavigationChoice.CONTINUE) {
             return reply.navigation();
         }
+        if (!step.question().isEmpty()) {
+            restoreIfChanged(index);
+        }
         performStep(index);
         if (isStopped.getAsBoolean()) {
             return NavigationChoice.QUIT;
@@ -166,25 +167,36 @@ public final class LessonRunner {
         if (!step.question().isEmpty()) {
             revealAnswer(step.correctChoice(), choices, reply.guess());
         }
-        showNarration(step.explanation());
         NavigationChoice navigation;
         do {
+            showNarration(step.explanation()); // After a restore, another node may be the leader.
             navigation = view.awaitNextStep();
         } while (restoreIfChosen(navigation, index + 1));
         return navigation;
     }
 
-    /**
-     * Performs a step from the state that the previous one left, and repeats it if the user's experiment makes it fail.
-     */
-    private void performStep(int index) {
-        if (!isStopped.getAsBoolean() && (view.takeUserExperiment() || fixture.hasUnexpectedState())) {
-            restoreStateAfter(index);
+    /** Undoes the user's experiment, if there was one, so that the class sees the cluster after the given steps. */
+    private void restoreIfChanged(int stepCount) {
+        if (!isStopped.getAsBoolean() && (takeUserExperiment() || fixture.hasUnexpectedState())) {
+            restoreStateAfter(stepCount);
         }
+    }
+
+    /** The web UI changes the speed for an experiment, which must not be taken for the user's own choice. */
+    private boolean takeUserExperiment() {
+        boolean hasExperiment = view.takeUserExperiment();
+        if (hasExperiment) {
+            fixture.ignoreSpeedChange();
+        }
+        return hasExperiment;
+    }
+
+    /** Performs a step, and repeats it if the user's experiment makes it fail. */
+    private void performStep(int index) {
         try {
             executor.perform(lesson.steps().get(index), true);
         } catch (UserException e) {
-            if (!view.takeUserExperiment()) {
+            if (!takeUserExperiment()) {
                 throw e;
             }
             restoreStateAfter(index);
@@ -208,7 +220,7 @@ public final class LessonRunner {
      */
     private void restoreStateAfter(int stepCount) {
         view.showRestoring(true);
-        view.takeUserExperiment();
+        takeUserExperiment();
         fixture.cleanUp(undoCommands);
         // This fails for an external program, whose leader cannot be chosen.
         cluster.runCommand(variables.createLeaderTransfer(), CommandRunMode.QUIET);

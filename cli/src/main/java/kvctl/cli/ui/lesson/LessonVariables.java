@@ -103,8 +103,13 @@ final class LessonVariables {
 
     /** Binds {@code id} to a request id that the cluster has not seen. */
     void renewRequestId() {
-        long sessionId = ThreadLocalRandom.current().nextLong();
-        set("id", new RequestId(System.currentTimeMillis(), sessionId, 1).toString());
+        set("id", createRequestId());
+    }
+
+    static String createRequestId() {
+        return new RequestId(
+                        System.currentTimeMillis(), ThreadLocalRandom.current().nextLong(), 1)
+                .toString();
     }
 
     /** Returns a key that does not exist, and from which the lesson derives no other key that exists. */

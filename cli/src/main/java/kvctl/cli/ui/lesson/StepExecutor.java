@@ -52,17 +52,27 @@ final class StepExecutor {
      */
     void perform(Lesson.Step step, boolean isShown) {
         for (int i = 0; i < step.actions().size() && !isStopped.getAsBoolean(); i++) {
-            char prefix = step.actions().get(i).charAt(0);
-            String line = step.actions().get(i).substring(2);
-            if (prefix == '!') {
-                awaitAssertion(line, isShown);
-            } else if (prefix != '*') {
-                runCommand(LessonCommandLine.parse(line), isShown && prefix == '$');
-            } else if (!applyClusterDirective(line) && isShown) {
-                applyViewDirective(Stream.of(line.split(" "))
-                        .map(variables::expandForComparison)
-                        .toList());
+            String action = step.actions().get(i);
+            try {
+                performAction(action.charAt(0), action.substring(2), isShown);
+            } catch (UserException e) {
+                throw step.actionPositions().isEmpty()
+                        ? e
+                        : new UserException(
+                                e.code(), step.actionPositions().get(i) + ": " + e.getMessage(), e.hint(), e);
             }
+        }
+    }
+
+    private void performAction(char prefix, String line, boolean isShown) {
+        if (prefix == '!') {
+            awaitAssertion(line, isShown);
+        } else if (prefix != '*') {
+            runCommand(LessonCommandLine.parse(line), isShown && prefix == '$');
+        } else if (!applyClusterDirective(line) && isShown) {
+            applyViewDirective(Stream.of(line.split(" "))
+                    .map(variables::expandForComparison)
+                    .toList());
         }
     }
 
@@ -183,7 +193,12 @@ final class StepExecutor {
 
     private void checkResult(
             String command, CommandResult result, int expectedExitCode, @Nullable String expectedOutput) {
-        if (result.exitCode() != expectedExitCode) {
+        if (result.exitCode() != expectedExitCode && result.exitCode() == ExitCode.USAGE.code()) {
+            throw new UserException(
+                    ExitCode.EXPECTATION,
+                    "The lesson's command '" + command + "' is not valid: " + result.errorSummary(),
+                    result.error() == null ? null : result.error().hint());
+        } else if (result.exitCode() != expectedExitCode) {
             String outcome = result.exitCode() == 0
                     ? "succeeded."
                     : result.error() == null ? "failed." : "failed: " + result.errorSummary();

@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Starts and stops lessons for the web UI. At most one lesson runs at a time, on a dedicated thread. */
 public final class WebLessonController {
-    private final List<Lesson> lessons;
+    private final Supplier<List<Lesson>> lessonSource;
     private final Supplier<LessonCluster> clusterFactory;
     private final BiConsumer<String, String> eventSink;
     private volatile @Nullable ActiveLesson activeLesson;
@@ -19,14 +19,22 @@ public final class WebLessonController {
     /**
      * Creates the controller and publishes the list of lessons to the web UI.
      *
+     * @param lessonSource returns the lessons, and is called again whenever one begins
      * @param clusterFactory connects to the cluster for one run of a lesson
      * @param eventSink receives the name and the JSON payload of each event for the web UI
      */
     public WebLessonController(
-            List<Lesson> lessons, Supplier<LessonCluster> clusterFactory, BiConsumer<String, String> eventSink) {
-        this.lessons = lessons;
+            Supplier<List<Lesson>> lessonSource,
+            Supplier<LessonCluster> clusterFactory,
+            BiConsumer<String, String> eventSink) {
+        this.lessonSource = lessonSource;
         this.clusterFactory = clusterFactory;
         this.eventSink = eventSink;
+        readAndPublishLessons();
+    }
+
+    private List<Lesson> readAndPublishLessons() {
+        List<Lesson> lessons = lessonSource.get();
         JsonWriter lessonList = new JsonWriter().beginContainer('[');
         for (Lesson lesson : lessons) {
             lessonList.beginContainer('{').writeFieldName("name").writeString(lesson.name());
@@ -34,6 +42,7 @@ public final class WebLessonController {
             lessonList.writeFieldName("title").writeString(lesson.title()).endContainer('}');
         }
         eventSink.accept("lessons", lessonList.endContainer(']').toString());
+        return lessons;
     }
 
     /**
@@ -50,7 +59,7 @@ public final class WebLessonController {
             } else if (tokens[0].equals("experiment") && active != null) {
                 active.view().onUserExperiment();
             } else if (tokens[0].equals("begin") && tokens.length == 2) {
-                startLesson(Lesson.findByName(lessons, tokens[1]));
+                startLesson(Lesson.findByName(readAndPublishLessons(), tokens[1]));
             } else if (tokens[0].matches("[0-9]{1,6}") && tokens.length == 2 && active != null) {
                 active.view().submitReply(Integer.parseInt(tokens[0]), tokens[1]);
             }

@@ -140,13 +140,13 @@ public final class UiCommand implements Callable<Integer> {
         }
         // Without a signal handler, the shutdown hooks would remove a temporary cluster while the lesson is repairing
         // it.
-        try (Lecture lecture = Lecture.open(shell, lesson);
+        try (Lecture lecture = Lecture.open(shell, commands, lesson);
                 StopSignalHandler stop = new StopSignalHandler(shell)) {
             if (!lecture.hasTemporaryCluster()) {
                 shell.connection().shardMap(); // Fails with a helpful error if the cluster is unreachable.
             }
             GlobalSettings settings = lecture.settings().withFormat(OutputFormat.AUTO);
-            try (WebUi ui = new WebUi(commands, settings, lecture.environment(), "kvctl", port, lecture.lessons())) {
+            try (WebUi ui = new WebUi(commands, settings, lecture.environment(), "kvctl", port, lecture::readLessons)) {
                 printUrls(ui.fullAccessServer().url(), shareAddress == null ? null : ui.shareReadOnly(shareAddress));
                 if (shell.console().isStdoutTty()) {
                     shell.printInfo("Open the address in a browser. Ctrl-C ends the lecture.");

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import kvctl.cli.core.monitor.ClusterPoller;
 import kvctl.cli.core.output.JsonWriter;
@@ -50,7 +51,7 @@ final class WebUi implements AutoCloseable {
             Map<String, String> env,
             String commandPrefix,
             int port,
-            @Nullable List<Lesson> lecture) {
+            @Nullable Supplier<List<Lesson>> lecture) {
         cluster = new ClusterPoller(() -> Target.resolve(env, settings));
         cluster.webUiBroadcaster()
                 .publishAndRetain(
@@ -60,8 +61,8 @@ final class WebUi implements AutoCloseable {
                 lecture != null
                         ? lecture
                         : ProgramHostDir.existsIn(cluster.clusterDir())
-                                ? Lesson.loadExternalProgramLessons()
-                                : Lesson.loadStandardLessons(),
+                                ? Lesson::loadExternalProgramLessons
+                                : Lesson::loadStandardLessons,
                 shell::openLessonCluster,
                 cluster.webUiBroadcaster()::publishAndRetain);
         SequenceDiagramPager messages = new SequenceDiagramPager(cluster::clusterDir);
@@ -78,7 +79,7 @@ final class WebUi implements AutoCloseable {
                     ExitCode.CONFIG, "Can't listen on port " + port + ": " + e.getMessage() + ".", hint, e);
         }
         if (lecture != null) {
-            lessons.handleRequest("begin " + lecture.get(0).name());
+            lessons.handleRequest("begin " + lecture.get().get(0).name());
         }
     }
 

@@ -11,7 +11,10 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
+import kvctl.cli.CommandDispatcher;
+import kvctl.cli.core.shell.CommandRunner;
 import kvctl.text.UserException;
+import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -22,11 +25,23 @@ import org.junit.jupiter.params.provider.ValueSource;
 final class LessonFileTest {
     private static final Path EXAMPLE = Path.of("../examples/quorum.lesson");
 
+    private static final CommandRunner COMMANDS = new CommandDispatcher(LessonRecorder.createShell());
+    private static final CommandChecker CHECKER = new CommandChecker(COMMANDS);
+
+    @AfterAll
+    static void closeChecker() {
+        CHECKER.close();
+    }
+
+    private static List<Lesson> parse(String fileName, String text) {
+        return LessonFile.parse(fileName, text, CHECKER::findProblem);
+    }
+
     @ParameterizedTest
     @ValueSource(strings = {"lessons.txt", "sharding-lessons.txt", "program-lessons.txt"})
     void builtInLessonsAreValidFiles(String name) {
         String text = Lesson.readResource(name);
-        assertThat(LessonFile.parse(name, text)).isNotEmpty().isEqualTo(Lesson.parse(text));
+        assertThat(parse(name, text)).isNotEmpty().isEqualTo(Lesson.parse(text, name));
     }
 
     @Test
@@ -43,10 +58,10 @@ final class LessonFileTest {
                 text.replace("\n", "\r\n").getBytes(UTF_16),
                 ("\ufeff" + text.replace("\n", " \t\n  ")).getBytes(UTF_8),
                 text.replace("\n$ ", "\n$\u00a0 ").replace('\n', '\r').strip().getBytes(UTF_8));
+        Path file = temp.resolve("variant");
         for (byte[] variant : variants) {
-            assertThat(LessonFile.read(
-                            Files.write(temp.resolve("variant"), variant).toString()))
-                    .isEqualTo(LessonFile.read(EXAMPLE.toString()));
+            assertThat(LessonFile.read(Files.write(file, variant).toString(), COMMANDS))
+                    .isEqualTo(Lesson.parse(text, file.toString()));
         }
     }
 
@@ -66,31 +81,72 @@ final class LessonFileTest {
                     == a: A;* ring everything             | 2 | no directive
                     == a: A;$ put a 'b                    | 2 | not complete
                     == a: A;$ export --out all.tsv        | 2 | 'export' is not one of them
-                    == a: A;~ cluster down --purge --yes  | 2 | 'cluster' is not one of them
+                    == a: A;T;~ cluster down --purge --yes | 3 | 'cluster' is not one of them
                     == a: A;$ lock a -- touch b           | 2 | 'lock' is not one of them
-                    == a: A;~ lock a -- touch b           | 2 | 'lock' is not one of them
+                    == a: A;Text;~ lock a -- touch b      | 3 | 'lock' is not one of them
                     == a: A;% check run                   | 2 | 'check' is not one of them
                     == a: A;$ bench compare a b           | 2 | 'bench' is not one of them
                     == a: A;$ put a --file=notes.txt      | 2 | the option '--file=notes.txt'
                     == a: A;$ get a -c production         | 2 | the option '-c'
                     == a: A;$ check start --report a.html | 2 | the option '--report'
+                    == a: A;$ put {key}                   | 2 | 'put' needs a VALUE
+                    == a: A;Text;% kill                   | 3 | 'kill' needs NODE
+                    == a: A;$ put {key} 1 --limit 3       | 2 | Unknown option '--limit=3'
+                    == a: A;$ get {key} --read sloppy     | 2 | not a read consistency level
+                    == a: A;$ disk {leader} wobbly        | 2 | not 'wobbly'
+                    == a: A;$ wait sunshine               | 2 | not a state to wait for
                     """)
     void mistakeIsReportedWithItsLine(String lines, int lineNumber, String message) {
-        assertThatThrownBy(() -> LessonFile.parse("mine", lines.replace(';', '\n')))
+        assertThatThrownBy(() -> parse("mine", lines.replace(';', '\n')))
                 .isInstanceOf(UserException.class)
                 .hasMessageStartingWith("mine:" + lineNumber + ": ")
-                .hasMessageContaining(message);
+                .hasMessageContaining(message)
+                .hasMessageNotContaining("\n");
+    }
+
+    @Test
+    void allMistakesAreReportedInOrder() {
+        String text = "== a: A\n? Why?\n$ get\n- no\n\n$ kill {leadr}\n\n==b\n! all goes well\n$ get {key}";
+        assertThatThrownBy(() -> parse("mine", text))
+                .hasMessageMatching("mine:2: A question.*\nmine:3: 'get' needs.*\nmine:6: .*\nmine:8: .*\nmine:9: .*");
+        assertThatThrownBy(() -> parse("mine", "== a: A\n" + "$ get\n".repeat(100_000)))
+                .hasMessageEndingWith("mine:21: 'get' needs KEY.\nThe file has more mistakes.");
+    }
+
+    /** An earlier release ran these lessons, so the check of the arguments must neither reject nor wait for them. */
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "$ get => exit 2",
+                "$ get a => save code=value;$ get => exit {code}",
+                "$ get a => save key=value;;$ put a 1 --ttl {key}",
+                "$ put {followers}",
+                "$ wait healthy --timeout 1h",
+                "$ watch a",
+                "$ delete --prefix a",
+                "$ check start;$ check stop",
+                "$ put a 1 --request-id {id};$ heal {firstFault};$ move {shard} {other};$ leave {new}",
+                "Text;~ get"
+            })
+    void commandThatMaySucceedIsAccepted(String lines) {
+        assertThat(parse("mine", "== a: A\n" + lines.replace(';', '\n'))).hasSize(1);
+    }
+
+    @Test
+    void releasedFileIsAccepted() {
+        assertThat(LessonFile.read("src/test/resources/kvctl/released-6df877c9.lesson", COMMANDS))
+                .isNotEmpty();
     }
 
     @Test
     void controlCharacterIsReportedInsteadOfPrinted() {
-        assertThatThrownBy(() -> LessonFile.parse("mine", "== a: A\nText in \u001b[31mred"))
+        assertThatThrownBy(() -> parse("mine", "== a: A\nText in \u001b[31mred"))
                 .hasMessage("mine:2: The line contains a control character.");
     }
 
     @Test
     void commandCannotBePipedToAProgram() {
-        assertThatThrownBy(() -> LessonFile.parse("mine", "== a: A\n$ get a \\| cat"))
+        assertThatThrownBy(() -> parse("mine", "== a: A\n$ get a \\| cat"))
                 .hasMessageStartingWith("mine:2: A lesson runs only commands that act on the cluster");
     }
 
@@ -105,9 +161,9 @@ final class LessonFileTest {
             int from = random.nextInt(Math.min(3, line.length() + 1));
             lines.add(random.nextInt(lines.size()), line.substring(from, random.nextInt(from, line.length() + 1)));
             try {
-                assertThat(LessonFile.parse("mine", String.join("\n", lines))).isNotEmpty();
+                assertThat(LessonRecorder.parse(String.join("\n", lines))).isNotEmpty();
             } catch (UserException e) {
-                assertThat(e).hasMessageMatching("mine:\\d+: .*");
+                assertThat(e).hasMessageMatching("(recorded:\\d+: .*\n?)+");
                 rejected++;
             }
         }

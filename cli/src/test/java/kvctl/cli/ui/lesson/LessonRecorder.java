@@ -50,6 +50,11 @@ final class LessonRecorder {
     /** Whether the user asks to restore the cluster after the first step, which repeats that step. */
     boolean restoresOnce;
 
+    /** Whether the user experiments after the first step, and then continues. */
+    boolean experimentsOnce;
+
+    private boolean hasExperiment;
+
     private final LessonCluster simulated;
 
     /**
@@ -108,7 +113,7 @@ final class LessonRecorder {
 
     /** Runs the lessons of a file. An assertion is evaluated once, without waiting. */
     void run(String fileText) {
-        for (Lesson lesson : LessonFile.parse("recorded", fileText)) {
+        for (Lesson lesson : parse(fileText)) {
             transcript.add("lesson " + lesson.name() + " of lecture '" + lesson.lecture() + "'");
             Shell shell = createShell();
             try (LessonCluster real = new ShellLessonCluster(shell, createRunner(shell, ""))) {
@@ -119,7 +124,12 @@ final class LessonRecorder {
         }
     }
 
-    private static Shell createShell() {
+    /** Parses a file without checking the arguments of its commands, so that wrong ones also reach the parser. */
+    static List<Lesson> parse(String fileText) {
+        return LessonFile.parse("recorded", fileText, (line, savedVariables) -> null);
+    }
+
+    static Shell createShell() {
         return new Shell(
                 new TestConsole().console(),
                 GlobalSettings.fromEnvironment(Map.of()).withCluster("recorded"));
@@ -181,10 +191,16 @@ final class LessonRecorder {
             case "awaitNextStep" -> {
                 NavigationChoice choice = restoresOnce ? NavigationChoice.RESTORE : NavigationChoice.CONTINUE;
                 restoresOnce = false;
+                hasExperiment = experimentsOnce;
+                experimentsOnce = false;
                 yield choice;
             }
             case "hasVisualization" -> true;
-            case "takeUserExperiment" -> false;
+            case "takeUserExperiment" -> {
+                boolean isTaken = hasExperiment;
+                hasExperiment = false;
+                yield isTaken;
+            }
             default -> null;
         };
     }

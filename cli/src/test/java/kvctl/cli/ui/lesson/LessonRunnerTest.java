@@ -32,4 +32,21 @@ final class LessonRunnerTest {
                 .doesNotContain("kill");
         assertThat(recorder.commands).extracting(Object::toString).contains("kill <n5>");
     }
+
+    @Test
+    void experimentIsUndoneBeforeNextQuestion() {
+        LessonRecorder recorder = new LessonRecorder(SimulatedLessonClusters.startSharded());
+        recorder.experimentsOnce = true;
+        recorder.run("== mine: Mine\n$ put a 1\n\n? What happens?\n+ nothing\n- something");
+        assertThat(recorder.transcript)
+                .filteredOn(event -> event.matches("(showRestoring|onStepStarted|askQuestion|runs put).*"))
+                .containsExactly(
+                        "onStepStarted [1, 2]",
+                        "runs put <a> <1>",
+                        "showRestoring [true]",
+                        "runs put <a> <1>",
+                        "showRestoring [false]",
+                        "onStepStarted [2, 2]",
+                        "askQuestion [What happens?, [nothing, something]]");
+    }
 }

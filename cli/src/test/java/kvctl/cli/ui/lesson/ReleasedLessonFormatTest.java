@@ -75,13 +75,13 @@ final class ReleasedLessonFormatTest {
             recorder.storedValues.put("city", "Agra");
             assertThatThrownBy(() -> recorder.run(HEADING + "$ " + command))
                     .as(command)
-                    .hasMessageStartingWith("The cluster did not behave as this lesson expects");
+                    .hasMessageMatching("recorded:\\d: The cluster did not behave as this lesson expects.*");
         }
     }
 
     private static boolean isAccepted(String lines) {
         try {
-            return !LessonFile.parse("released", HEADING + lines).isEmpty();
+            return !LessonRecorder.parse(HEADING + lines).isEmpty();
         } catch (UserException e) {
             return false;
         }
