@@ -24,6 +24,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -52,6 +53,12 @@ final class LectureIT {
     /** The phase in which the migration is paused after a step, by lesson and step. */
     private static final Map<String, String> PAUSED_PHASES =
             Map.of("move 2", "catch up", "move 3", "freeze", "handover 1", "freeze", "handover 2", "freeze");
+
+    private static final String DEAD_NODES = "document.querySelectorAll('.figure.gone, #figure .node.down').length";
+
+    /** Summarizes the drawing of a Raft group or of a migration. */
+    private static final String PICTURE =
+            DEAD_NODES + " + ' dead, ' + (" + PHASE + " ?? document.querySelectorAll('.link.cut').length + ' cut')";
 
     @TempDir
     static Path temp;
@@ -172,6 +179,43 @@ final class LectureIT {
             page.pressKey("PageDown");
         }
         awaitPrompt("done");
+    }
+
+    /** Kills a leader after each step and continues at once. The next question must have its own picture again. */
+    @Tag("long")
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            value = {
+                "minority | 0 dead, 0 cut; 0 dead, 2 cut; 0 dead, 2 cut",
+                "handover | 0 dead, freeze; 1 dead, freeze"
+            })
+    void nextQuestionIsAskedAfterExperimentIsUndone(String name, String picturesOfQuestions) throws Exception {
+        Lesson lesson = begin(name);
+        List<String> pictures = List.of(picturesOfQuestions.split("; "));
+        assertThat(pictures).hasSize(lesson.steps().size() - 1);
+        for (int step = 1; step <= lesson.steps().size(); step++) {
+            if (awaitStep(step).equals("guess")) {
+                page.awaitExpressionValue(PICTURE, pictures.get(step - 2));
+            }
+            completeStep(name, step);
+            killLeaderInSlowMotion(name.equals("minority") && step == 2);
+            page.click(buttonLookupScript("#choices", "Next"));
+        }
+        awaitPrompt("done");
+    }
+
+    private static void killLeaderInSlowMotion(boolean isStepHeld) {
+        if (isStepHeld) {
+            page.awaitExpressionValue("document.body.classList.contains('held')", "true");
+        }
+        page.click("document.querySelector('.figure.leads .body, #figure .node.leads .body')");
+        String item = buttonLookupScript("#menu", "Kill");
+        page.awaitExpressionValue("!!" + item, "true");
+        String node = page.evaluate(item + ".textContent.split(' ').at(-1)");
+        page.click(item);
+        page.awaitExpressionValue("!!document.querySelector('[aria-label^=\"" + node + ": killed\"]')", "true");
+        page.awaitExpressionValue("document.querySelector('#slow[aria-pressed=true]')?.textContent", "10× slower");
     }
 
     /**

@@ -33,7 +33,7 @@ export function showSlide(next) {
   const previous = live;
   live = next;
   history.add(live);
-  hasExperiment &&= live?.turn === previous?.turn;
+  hasExperiment &&= live?.turn === previous?.turn && live?.takeaway === previous?.takeaway;
   if (!!live?.holds !== !!previous?.holds || live?.command && live.command !== previous?.command || !!live?.restoring !== !!previous?.restoring) {
     clearTimeout(holdTimer);
     heldAt = 0;
@@ -132,18 +132,24 @@ function turnPages(distance) {
 $('back').onclick = () => turnPages(-1);
 $('restore').onclick = () => controller.send(`${live.turn} restore`);
 
-// A command acts on the present, so the page returns to the current slide.
-addEventListener('commandstart', ({detail}) => {
-  if (live) {
-    if (live.takeaway) {
-      hasExperiment = true;
-    } else if (!HARMLESS_COMMAND.test(detail)) {
-      hasExperiment = true;
-      controller.send('experiment');
-    }
-    turnPages(Infinity);
+/**
+ * Tells the lesson that the user is about to run a command. It acts on the present, so the page returns to the current slide.
+ * Resolves to whether this is the first command to change the cluster while the lesson waits for the user.
+ */
+export async function beginExperiment(line) {
+  if (!live) {
+    return false;
   }
-});
+  const changesStep = !live.takeaway && !HARMLESS_COMMAND.test(line);
+  const isFirst = changesStep && !hasExperiment && ['guess', 'next'].includes(live.waits);
+  hasExperiment ||= changesStep || !!live.takeaway;
+  turnPages(Infinity);
+  if (changesStep) {
+    clearTimeout(holdTimer);
+    await controller.send('experiment');
+  }
+  return isFirst;
+}
 
 function createButton(text, kind, line) {
   return Object.assign(document.createElement('button'), {type: 'button', textContent: text, className: kind, disabled: !line, onclick: () => controller.send(line)});

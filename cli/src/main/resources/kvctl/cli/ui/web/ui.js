@@ -1,9 +1,9 @@
 import './feed.js';
 import {describeMessage, describeNode} from './inspector.js';
-import {setLessonController} from './lesson.js';
+import {beginExperiment, setLessonController} from './lesson.js';
 import {closeMenu, openMenu} from './menu.js';
 import {current, displayedScene, seek, isPaused, onSelect, pauseAtLatest} from './picture.js';
-import {runCommand} from './run.js';
+import {beforeCommand, runCommand} from './run.js';
 import {post, source} from './server.js';
 
 /** The interactive controls of the web UI, which read-only viewers do not get: context menus, the command line and lessons. */
@@ -92,7 +92,23 @@ $('append').onclick = () => writeSample('append');
 
 // --- lessons ---
 
-const sendLessonLine = line => post('lesson', line);
+/** Sends a line to the lessons. It fails if a lesson begins whose file now has mistakes, which the footer then shows. */
+async function sendLessonLine(line) {
+  const {code, err} = await post('lesson', line);
+  if (code) {
+    $('ran').textContent = '';
+    $('said').className = 'bad';
+    $('said').textContent = $('said').title = err;
+  }
+}
+
+// A lesson may have nearly stopped the clocks, and at full speed an election is too fast to see.
+beforeCommand(async line => {
+  if (await beginExperiment(line) && !current().map.programs) {
+    await post('run', 'slow');
+  }
+});
+
 source.addEventListener('lessons', event => {
   lessons = JSON.parse(event.data);
   setLessonController({send: sendLessonLine, nextLesson});
@@ -119,7 +135,8 @@ onSelect((element, target) => {
     return;
   }
   const commands = target.node ? nodeCommands(target.node) : linkCommands(target);
-  openMenu(element, isPaused() && !document.body.classList.contains('simulated') ? [['Go to now', 'this is the past', () => (closeMenu(), seek(-1))]] : commands.map(([label, line]) => [label, line, () => runCommand(line)]),
+  const isPast = isPaused() && !document.body.matches('.simulated, .held'); // A lesson's own pause shows the current step.
+  openMenu(element, isPast ? [['Go to now', 'this is the past', () => (closeMenu(), seek(-1))]] : commands.map(([label, line]) => [label, line, () => runCommand(line)]),
     target.node && displayedScene().group && (scene => describeNode(scene, target.node.id)));
 });
 
