@@ -351,8 +351,8 @@ public final class StateStore {
     }
 
     /**
-     * Performs periodic housekeeping: flushes the memtable if the {@link FlushSchedule} says so or disk space is low, and
-     * lets the engine reclaim space.
+     * Performs periodic housekeeping: flushes the memtable if its {@link FlushSchedule} is due or disk space is low,
+     * and lets the engine reclaim space.
      */
     public void runMaintenance() {
         updateLentMemory();
