@@ -27,6 +27,19 @@ public record ProcessRef(long pid, long startMs, String born) {
 
     private static final String SIGNAL_PROCESS_SCRIPT = "kill -s \"$1\" \"$2\"";
 
+    /**
+     * Defines the shell function {@code is_reused}, for scripts that signal a process long after they were given its
+     * {@linkplain #toShellArgument argument}. It succeeds if another process is known to have the pid now.
+     */
+    public static final String IS_REUSED_FUNCTION = """
+            is_reused() {
+                tick=${1#*:}
+                [ -n "$tick" ] && stat=$(cat "/proc/${1%:*}/stat" 2>/dev/null) || return 1
+                set -- ${stat##*) }
+                [ "${20}" != "$tick" ]
+            }
+            """;
+
     /** The state of a process, as reported by the operating system. */
     public enum Life {
         /** The process exists and may be scheduled on a CPU. */
@@ -47,6 +60,11 @@ public record ProcessRef(long pid, long startMs, String born) {
         return ProcessHandle.of(pid)
                 .map(handle -> new ProcessRef(
                         pid, readStartTimeMs(handle), readBootIdAndStartTick(readStatFields(statPath(pid)))));
+    }
+
+    /** Returns {@code PID:TICK} for {@link #IS_REUSED_FUNCTION}. The start tick is empty if it is unknown. */
+    public String toShellArgument() {
+        return pid + ":" + born.substring(born.indexOf('/') + 1);
     }
 
     /** Returns false only if the machine is known to have rebooted since the process started. */

@@ -14,8 +14,22 @@ import org.jspecify.annotations.Nullable;
  * never left suspended.
  */
 public final class ProcessFreezer implements AutoCloseable {
-    private static final String GUARD_SCRIPT =
-            "trap '' PIPE; kill -s STOP -- \"$@\" 2>/dev/null; echo; read -r end; kill -s CONT -- \"$@\" 2>/dev/null";
+    /** The guard's script. Its first argument is a hyphen to signal process groups, and the others are processes. */
+    private static final String GUARD_SCRIPT = ProcessRef.IS_REUSED_FUNCTION + """
+            trap '' PIPE
+            prefix=$1
+            shift
+            processes=$*
+            send() {
+                targets=
+                for process in $processes; do is_reused "$process" || targets="$targets $prefix${process%:*}"; done
+                kill -s "$1" -- $targets 2>/dev/null
+            }
+            send STOP
+            echo
+            read -r end
+            send CONT
+            """;
 
     private static final long POLL_INTERVAL_MS = 1;
 
@@ -45,7 +59,8 @@ public final class ProcessFreezer implements AutoCloseable {
         }
         List<String> args = new ArrayList<>(
                 List.of("/bin/sh", "-c", NodeLauncher.NEW_SESSION_SCRIPT, "sh", "/bin/sh", "-c", GUARD_SCRIPT, "sh"));
-        processes.forEach(process -> args.add((areGroups ? "-" : "") + process.pid()));
+        args.add(areGroups ? "-" : "");
+        processes.forEach(process -> args.add(process.toShellArgument()));
         guard = new ProcessBuilder(args).start();
         try {
             if (guard.getInputStream().read() < 0) {

@@ -11,6 +11,8 @@ import kvctl.cluster.local.ProcessRef.Life;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 
 /** Tests that suspended processes resume when the freezer is closed or its JVM is killed. */
 final class ProcessFreezerTest {
@@ -38,6 +40,18 @@ final class ProcessFreezerTest {
             assertThat(freezer.frozenDurationMs()).isNotNegative();
         }
         assertThat(ref.life()).isEqualTo(Life.RUNNING);
+    }
+
+    @Test
+    @EnabledOnOs(OS.LINUX)
+    void processThatReusesAPidIsNotSignaled() throws Exception {
+        ProcessRef formerOwner = new ProcessRef(ref.pid(), 0, "boot/1");
+        ref.pause();
+        await().atMost(TIMEOUT).until(ref::isStill);
+
+        new ProcessFreezer(List.of(formerOwner)).close();
+
+        assertThat(ref.life()).isEqualTo(Life.PAUSED);
     }
 
     @Test

@@ -21,19 +21,19 @@ import kvctl.cluster.local.ProcessRef;
  */
 final class ProcessTree implements AutoCloseable {
     /**
-     * Each line of input replaces the list of pids. A process is suspended before its children are listed, so that it
+     * Each line of input replaces the list of processes. A process is suspended before its children are listed, so that it
      * cannot start another one unnoticed.
      */
-    private static final String WATCHDOG_SCRIPT = """
+    private static final String WATCHDOG_SCRIPT = ProcessRef.IS_REUSED_FUNCTION + """
             trap '' HUP INT QUIT TERM TSTP
             kill_tree() {
               kill -s STOP "$1" || return
               for child in $(cat /proc/"$1"/task/*/children || pgrep -P "$1"); do kill_tree "$child"; done
               kill -s KILL "$1"
             }
-            pids=
-            while read -r line; do pids=$line; done
-            for pid in $pids; do kill_tree "$pid"; done
+            processes=
+            while read -r line; do processes=$line; done
+            for process in $processes; do is_reused "$process" || kill_tree "${process%:*}"; done
             """;
 
     private static final long WATCHDOG_TIMEOUT_MS = 100;
@@ -56,8 +56,9 @@ final class ProcessTree implements AutoCloseable {
             watchdogInput.close();
             throw e;
         }
-        watchdogInput.println(command.pid());
+        watchdogInput.println(command.pid() + ":"); // Reading the start time takes a moment, in which the JVM may die.
         ProcessRef.of(command.pid()).ifPresent(recorded::add);
+        updateWatchdog();
     }
 
     CompletableFuture<?> onExit() {
@@ -94,8 +95,7 @@ final class ProcessTree implements AutoCloseable {
     }
 
     private void updateWatchdog() {
-        watchdogInput.println(
-                recorded.stream().map(process -> Long.toString(process.pid())).collect(Collectors.joining(" ")));
+        watchdogInput.println(recorded.stream().map(ProcessRef::toShellArgument).collect(Collectors.joining(" ")));
     }
 
     /**

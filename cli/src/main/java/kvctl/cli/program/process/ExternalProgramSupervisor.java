@@ -165,6 +165,8 @@ final class ExternalProgramSupervisor {
             if (hasRunFile && state == NodeRun.State.KILLED) {
                 // The command has killed only the root's process group. The other processes get no time to clean up.
                 processTree.kill();
+            } else {
+                processTree.refresh(); // Finds the orphans in the root's session before its id can be reused.
             }
             programNode.unregister();
             logThread.join(CHILD_EXIT_GRACE_MS);

@@ -31,9 +31,8 @@ final class ProcessTable {
     private long lastListingNs = System.nanoTime();
 
     /**
-     * A process as it was when it was first listed.
+     * A process as it was when it was first listed. Its parent may have exited since, and any of its ids may have been reused.
      *
-     * @param startTicks the start time in clock ticks since boot
      * @param variable the process's {@code NAME=value} entry for the table's environment variable, which is empty if it
      *     has none, or null if its environment could not be read
      */
@@ -41,7 +40,6 @@ final class ProcessTable {
             long pid,
             long parentPid,
             long sessionId,
-            long startTicks,
             @Nullable String variable) {}
 
     ProcessTable(String variableName) {
@@ -70,18 +68,13 @@ final class ProcessTable {
         return entries;
     }
 
-    /** Returns whether an entry's pid still belongs to the same process. */
-    boolean isCurrent(Entry entry) {
-        Entry current = read(entry.pid());
-        return current != null && current.startTicks() == entry.startTicks();
-    }
-
-    /** Reads a process's files, and returns null if the process does not exist. */
-    private @Nullable Entry read(long pid) {
+    /** Reads a process's files without the cache, and returns null if the process does not exist. */
+    @Nullable
+    Entry read(long pid) {
         String stat = readFile(pid, "stat");
         // The fields are counted from the end of the command name, which may contain spaces.
-        String[] fields = stat.substring(stat.lastIndexOf(')') + 1).split(" ", 22);
-        if (fields.length < 22) {
+        String[] fields = stat.substring(stat.lastIndexOf(')') + 1).split(" ", 6);
+        if (fields.length < 6) {
             return null;
         }
         String environment = readFile(pid, "environ");
@@ -89,8 +82,7 @@ final class ProcessTable {
                 .filter(entry -> entry.startsWith(variablePrefix))
                 .findFirst()
                 .orElse(environment.isEmpty() ? null : "");
-        return new Entry(
-                pid, Long.parseLong(fields[2]), Long.parseLong(fields[4]), Long.parseLong(fields[20]), variable);
+        return new Entry(pid, Long.parseLong(fields[2]), Long.parseLong(fields[4]), variable);
     }
 
     /** Returns the content of a process's file, or an empty string if the process is gone or is another user's. */

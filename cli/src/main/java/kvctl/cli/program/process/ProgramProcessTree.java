@@ -9,6 +9,8 @@ import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
 import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.process.ExternalProgramCommand;
 import kvctl.cluster.process.NodeLauncher;
@@ -28,7 +30,8 @@ final class ProgramProcessTree {
 
     /**
      * The guard's script, whose argument is the run's environment entry. The first input line is the pid of the root.
-     * Each further line has a signal name and its targets, and is acknowledged with an empty line. The search at the
+     * Each further line has a signal name and its targets, and is acknowledged with an empty line. The line
+     * {@code forget} says that the pid of the root may be reused. The search at the
      * end of the input is repeated because a process may fork before it is killed.
      */
     private static final String GUARD_SCRIPT = """
@@ -36,6 +39,7 @@ final class ProgramProcessTree {
             exec 2>/dev/null
             read -r root
             while read -r signal targets; do
+                [ "$signal" != forget ] || { root=; continue; }
                 for target in $targets; do kill -s "$signal" -- "$target"; done
                 echo
             done
@@ -69,6 +73,7 @@ final class ProgramProcessTree {
     private final Set<ProcessHandle> members = new LinkedHashSet<>();
 
     private long nextRefreshNs = System.nanoTime();
+    private boolean ownsSession = true;
     private boolean isClosed;
 
     /**
@@ -181,18 +186,41 @@ final class ProgramProcessTree {
         members.forEach(member -> pids.add(member.pid()));
         List<ProcessTable.Entry> candidates = PROCESS_TABLE.list();
         // Once the root has been reaped, a process with its pid is unrelated, and so is that process's session.
-        boolean isRootPidReused =
-                !pids.contains(root.pid()) && candidates.stream().anyMatch(each -> each.pid() == root.pid());
+        if (!pids.contains(root.pid()) && candidates.stream().anyMatch(each -> each.pid() == root.pid())) {
+            forgetSession();
+        }
+        Predicate<ProcessTable.Entry> isMember = entry -> runIdEntry.equals(entry.variable())
+                || pids.contains(entry.parentPid())
+                || (ownsSession && entry.sessionId() == root.pid());
         for (int previousCount = -1; previousCount != pids.size(); ) {
             previousCount = pids.size();
             for (ProcessTable.Entry candidate : candidates) {
-                boolean isMember = runIdEntry.equals(candidate.variable())
-                        || pids.contains(candidate.parentPid())
-                        || (candidate.sessionId() == root.pid() && !isRootPidReused);
-                if (isMember && !pids.contains(candidate.pid()) && PROCESS_TABLE.isCurrent(candidate)) {
-                    pids.add(candidate.pid());
-                    ProcessHandle.of(candidate.pid()).ifPresent(members::add);
+                if (!pids.contains(candidate.pid()) && isMember.test(candidate)) {
+                    // The listing may be outdated, so the decision rests on an entry that is newer than the handle.
+                    ProcessHandle.of(candidate.pid())
+                            .filter(process -> Stream.ofNullable(PROCESS_TABLE.read(process.pid()))
+                                    .anyMatch(isMember))
+                            .ifPresent(process -> {
+                                pids.add(process.pid());
+                                members.add(process);
+                            });
                 }
+            }
+        }
+        if (!pids.contains(root.pid())
+                && candidates.stream().noneMatch(each -> pids.contains(each.pid()) && each.sessionId() == root.pid())) {
+            forgetSession();
+        }
+    }
+
+    /** Stops identifying processes by the root's pid, which is free for reuse once its session is empty. */
+    private void forgetSession() {
+        if (ownsSession) {
+            ownsSession = false;
+            try {
+                writeToGuard("forget");
+            } catch (IOException e) {
+                // The guard has exited, so it sends no more signals.
             }
         }
     }
