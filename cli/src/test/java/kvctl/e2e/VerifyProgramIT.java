@@ -20,6 +20,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Grades the example Raft implementation, with and without planted bugs, using {@code kvctl verify --program}. */
 final class VerifyProgramIT {
@@ -148,12 +149,10 @@ final class VerifyProgramIT {
 
     @Tag("long")
     @Tag("alone")
-    @Test
-    void searchFindsABugThatNoScenarioTargetsAndShrinksItsSchedule() throws Exception {
-        JsonNode search = row(
-                grade(programWith("acknowledges-its-whole-log"), "Search --seed 1")
-                        .assertExitCode(11),
-                "Search");
+    @ParameterizedTest
+    @ValueSource(strings = {"acknowledges-its-whole-log", "counts-old-acknowledgements+rpc"})
+    void searchFindsABugThatNoScenarioTargetsAndShrinksItsSchedule(String bug) throws Exception {
+        JsonNode search = row(grade(programWith(bug), "Search --seed 1").assertExitCode(11), "Search");
 
         Matcher lengths = Pattern.compile("a schedule of (\\d+) steps.*these (\\d+) steps")
                 .matcher(search.path("steps").toString());

@@ -15,7 +15,7 @@ from typing import Any
 sys.dont_write_bytecode = True
 from mistakes import CommitsEarlierTerms, ForgetsItsVote, ReadsWithoutQuorum  # noqa: E402
 from raft import Body, Raft  # noqa: E402
-from raft_styles import Envelope, Forwards, PreVote, Snapshots  # noqa: E402
+from raft_styles import Envelope, Forwards, PreVote, Rpc, Snapshots  # noqa: E402
 
 
 class VotesTwice(Raft):
@@ -74,6 +74,12 @@ class AcknowledgesItsWholeLog(Raft):
         super().on_appended(sender, {**body, "index": min(body["index"], len(self.log) - 1)})
 
 
+class CountsOldAcknowledgements(Raft):
+    def on_appended(self, sender: str, body: Body) -> None:
+        is_usable = body["ok"] and body["index"] < len(self.log)
+        super().on_appended(sender, {**body, "term": self.term} if is_usable else body)
+
+
 class IgnoresSnapshotKeys(Snapshots):
     def install(self, keys: dict[str, Any]) -> None:
         pass
@@ -113,6 +119,7 @@ VARIANTS = {
     "pre-vote": PreVote,
     "forwards": Forwards,
     "envelope": Envelope,
+    "rpc": Rpc,
     "snapshots": Snapshots,
     "hides-its-term": HidesItsTerm,
     "commits-earlier-terms": CommitsEarlierTerms,
@@ -126,6 +133,7 @@ VARIANTS = {
     "always-truncates": AlwaysTruncates,
     "follower-forgets-its-log": FollowerForgetsItsLog,
     "acknowledges-its-whole-log": AcknowledgesItsWholeLog,
+    "counts-old-acknowledgements": CountsOldAcknowledgements,
     "ignores-snapshot-keys": IgnoresSnapshotKeys,
     "snapshot-index-lags": SnapshotIndexLags,
     "stops-after-its-first-term": StopsAfterItsFirstTerm,

@@ -74,6 +74,25 @@ class Envelope(Raft):
         super().receive({**message, "body": message["body"].get("message", message["body"])})
 
 
+class Rpc(Raft):
+    """Answers appends and vote requests with in_reply_to, so that kvctl cannot duplicate the replies."""
+
+    last_id = 0
+    request_id = 0
+
+    def send(self, dest: str, body: Body) -> None:
+        if body["type"] in ("append", "request_vote"):
+            self.last_id += 1
+            body = {**body, "msg_id": self.last_id}
+        elif body["type"] in ("appended", "vote"):
+            body = {**body, "in_reply_to": self.request_id}
+        super().send(dest, body)
+
+    def receive(self, message: Body) -> None:
+        self.request_id = message["body"].get("msg_id", 0)
+        super().receive(message)
+
+
 class Snapshots(Raft):
     """Sends its keys to a follower that is too far behind. The log is not compacted, so it is sent along with them."""
 

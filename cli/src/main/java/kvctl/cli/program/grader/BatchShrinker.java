@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.BiPredicate;
 import java.util.function.Function;
+import java.util.function.IntPredicate;
 import java.util.stream.IntStream;
 import kvctl.cli.program.grader.Schedule.Step;
 
@@ -28,11 +29,15 @@ final class BatchShrinker {
     }
 
     Schedule shrink(Schedule failing) {
-        List<BiPredicate<Step, Step>> boundaries = List.of(
-                (previous, next) -> previous instanceof Schedule.Inspect && next instanceof Schedule.Elect,
-                (previous, next) -> next.startsRound(),
-                (previous, next) -> true);
-        Schedule shortest = failing;
+        BiPredicate<Step, Step> startsEpisode =
+                (previous, next) -> previous instanceof Schedule.Inspect && next instanceof Schedule.Elect;
+        List<BiPredicate<Step, Step>> boundaries =
+                List.of(startsEpisode, (previous, next) -> next.startsRound(), (previous, next) -> true);
+        // One episode usually suffices, and runs much faster than a schedule without one of its episodes.
+        List<Schedule> episodes = split(failing, startsEpisode).stream()
+                .map(part -> select(failing, part::contains))
+                .toList();
+        Schedule shortest = findShortest(findFailing.apply(episodes), failing);
         for (BiPredicate<Step, Step> isBoundary : boundaries) {
             Schedule before;
             do {
@@ -57,9 +62,13 @@ final class BatchShrinker {
         }
         combinations.removeAll(stillFailing);
         stillFailing.addAll(findFailing.apply(combinations));
-        return stillFailing.stream()
+        return findShortest(stillFailing, failing);
+    }
+
+    private static Schedule findShortest(Set<Schedule> schedules, Schedule fallback) {
+        return schedules.stream()
                 .min(Comparator.comparingInt(schedule -> schedule.steps().size()))
-                .orElse(failing);
+                .orElse(fallback);
     }
 
     /** Returns the step indexes of each part, last first. */
@@ -77,10 +86,14 @@ final class BatchShrinker {
     }
 
     private static Schedule without(Schedule schedule, Set<Integer> indexes) {
+        return select(schedule, index -> !indexes.contains(index));
+    }
+
+    private static Schedule select(Schedule schedule, IntPredicate isKept) {
         return new Schedule(
                 schedule.nodeCount(),
                 IntStream.range(0, schedule.steps().size())
-                        .filter(index -> !indexes.contains(index))
+                        .filter(isKept)
                         .mapToObj(schedule.steps()::get)
                         .toList());
     }

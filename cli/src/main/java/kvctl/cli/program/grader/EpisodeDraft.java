@@ -20,10 +20,10 @@ import kvctl.cli.program.process.EmbeddedProgramCluster;
  */
 final class EpisodeDraft {
     /** The number of appends that is usually enough to repair a follower's log. */
-    private static final int APPENDS_TO_REPAIR = 4;
+    static final int APPENDS_TO_REPAIR = 4;
 
     /** The limit for a step that ends earlier, when its writes have committed. */
-    private static final int APPENDS_TO_COMMIT = 10;
+    static final int APPENDS_TO_COMMIT = 10;
 
     /** The number of committed entries that a follower must miss to need a snapshot at the grader's threshold. */
     private static final int SNAPSHOT_LAG = EmbeddedProgramCluster.SNAPSHOT_ENTRIES + 1;
@@ -78,12 +78,14 @@ final class EpisodeDraft {
         return situations.contains(situation);
     }
 
-    List<Step> steps() {
-        return steps;
+    /** Returns the number of situations per election. Waiting for elections takes most of an episode's time. */
+    double density() {
+        return (double) situations.size()
+                / steps.stream().filter(Step::startsRound).count();
     }
 
-    String lastLeader() {
-        return leader.name;
+    Episode toEpisode() {
+        return new Episode(List.copyOf(steps), leader.name);
     }
 
     // --- rounds ---
@@ -145,11 +147,7 @@ final class EpisodeDraft {
 
     private void startTerm(NodeModel candidate, List<NodeModel> voters) {
         candidate.follow(++term);
-        candidate.voteTerm = term;
-        for (NodeModel voter : voters) {
-            voter.follow(term);
-            voter.voteTerm = term;
-        }
+        voters.forEach(voter -> voter.follow(term));
     }
 
     /** Sends the leader requests, connects it to a bare majority or to fewer nodes, and delivers late messages. */
@@ -204,12 +202,6 @@ final class EpisodeDraft {
         }
         List<NodeModel> followers =
                 choose(others(node), pick(quorum() - 2, quorum() - 1, quorum() - 1), each -> each.isLeader ? 1 : 4);
-        List<NodeModel> nonVoters = filter(nodes, each -> each.appendTerm == term && each.voteTerm <= node.term);
-        if (mayRestart && !nonVoters.isEmpty()) {
-            followers = nonVoters.subList(0, 1);
-            disturb(followers.get(0));
-            followers.get(0).hasMetDeposedLeader = true;
-        }
         steps.add(new Schedule.Read(node.name));
         steps.add(new Schedule.Redeliver(node.name));
         replicate(node, followers, APPENDS_TO_REPAIR, false);
@@ -291,9 +283,6 @@ final class EpisodeDraft {
                             ? RiskySituation.DISTURBED_VOTER_WAS_OVERWRITTEN
                             : RiskySituation.DISTURBED_VOTER);
         }
-        if (mayRestart && deniers.stream().allMatch(node -> node.isDisturbed && node.hasMetDeposedLeader)) {
-            situations.add(RiskySituation.RESTARTED_VOTER_MET_DEPOSED_LEADER);
-        }
         startTerm(candidate, voters);
         steps.addAll(List.of(
                 new Schedule.Elect(candidate.name, names(voters), Candidacy.STALE_LOG),
@@ -313,7 +302,6 @@ final class EpisodeDraft {
 
     private void disturb(NodeModel node) {
         node.isDisturbed = true;
-        node.hasMetDeposedLeader = false;
         node.isLeader &= !mayRestart;
         steps.add(mayRestart ? new Schedule.Restart(node.name) : new Schedule.Redeliver(node.name));
     }

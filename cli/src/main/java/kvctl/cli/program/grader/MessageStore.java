@@ -31,6 +31,7 @@ final class MessageStore {
 
     private final Set<RequestId> answeredRequests = new HashSet<>();
     private boolean isDuplicationEnabled;
+    private boolean hasRpcAcknowledgements;
 
     private record RequestId(String sender, String receiver, long msgId) {}
 
@@ -57,6 +58,7 @@ final class MessageStore {
      */
     synchronized void add(InterceptedMessage intercepted, Message message, long term, long replyId, Action action) {
         Entry entry = new Entry(intercepted, message, term, replyId);
+        hasRpcAcknowledgements |= replyId != 0 && message.role() == MessageRole.APPEND_REPLY;
         boolean isFull = entries.size() >= MAX_MESSAGES;
         if (action == Action.DELIVER) {
             deliver(entry);
@@ -145,6 +147,11 @@ final class MessageStore {
         isDuplicationEnabled = true;
     }
 
+    /** Returns whether the program has acknowledged appends with RPC replies, which cannot be duplicated. */
+    synchronized boolean hasRpcAcknowledgements() {
+        return hasRpcAcknowledgements;
+    }
+
     /** Delivers the vote request with the highest term that was sent to a node, so that the node learns that term. */
     synchronized void deliverLatestVoteRequest(String node) {
         List<Entry> requests =
@@ -158,7 +165,16 @@ final class MessageStore {
      * to the newest one that the node has received. If a role has many, an evenly spaced sample of them is delivered.
      */
     synchronized void redeliver(String node) {
-        List<Entry> received = select(entry -> entry.message.to().equals(node));
+        redeliver(node, entry -> true);
+    }
+
+    /** Like {@link #redeliver}, but keeps the acknowledgements that can be delivered only once for the next leadership. */
+    synchronized void redeliverToCandidate(String node) {
+        redeliver(node, entry -> entry.replyId == 0 || entry.message.role() != MessageRole.APPEND_REPLY);
+    }
+
+    private void redeliver(String node, Predicate<Entry> filter) {
+        List<Entry> received = select(entry -> entry.message.to().equals(node) && filter.test(entry));
         Collections.reverse(received);
         List<Entry> old = new ArrayList<>();
         boolean isOvertaken = false;

@@ -19,17 +19,11 @@ final class NodeModel {
     boolean hasLed;
     boolean wasOverwritten;
 
-    /** The last term in which the node voted. */
-    int voteTerm;
-
     /** The last term in which the node accepted an append. */
     int appendTerm;
 
     /** Whether the node was restarted or got old messages in this round, so that a bug may have lost its state. */
     boolean isDisturbed;
-
-    /** Whether a deposed leader has sent the node appends since it was disturbed. */
-    boolean hasMetDeposedLeader;
 
     /** Whether a bug may have made the node apply a wrong entry. */
     boolean needsInspection;

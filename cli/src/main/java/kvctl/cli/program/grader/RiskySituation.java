@@ -16,8 +16,6 @@ enum RiskySituation {
     DISTURBED_VOTER,
     /** Like {@link #DISTURBED_VOTER}, after the voter's log was overwritten. */
     DISTURBED_VOTER_WAS_OVERWRITTEN,
-    /** Like {@link #DISTURBED_VOTER}, after the voter, which learned the term from an append, met a deposed leader. */
-    RESTARTED_VOTER_MET_DEPOSED_LEADER,
     /** A second candidate for a term asks a voter that was restarted or has accepted an append since it voted. */
     SECOND_CANDIDATE,
     /** A candidate whose votes are delayed is asked for its own vote in the same term. */
@@ -34,11 +32,11 @@ enum RiskySituation {
     /**
      * Returns how often the search aims for this situation, relative to the others. It is 0 if drafts hardly reach it.
      */
-    int weight(int nodeCount, boolean mayRestart, boolean hasNoOp) {
+    int weight(int nodeCount, boolean hasNoOp) {
         return switch (this) {
-            // These two need five nodes, so they get a larger share of those schedules.
-            case OLD_ACKNOWLEDGEMENTS_SUFFICE -> nodeCount == 5 ? 3 : 0;
-            case RESTARTED_VOTER_MET_DEPOSED_LEADER -> nodeCount == 5 && mayRestart ? 2 : 0;
+            case OLD_ACKNOWLEDGEMENTS_SUFFICE -> nodeCount == 5 ? 1 : 0;
+            // The rival must ask for exactly the leader's term, so programs often deviate from these drafts.
+            case SECOND_CANDIDATE -> 2;
             // An empty entry travels with the old entries, and commits them legitimately.
             case MAJORITY_ENTRY_LOST -> nodeCount != 4 && !hasNoOp ? 1 : 0;
             case DISTURBED_VOTER_WAS_OVERWRITTEN, COMPETING_CANDIDATES, COMMIT_INDEX_COVERS_CONFLICT ->

@@ -5,7 +5,6 @@ import static kvctl.cluster.process.ExternalProgramCommand.shellQuote;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Objects;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import kvctl.cli.program.grader.ProgramScenario.Requirement;
@@ -33,7 +32,7 @@ public final class ScenarioRunner implements AutoCloseable {
     private @Nullable String firstHang;
     private @Nullable String firstViolation;
     private @Nullable String outputWarning;
-    private @Nullable String searchWarning;
+    private List<String> searchWarnings = List.of();
 
     /**
      * The result of a scenario.
@@ -94,7 +93,7 @@ public final class ScenarioRunner implements AutoCloseable {
         if (scenario.isSearch()) {
             try (ScheduleSearch search = new ScheduleSearch(options, profile, caseLog, this::isStopRequested)) {
                 ScenarioExecution failed = search.run();
-                searchWarning = search.findWarning();
+                searchWarnings = search.findWarnings();
                 return failed == null ? toResult(scenario, search.findSkipReason()) : reportFailure(scenario, failed);
             }
         }
@@ -128,10 +127,11 @@ public final class ScenarioRunner implements AutoCloseable {
     }
 
     /**
-     * Returns the warnings about the first line of standard output that was not a message, and about a short search.
+     * Returns the warnings about the first line of standard output that was not a message, and those of the search.
      */
     public List<String> warnings() {
-        return Stream.of(outputWarning, searchWarning).filter(Objects::nonNull).toList();
+        return Stream.concat(Stream.ofNullable(outputWarning), searchWarnings.stream())
+                .toList();
     }
 
     /** Returns the shell command that runs the given scenarios again. */

@@ -38,6 +38,12 @@ final class ScheduleExecutor {
     private @Nullable ReplayProbe probe;
     private int electionsWon;
 
+    /**
+     * Whether a resumed node has handled its expired election timer before its input, as programs with a timer thread
+     * do. Such a voter runs for the next term itself, so a candidate must skip that term.
+     */
+    private boolean doTimersFireFirst;
+
     /** The indexes of the keys that the last two recoveries wrote. The keys before the first have been read. */
     private int firstKeyToRead;
 
@@ -94,6 +100,7 @@ final class ScheduleExecutor {
             firstKeyToRead = lastRecoveryKey;
             lastRecoveryKey = context.keys().size();
             context.writeNewKey(context.nodes());
+            awaitFollowers();
             readRecentKeys(context.lastResponder());
         }
     }
@@ -141,17 +148,25 @@ final class ScheduleExecutor {
         IntSupplier requests = countFromNow(candidate, step.voters(), MessageRole::isElectionRequest);
         IntSupplier replies = countFromNow(step.voters(), candidate, MessageRole::isElectionReply);
         resumeAfterDelivery(runsVoters ? participants : List.of(candidate));
+        int timeouts = doTimersFireFirst && step.candidacy() != Candidacy.SAME_TERM ? 2 : 1;
         context.await(
-                () -> requests.getAsInt() >= step.voters().size() || hasWon(candidate, winsBefore),
-                Math.max(4 * context.graceMs(), 3 * context.profile().electionMs()));
+                () -> requests.getAsInt() >= timeouts * step.voters().size() || hasWon(candidate, winsBefore),
+                timeouts * Math.max(4 * context.graceMs(), 3 * context.profile().electionMs()));
+        long term = network.requestedTerm(candidate);
+        List<String> behind = step.voters().stream()
+                .filter(voter -> network.requestedTerm(voter) < term)
+                .toList();
         resumeAfterDelivery(participants);
         context.await(
                 () -> replies.getAsInt() >= requests.getAsInt() || hasWon(candidate, winsBefore),
                 context.graceMs() / 2);
+        doTimersFireFirst |= step.candidacy() == Candidacy.LEGITIMATE
+                && !context.profile().hasPreVote()
+                && behind.stream().anyMatch(voter -> network.requestedTerm(voter) == term);
         if (step.candidacy() == Candidacy.VOTES_HELD) {
             return false;
         } else if (!context.await(() -> hasWon(candidate, winsBefore), 2 * processingMs())) {
-            network.store().redeliver(candidate);
+            network.store().redeliverToCandidate(candidate);
         }
         return context.await(() -> hasWon(candidate, winsBefore), context.graceMs() / 4);
     }
@@ -168,6 +183,7 @@ final class ScheduleExecutor {
         if (node.equals(leader) || elect(new Schedule.Elect(node, context.nodesExcept(node), Candidacy.LEGITIMATE))) {
             context.runOnly(context.heal());
             readRecentKeys(node);
+            awaitFollowers();
         }
     }
 
@@ -225,6 +241,43 @@ final class ScheduleExecutor {
                 step.appends() * context.graceMs() / 4);
         context.sleep(processingMs());
         requests.stream().filter(Attempt::succeeded).forEach(context::logResult);
+        if (step.appends() > 1 && !step.holdsReplies() && network.store().hasRpcAcknowledgements()) {
+            holdNextAcknowledgements(leader, followers);
+        }
+    }
+
+    /** Holds the replies to one more heartbeat, so that a later step has acknowledgements that it can deliver late. */
+    private void holdNextAcknowledgements(String leader, List<String> followers) {
+        network.setRule(message -> message.from().equals(leader)
+                        && followers.contains(message.to())
+                        && message.role() == MessageRole.APPEND
+                ? Action.DELIVER
+                : Action.HOLD);
+        IntSupplier replies = countFromNow(followers, leader, MessageRole.APPEND_REPLY::equals);
+        context.await(() -> replies.getAsInt() >= followers.size(), context.graceMs() / 2);
+    }
+
+    /**
+     * Waits briefly until every follower has caught up, because one that lags would lose the elections that the
+     * schedule plans for it. Two writes show this, each of which only one half of the followers may acknowledge.
+     */
+    private void awaitFollowers() {
+        String leader = network.lastElected();
+        if (leader == null) {
+            return;
+        }
+        List<String> followers = context.nodesExcept(leader);
+        int spare = followers.size() / 2;
+        for (List<String> muted :
+                List.of(followers.subList(0, spare), followers.subList(followers.size() - spare, followers.size()))) {
+            network.setRule(message -> muted.contains(message.from()) && message.role() == MessageRole.APPEND_REPLY
+                    ? Action.HOLD
+                    : Action.DELIVER);
+            ScenarioClient client = context.client();
+            context.await(
+                    client.write(leader, context.scratchKey(), client.newValue())::isAnswered, 4 * context.graceMs());
+        }
+        network.setRule(ScenarioNetwork.CONNECTED);
     }
 
     // --- requests ---
@@ -253,6 +306,7 @@ final class ScheduleExecutor {
 
     private void readLastWrite(String node) {
         isolate(List.of(node));
+        IntSupplier appends = countFromNow(node, context.nodes(), MessageRole::mayReplicate);
         writes.stream()
                 .filter(Attempt::succeeded)
                 .reduce((earlier, later) -> later)
@@ -260,6 +314,8 @@ final class ScheduleExecutor {
                         context.client().read(node, write.call().key())))
                 .ifPresent(requestsOf(node)::add);
         context.sleep(processingMs());
+        // A leader may confirm a read with its next heartbeat, which should be among the held appends.
+        context.await(() -> appends.getAsInt() > 0, context.graceMs() / 4);
     }
 
     private void readRecentKeys(String node) {

@@ -2,13 +2,13 @@ package kvctl.cli.program.grader;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.util.Queue;
+import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -29,13 +29,12 @@ import org.jspecify.annotations.Nullable;
 final class ScheduleSearch implements AutoCloseable {
     static final String NAME = "Search";
 
-    private static final int SCHEDULES = 90;
+    private static final int SCHEDULES = 80;
 
     /** The factor by which {@code --full} multiplies the number of schedules and the time limit. */
     private static final int FULL_FACTOR = 10;
 
-    private static final int CONCURRENT_CLUSTERS = 20;
-    private static final int MAX_REPEATED_HANGS = 2;
+    private static final int CONCURRENT_CLUSTERS = 40;
 
     /** The time limits for searching and for shrinking, as multiples of the limit for making progress. */
     private static final int SEARCH_PROGRESS_LIMITS = 18;
@@ -48,7 +47,7 @@ final class ScheduleSearch implements AutoCloseable {
     private final BooleanSupplier stopRequested;
     private final StartThrottle startThrottle = new StartThrottle();
     private final AtomicInteger completedSchedules = new AtomicInteger();
-    private final Queue<Schedule> hungSchedules = new ConcurrentLinkedQueue<>();
+    private final HungSchedules hungSchedules = new HungSchedules();
     private boolean isSequential;
     private boolean isCutShort;
 
@@ -92,9 +91,8 @@ final class ScheduleSearch implements AutoCloseable {
         } finally {
             pool.shutdown();
         }
-        for (int i = 0; i < MAX_REPEATED_HANGS && bestFailure == null && !hungSchedules.isEmpty(); i++) {
-            caseLog.logStep("the program hung after a schedule; run that schedule alone");
-            fails(hungSchedules.remove(), stopRequested, /* isAlone= */ true);
+        if (bestFailure == null) {
+            hungSchedules.rerun(this::failsAlone, stopAfter(scale(SEARCH_PROGRESS_LIMITS)));
         }
         isCutShort = stopRequested.getAsBoolean();
         if (bestFailure == null) {
@@ -104,6 +102,11 @@ final class ScheduleSearch implements AutoCloseable {
                 + " steps fail; nodes are paused while they take no part, and other messages are held:");
         bestFailure.execution().steps().forEach(step -> caseLog.logStep("  " + step.text()));
         return bestFailure.execution();
+    }
+
+    private boolean failsAlone(Schedule schedule) {
+        caseLog.logStep("the program hung after a schedule; run that schedule alone");
+        return fails(schedule, stopRequested, /* isAlone= */ true);
     }
 
     private void search(ExecutorService pool, int clusters) {
@@ -124,13 +127,17 @@ final class ScheduleSearch implements AutoCloseable {
     String findSkipReason() {
         return isCutShort || !coverage().allowsVerdict()
                 ? "only " + completedSchedules.get() + " schedules finished"
-                : null;
+                : hungSchedules.findSkipReason();
     }
 
-    /** Returns a warning if the search passed with far fewer schedules than planned, or null. */
-    @Nullable
-    String findWarning() {
-        return bestFailure == null && !isCutShort ? coverage().findWarning() : null;
+    /** Returns the warnings of a search that passed despite hangs, or with far fewer schedules than planned. */
+    List<String> findWarnings() {
+        if (bestFailure != null || isCutShort) {
+            return List.of();
+        }
+        return Stream.of(coverage().findWarning(), hungSchedules.findWarning())
+                .filter(Objects::nonNull)
+                .toList();
     }
 
     private SearchCoverage coverage() {

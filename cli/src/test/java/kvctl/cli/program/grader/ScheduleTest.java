@@ -2,6 +2,7 @@ package kvctl.cli.program.grader;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
@@ -78,6 +79,21 @@ final class ScheduleTest {
 
             assertThat(shrunk.steps()).containsExactlyInAnyOrderElementsOf(needed);
         }
+    }
+
+    @Test
+    void shrinkingFirstTriesEachEpisodeAlone() {
+        Schedule schedule = generate(true).get(0);
+        List<List<Schedule>> batches = new ArrayList<>();
+
+        new BatchShrinker(batch -> {
+                    batches.add(batch);
+                    return Set.of();
+                })
+                .shrink(schedule);
+
+        assertThat(batches.get(0)).hasSizeGreaterThan(2);
+        assertThat(allSteps(batches.get(0))).containsExactlyInAnyOrderElementsOf(schedule.steps());
     }
 
     @Test
