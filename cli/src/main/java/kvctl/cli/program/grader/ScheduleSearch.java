@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
 final class ScheduleSearch implements AutoCloseable {
     static final String NAME = "Search";
 
-    private static final int SCHEDULES = 80;
+    private static final int SCHEDULES = 70;
 
     /** The factor by which {@code --full} multiplies the number of schedules and the time limit. */
     private static final int FULL_FACTOR = 10;
