@@ -11,9 +11,9 @@ import kvctl.cli.program.grader.Schedule.Candidacy;
 import kvctl.cli.program.grader.Schedule.Step;
 
 /**
- * Builds episodes for the situations that need so many particular steps in a row that an {@link EpisodeDraft} seldom
- * contains them, or a real program seldom follows it that far. The roles and the numbers of writes are random. The
- * cluster must have three or five nodes.
+ * Builds episodes for the situations that need a long sequence of particular steps. An {@link EpisodeDraft} seldom
+ * contains such a sequence, and its other faults often make a real program deviate from it. The roles and the numbers
+ * of writes are random. The cluster must have three or five nodes.
  */
 final class EpisodeTemplates {
     private final SplittableRandom random;
