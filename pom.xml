@@ -133,6 +133,11 @@
         <version>4.7.7</version>
       </dependency>
       <dependency>
+        <groupId>io.nayuki</groupId>
+        <artifactId>qrcodegen</artifactId>
+        <version>1.8.0</version>
+      </dependency>
+      <dependency>
         <!-- This bundle already contains org.jline.jansi. Adding org.jline:jansi would duplicate those classes. -->
         <groupId>org.jline</groupId>
         <artifactId>jline</artifactId>

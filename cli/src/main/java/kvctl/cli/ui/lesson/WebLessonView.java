@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import kvctl.cli.core.output.JsonWriter;
 import kvctl.protocol.ShardMap;
@@ -16,6 +17,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class WebLessonView implements LessonView {
     private static final int MAX_REQUESTS = 3;
+    private static final AtomicInteger LAST_QUESTION_ID = new AtomicInteger();
 
     private final Lesson lesson;
     private final Consumer<String> slides;
@@ -61,6 +63,12 @@ final class WebLessonView implements LessonView {
      * next prompt.
      */
     private int promptNumber;
+
+    /**
+     * The id that the votes on the step's question must carry, or 0 if no question has been asked. It is unique across
+     * lessons and their runs, and stays the same when the question is asked again after a restore.
+     */
+    private int questionId;
 
     private volatile boolean isStopped;
 
@@ -187,6 +195,7 @@ final class WebLessonView implements LessonView {
         requests.clear();
         step = number;
         question = "";
+        questionId = 0;
         comingFaults = List.of();
         choices = List.of();
         guess = 0;
@@ -210,6 +219,7 @@ final class WebLessonView implements LessonView {
         question = newQuestion;
         text = newQuestion;
         choices = offered;
+        questionId = questionId == 0 ? LAST_QUESTION_ID.incrementAndGet() : questionId;
         String input = awaitReply("guess");
         if (toNavigation(input) == NavigationChoice.RESTORE) {
             return new QuestionReply(NavigationChoice.RESTORE, null);
@@ -322,6 +332,7 @@ final class WebLessonView implements LessonView {
                 .writeFieldName("holds")
                 .writeBoolean(isFrozen);
         json.writeFieldName("question").writeString(question);
+        json.writeFieldName("questionId").writeNumber(questionId);
         json.writeFieldName("takeaway").writeString(takeaway);
         json.writeFieldName("plan").writeString(plan);
         json.writeFieldName("restoring").writeBoolean(isRestoring);

@@ -39,7 +39,7 @@ import picocli.CommandLine.Option;
             "    kvctl ui --lesson sharding",
             "  Use the same port each time:",
             "    kvctl ui --port 8080",
-            "  Let a class watch on their own computers, if your local address is 192.168.1.20:",
+            "  Let a class watch and vote on their phones, if your local address is 192.168.1.20:",
             "    kvctl ui --share 192.168.1.20",
             "  Reach your web UI from another computer, if this one is called server:",
             "    ssh -L 8080:127.0.0.1:8080 server"
@@ -64,8 +64,9 @@ public final class UiCommand implements Callable<Integer> {
     @Option(
             names = "--share",
             paramLabel = "HOST[:PORT]",
-            description = "Also serve a read-only web UI for others at this address of your machine. It shows"
-                    + " no keys or values except those written by lessons.")
+            description = "Also serve the web UI for a class at this address of your machine, and offer it as a QR"
+                    + " code. Students can only watch, and vote on the questions of lessons. They see no keys or values"
+                    + " except those written by lessons.")
     private @Nullable String share;
 
     @Option(
@@ -201,7 +202,9 @@ public final class UiCommand implements Callable<Integer> {
             if (spectatorUrl != null) {
                 shell.console()
                         .println(spectatorUrl
-                                + (shell.console().isStdoutTty() ? "  (for others: they can only watch)" : ""));
+                                + (shell.console().isStdoutTty()
+                                        ? "  (for others: they can only watch and vote)"
+                                        : ""));
             }
         } else if (spectatorUrl == null) {
             try (RowWriter rows = shell.openSingleRowWriter("ui", Column.ofText("address"))) {

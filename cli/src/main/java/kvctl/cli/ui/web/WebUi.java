@@ -23,12 +23,13 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The web UI of one cluster. Combines the cluster monitor, the lessons and up to two HTTP servers: one with full
- * control for the owner, on the loopback interface, and an optional read-only one for spectators, on an address that
- * the owner chooses.
+ * control for the owner, on the loopback interface, and an optional one for spectators, who can only watch and
+ * vote, on an address that the owner chooses.
  */
 final class WebUi implements AutoCloseable {
     private final ClusterPoller cluster;
     private final WebLessonController lessons;
+    private final VoteCounter votes;
 
     /** Ends a running lesson when the JVM exits, so that Ctrl-C during a lesson also leaves the cluster healthy. */
     private final Thread shutdownHook;
@@ -56,6 +57,9 @@ final class WebUi implements AutoCloseable {
         cluster.webUiBroadcaster()
                 .publishAndRetain(
                         "prefix", new JsonWriter().writeString(commandPrefix).toString());
+        votes = new VoteCounter(
+                tally -> cluster.webUiBroadcaster().publishAndRetain("votes", tally),
+                tally -> cluster.webUiBroadcaster().publishWithNextSnapshot("votes", tally));
         WebCommandRunner shell = new WebCommandRunner(commands, settings, env);
         lessons = new WebLessonController(
                 lecture != null
@@ -64,13 +68,14 @@ final class WebUi implements AutoCloseable {
                                 ? Lesson::loadExternalProgramLessons
                                 : Lesson::loadStandardLessons,
                 shell::openLessonCluster,
-                cluster.webUiBroadcaster()::publishAndRetain);
+                this::publishLessonEvent);
         SequenceDiagramPager messages = new SequenceDiagramPager(cluster::clusterDir);
         shutdownHook = new Thread(lessons::endLesson, "kvctl-lesson-exit");
         Runtime.getRuntime().addShutdownHook(shutdownHook);
         try {
             ownerServer = startServer(
                     new InetSocketAddress("127.0.0.1", port),
+                    WebUiServer.Audience.OWNER,
                     Map.of("run", shell::run, "lesson", lessons::handleRequest, "messages", messages::handleQuery));
         } catch (IOException e) {
             close();
@@ -83,9 +88,17 @@ final class WebUi implements AutoCloseable {
         }
     }
 
-    private WebUiServer startServer(InetSocketAddress address, Map<String, UnaryOperator<String>> postHandlers)
+    private void publishLessonEvent(String kind, String data) {
+        if (kind.equals("lesson")) {
+            votes.onSlide(data); // This comes first, so that a question accepts votes as soon as it is visible.
+        }
+        cluster.webUiBroadcaster().publishAndRetain(kind, data);
+    }
+
+    private WebUiServer startServer(
+            InetSocketAddress address, WebUiServer.Audience audience, Map<String, UnaryOperator<String>> postHandlers)
             throws IOException {
-        return new WebUiServer(address, cluster.webUiBroadcaster(), postHandlers, this::proxyHostNames);
+        return new WebUiServer(address, audience, cluster.webUiBroadcaster(), postHandlers, this::proxyHostNames);
     }
 
     private List<String> proxyHostNames() {
@@ -103,7 +116,7 @@ final class WebUi implements AutoCloseable {
     }
 
     /**
-     * Starts a read-only server for spectators on the given address, replacing any previous one.
+     * Starts a server for spectators on the given address, replacing any previous one, and sends its URL to the web UI.
      *
      * @return the URL for spectators
      */
@@ -111,9 +124,11 @@ final class WebUi implements AutoCloseable {
         if (spectatorServer != null) {
             spectatorServer.close();
             spectatorServer = null;
+            cluster.webUiBroadcaster().publishAndRetain("share", "null");
         }
         try {
-            spectatorServer = startServer(address, Map.of());
+            spectatorServer = startServer(address, WebUiServer.Audience.SPECTATORS, Map.of("vote", votes::handleVote));
+            cluster.webUiBroadcaster().publishAndRetain("share", SharedAddressEncoder.encode(spectatorServer.url()));
             return spectatorServer.url();
         } catch (IOException e) {
             String hostAndPort = address.getHostString() + (address.getPort() == 0 ? "" : ":" + address.getPort());

@@ -25,13 +25,17 @@ import kvctl.node.http.StaticAsset;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The HTTP server of the web UI. Serves the static files, streams cluster updates as server-sent events and, unless it
- * is read-only, executes the commands that the owner posts.
+ * The HTTP server of the web UI. Serves the static files, streams cluster updates as server-sent events and handles
+ * POST requests, which are the owner's commands or the spectators' votes.
  */
 final class WebUiServer implements AutoCloseable {
     private static final int MAX_REQUEST_BODY_BYTES = 64 << 10;
+    private static final int MAX_VOTE_BYTES = 64;
     private static final int MAX_OWNER_STREAMS = 32;
-    private static final int MAX_SPECTATOR_STREAMS = 300;
+
+    /** Allows for a class of 300, plus second tabs and lost connections that have not been detected yet. */
+    private static final int MAX_SPECTATOR_STREAMS = 500;
+
     private static final long KEEPALIVE_INTERVAL_MS = 5_000;
 
     private static final String CONTENT_SECURITY_POLICY =
@@ -46,6 +50,9 @@ final class WebUiServer implements AutoCloseable {
             "picture.html",
             "ui.js",
             "feed.js",
+            "spectator.js",
+            "votes.js",
+            "qrcode.js",
             "server.js",
             "inspector.js",
             "menu.js",
@@ -78,6 +85,12 @@ final class WebUiServer implements AutoCloseable {
                     .replace("KEY", "(NAME|\\{NAME}:lock)")
                     .replace("NAME", "lesson([.]tmp[0-9]+)?"));
 
+    /** The users of a server. */
+    enum Audience {
+        OWNER,
+        SPECTATORS
+    }
+
     private final HttpServer server;
 
     /**
@@ -88,6 +101,7 @@ final class WebUiServer implements AutoCloseable {
             0, 2 * MAX_SPECTATOR_STREAMS, 1, TimeUnit.MINUTES, new SynchronousQueue<>(), WebUiServer::newDaemonThread);
 
     private final String host;
+    private final Audience audience;
     private final WebUiAccessGuard guard;
     private final Semaphore streamPermits;
     private final @Nullable WebUiBroadcaster viewers;
@@ -98,17 +112,18 @@ final class WebUiServer implements AutoCloseable {
      *
      * @param address the address to listen on; port 0 selects any free port
      * @param viewers the source of cluster updates, or null to serve the in-browser simulation, which needs no cluster
-     * @param postHandlers handlers by path, each mapping the body of a POST request to a JSON response; if empty, the
-     *     server is read-only
+     * @param postHandlers handlers by path, each mapping the body of a POST request to a JSON response
      * @param proxyHostNames the host names of reverse proxies, see {@link WebUiAccessGuard}
      * @throws IOException if the port cannot be bound
      */
     WebUiServer(
             InetSocketAddress address,
+            Audience audience,
             @Nullable WebUiBroadcaster viewers,
             Map<String, UnaryOperator<String>> postHandlers,
             Supplier<List<String>> proxyHostNames)
             throws IOException {
+        this.audience = audience;
         this.viewers = viewers;
         this.postHandlers = postHandlers;
         host = address.getHostString();
@@ -117,7 +132,7 @@ final class WebUiServer implements AutoCloseable {
         // Set TCP_NODELAY, so that the small server-sent events (ten per second) are not delayed.
         System.setProperty("sun.net.httpserver.nodelay", "true");
         System.setProperty("sun.net.httpserver.maxReqTime", "30"); // Time limit for receiving a request, in seconds.
-        server = HttpServer.create(address, 0);
+        server = HttpServer.create(address, MAX_SPECTATOR_STREAMS); // A whole class may connect at once.
         server.setExecutor(executor);
         server.createContext("/", this::handleRequest);
         server.start();
@@ -128,7 +143,7 @@ final class WebUiServer implements AutoCloseable {
      * cluster.
      */
     static WebUiServer startForSimulation(InetSocketAddress address) throws IOException {
-        return new WebUiServer(address, null, Map.of(), List::of);
+        return new WebUiServer(address, Audience.SPECTATORS, null, Map.of(), List::of);
     }
 
     private static Thread newDaemonThread(Runnable body) {
@@ -138,7 +153,7 @@ final class WebUiServer implements AutoCloseable {
     }
 
     private boolean isReadOnly() {
-        return postHandlers.isEmpty();
+        return audience == Audience.SPECTATORS;
     }
 
     /** Returns the URL to open in a browser, including the secret that grants access. */
@@ -190,11 +205,11 @@ final class WebUiServer implements AutoCloseable {
     }
 
     /**
-     * Returns the static file for a path, or null if there is none. A read-only server substitutes the display-only
-     * script {@code feed.js} for {@code ui.js}.
+     * Returns the static file for a path, or null if there is none. A read-only server substitutes
+     * {@code spectator.js} for {@code ui.js}.
      */
     private @Nullable StaticAsset findStaticFile(String path) throws IOException {
-        String name = path.isEmpty() ? "picture.html" : path.equals("ui.js") && isReadOnly() ? "feed.js" : path;
+        String name = path.isEmpty() ? "picture.html" : path.equals("ui.js") && isReadOnly() ? "spectator.js" : path;
         if (!UI_FILES.contains(name)) {
             return StaticAsset.find(name);
         }
@@ -214,11 +229,14 @@ final class WebUiServer implements AutoCloseable {
         exchange.getResponseBody().write(body);
     }
 
-    private static void handlePost(HttpExchange exchange, UnaryOperator<String> handler) throws IOException {
-        byte[] line = exchange.getRequestBody().readNBytes(MAX_REQUEST_BODY_BYTES + 1);
-        if (line.length > MAX_REQUEST_BODY_BYTES) {
-            sendResponse(
-                    exchange, 413, "text/plain", "A command line in the web UI is limited to 64 KiB.".getBytes(UTF_8));
+    private void handlePost(HttpExchange exchange, UnaryOperator<String> handler) throws IOException {
+        int maxBytes = isReadOnly() ? MAX_VOTE_BYTES : MAX_REQUEST_BODY_BYTES;
+        byte[] line = exchange.getRequestBody().readNBytes(maxBytes + 1);
+        if (line.length > maxBytes) {
+            String reason = isReadOnly()
+                    ? "This is too long for a vote."
+                    : "A command line in the web UI is limited to 64 KiB.";
+            sendResponse(exchange, 413, "text/plain", reason.getBytes(UTF_8));
             return;
         }
         sendResponse(
@@ -229,22 +247,27 @@ final class WebUiServer implements AutoCloseable {
     }
 
     /**
-     * Streams server-sent events until the browser disconnects or falls behind. A browser that fell behind reconnects
-     * automatically.
+     * Streams server-sent events until the browser disconnects or falls behind. In the latter case this thread is
+     * interrupted, which closes the connection even during a blocked write, and the browser reconnects automatically.
      */
     private void streamEvents(HttpExchange exchange) throws IOException {
         if (!streamPermits.tryAcquire()) {
             sendResponse(exchange, 503, "text/plain", "The web UI is open in too many browser tabs.".getBytes(UTF_8));
             return;
         }
-        WebUiBroadcaster.Subscriber viewer = viewers.subscribe(isReadOnly() ? SPECTATOR_VISIBLE_ENTRIES : ALL_ENTRIES);
+        WebUiBroadcaster.Subscriber viewer = viewers.subscribe(
+                isReadOnly() ? SPECTATOR_VISIBLE_ENTRIES : ALL_ENTRIES,
+                isReadOnly(),
+                Thread.currentThread()::interrupt);
         try {
             exchange.getResponseHeaders().set("Content-Type", "text/event-stream; charset=utf-8");
             exchange.sendResponseHeaders(200, 0);
             OutputStream out = exchange.getResponseBody();
             while (!viewer.hasOverflowed()) {
-                String next = viewer.pollEvent(KEEPALIVE_INTERVAL_MS);
-                out.write((next == null ? ":\n\n" : next).getBytes(UTF_8));
+                List<byte[]> events = viewer.takeEvents(KEEPALIVE_INTERVAL_MS);
+                for (byte[] event : events.isEmpty() ? List.of(":\n\n".getBytes(UTF_8)) : events) {
+                    out.write(event);
+                }
                 out.flush();
             }
         } catch (InterruptedException e) {

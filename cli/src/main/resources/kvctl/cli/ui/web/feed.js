@@ -2,10 +2,11 @@ import {addShardMap, addFrame, addEvents, showError} from './picture.js';
 import {showSlide} from './lesson.js';
 import {source} from './server.js';
 import './past.js';
+import './qrcode.js';
 import './save.js';
 import './theme.js';
 
-/** Feeds the server's events into the visualization. Read-only viewers get only this script; ui.js adds the controls. */
+/** Feeds the server's events into the visualization. ui.js adds the owner's controls, and spectator.js the voting. */
 source.addEventListener('map', event => {
   const map = JSON.parse(event.data);
   addShardMap(map);

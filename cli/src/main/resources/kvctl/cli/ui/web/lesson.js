@@ -2,6 +2,7 @@ import {markTokens} from './clientfigure.js';
 import {showFigures} from './figures.js';
 import {current, onDraw, onSeek, pauseAtLatest, pausedFrame, pinFrame, seek, setLesson, showKey, showPlan, showTab} from './picture.js';
 import {SlideHistory} from './slides.js';
+import {createVoteCount, voteStatusElement, hasVoteCounts, isVoter, onVotesChange, vote, withOwnVote} from './votes.js';
 
 /** Shows the slides of a lesson below the visualization. The server supplies their content. */
 const $ = id => document.getElementById(id);
@@ -55,7 +56,7 @@ export function showSlide(next) {
 function render() {
   const previous = slide;
   const past = history.past();
-  slide = past?.slide ?? live;
+  slide = withOwnVote(past?.slide ?? live);
   document.body.classList.toggle('teaching', !!slide);
   $('lesson').hidden = $('leave').hidden = $('steps').hidden = !slide;
   $('line').placeholder = slide ? 'command' : 'command · ?: help';
@@ -80,9 +81,11 @@ function render() {
   }
 }
 
+onVotesChange(() => slide && render());
+
 function showPanel(isPast) {
   $('lesson').className = `${slide.waits} ${slide.answer ? 'answered' : slide.takeaway ? 'takeaway' : ''} ${isPast ? 'earlier' : ''}`;
-  $('lesson').querySelector('h2').replaceChildren(...heading());
+  $('lesson').querySelector('h2').replaceChildren(...heading(), voteStatusElement(slide));
   const verdict = Object.assign(document.createElement('b'), {textContent: slide.verdict, className: slide.guess === slide.answer ? '' : 'wrong'});
   $('lesson').querySelector('p').replaceChildren(verdict, ' ', slide.takeaway || markTokens(slide.text, slide.tokens));
   $('choices').className = slide.answer ? 'answered' : '';
@@ -155,12 +158,17 @@ function createButton(text, kind, line) {
   return Object.assign(document.createElement('button'), {type: 'button', textContent: text, className: kind, disabled: !line, onclick: () => controller.send(line)});
 }
 
-/** Returns a button for each choice, or only for the guess and the correct choice once the answer is revealed. */
+/** Returns a button for each choice. Once the answer is revealed, only the guess and the correct choice remain, unless the class has voted. */
 function choiceButtons(isPast) {
   return slide.choices.map((text, i) => {
     const kind = i + 1 === slide.answer ? 'right' : i + 1 === slide.guess ? 'guessed' : '';
-    return createButton(`${i + 1}  ${text}`, kind, !isPast && slide.waits === 'guess' && `${slide.turn} ${i + 1}`);
-  }).filter((each, i) => !slide.answer || i + 1 === slide.answer || i + 1 === slide.guess);
+    const button = createButton('', kind, !isPast && slide.waits === 'guess' && `${slide.turn} ${i + 1}`);
+    button.append(Object.assign(document.createElement('span'), {textContent: `${i + 1}  ${text}`}), createVoteCount(slide, i + 1));
+    if (isVoter()) {
+      Object.assign(button, {disabled: isPast || !!slide.answer, ariaPressed: i + 1 === slide.guess, onclick: () => vote(slide.questionId, i + 1)});
+    }
+    return button;
+  }).filter((each, i) => !slide.answer || hasVoteCounts(slide) || i + 1 === slide.answer || i + 1 === slide.guess);
 }
 
 /** Returns the button that leaves an earlier slide. */

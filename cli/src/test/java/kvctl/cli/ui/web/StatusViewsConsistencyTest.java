@@ -116,7 +116,8 @@ final class StatusViewsConsistencyTest {
 
     @BeforeAll
     static void openWebUi(@TempDir Path temp) throws Exception {
-        server = new WebUiServer(new InetSocketAddress("127.0.0.1", 0), VIEWERS, Map.of(), List::of);
+        server = new WebUiServer(
+                new InetSocketAddress("127.0.0.1", 0), WebUiServer.Audience.SPECTATORS, VIEWERS, Map.of(), List::of);
         if (Chromium.isInstalled()) {
             page = BrowserPage.open(Files.createDirectory(temp.resolve("profile")), server.url());
         }

@@ -2,6 +2,7 @@ package kvctl.cli.ui.web;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -10,10 +11,14 @@ import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.net.URI;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
+import java.util.concurrent.TimeUnit;
 import kvctl.cli.CommandDispatcher;
 import kvctl.cli.FakeNode;
 import kvctl.cli.TestConsole;
+import kvctl.cli.core.monitor.WebUiBroadcaster;
 import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
 import org.junit.jupiter.api.AfterEach;
@@ -152,10 +157,76 @@ class WebUiServerTest {
                 .startsWith("HTTP/1.1 200");
         assertThat(fetchResponse("GET", path.substring(0, path.length() - 1), ""))
                 .contains("Location: " + path);
-        assertThat(fetchResponse("GET", path + "ui.js", "")).doesNotContain("'POST'");
-        assertThat(fetchResponse("POST", path + "run", "put a 1")).startsWith("HTTP/1.1 404");
-        assertThat(fetchResponse("POST", path + "lesson", "begin crash")).startsWith("HTTP/1.1 404");
-        assertThat(fetchResponse("POST", ownerPath + "run", "put a 1")).startsWith("HTTP/1.1 403");
+        assertThat(fetchResponse("GET", path + "ui.js", "")).doesNotContain("'POST'", "runCommand");
+        Map<String, String> ownerRequests = Map.of("run", "put a 1", "lesson", "begin crash", "messages", "");
+        for (Map.Entry<String, String> request : ownerRequests.entrySet()) {
+            for (String method : List.of("GET", "POST", "PUT", "DELETE")) {
+                assertThat(fetchResponse(method, path + request.getKey(), request.getValue()))
+                        .startsWith("HTTP/1.1 404");
+                assertThat(fetchResponse(method, ownerPath + request.getKey(), request.getValue()))
+                        .startsWith("HTTP/1.1 403");
+            }
+            assertThat(fetchResponse("POST", path + "vote", request.getValue())).contains("This is not a vote.");
+        }
+        address = URI.create(server.fullAccessServer().url());
+        assertThat(fetchResponse("POST", path + "run", "put a 1")).startsWith("HTTP/1.1 403");
+        assertThat(fetchResponse("POST", ownerPath + "run", "get a")).contains("\"code\":3");
+    }
+
+    @Test
+    void voteMustBeSmallAndComeFromSharedView() throws IOException {
+        address = URI.create(server.shareReadOnly(new InetSocketAddress("127.0.0.1", 0)));
+        String path = address.getPath() + "vote";
+        String vote = "1 0123456789abcdef 1";
+        assertThat(fetchResponse("POST", path, vote)).contains("Voting on this question has ended.");
+        assertThat(fetchResponse("POST", path, "1".repeat(65))).startsWith("HTTP/1.1 413");
+        assertThat(fetchResponse("POST", path, vote, "Origin: http://example.org"))
+                .startsWith("HTTP/1.1 403");
+        assertThat(fetchResponse("POST", "/vote", vote)).startsWith("HTTP/1.1 403");
+    }
+
+    @Test
+    void qrCodeIsOfSpectatorUrl() throws IOException {
+        String spectatorUrl = server.shareReadOnly(new InetSocketAddress("127.0.0.1", 0));
+        try (Socket socket = sendRequest("GET", address.getPath() + "events", "")) {
+            BufferedReader lines = new BufferedReader(new InputStreamReader(socket.getInputStream(), UTF_8));
+            assertThat(awaitEventData(lines, "event: share"))
+                    .isEqualTo("data: " + SharedAddressEncoder.encode(spectatorUrl))
+                    .doesNotContain(address.getPath());
+        }
+    }
+
+    @Test
+    void streamsThatNobodyReadsMakeWayForNewOnes() throws IOException {
+        WebUiBroadcaster broadcaster = new WebUiBroadcaster();
+        // This event exceeds the socket buffers, so every stream blocks while writing it.
+        broadcaster.publishAndRetain("large", "1".repeat(16 << 20));
+        List<Socket> sockets = new ArrayList<>();
+        try (WebUiServer limited = new WebUiServer(
+                new InetSocketAddress("127.0.0.1", 0), WebUiServer.Audience.OWNER, broadcaster, Map.of(), List::of)) {
+            address = URI.create(limited.url());
+            while (openStream(sockets).equals("HTTP/1.1 200")) {
+                Socket stalled = sockets.get(sockets.size() - 1);
+                await().pollInterval(1, TimeUnit.MILLISECONDS)
+                        .atMost(1, TimeUnit.MINUTES)
+                        .until(() -> stalled.getInputStream().available() > 1024);
+            }
+            for (int i = 0; i < 200; i++) {
+                broadcaster.publishAndRetain("small", "1");
+            }
+            await().atMost(1, TimeUnit.MINUTES).until(() -> openStream(sockets), "HTTP/1.1 200"::equals);
+        } finally {
+            for (Socket socket : sockets) {
+                socket.close();
+            }
+        }
+    }
+
+    /** Requests the event stream, adds its socket to the list, and returns the protocol and status of the response. */
+    private String openStream(List<Socket> sockets) throws IOException {
+        Socket socket = sendRequest("GET", address.getPath() + "events", "");
+        sockets.add(socket);
+        return new String(socket.getInputStream().readNBytes("HTTP/1.1 200".length()), UTF_8);
     }
 
     @Test
