@@ -44,6 +44,7 @@ final class VotingIT {
 
             This is the load.
             * load
+            * hold
 
             ? How many nodes are a majority of three?
             - one
@@ -83,6 +84,7 @@ final class VotingIT {
                     BrowserPage phone = openBrowser("phone", urls.get(1), 390, 664)) {
                 assertProjectorShowsSharedUrl(projector, urls.get(1));
                 assertPhoneShowsPictureWithoutControls(phone);
+                assertPhoneFollowsExperiment(projector, phone);
                 giveLesson(projector, phone, urls.get(1));
             }
         } finally {
@@ -121,12 +123,18 @@ final class VotingIT {
         phone.awaitExpressionValue("document.body.classList.contains('phone')", "true");
     }
 
+    private static void assertPhoneFollowsExperiment(BrowserPage projector, BrowserPage phone) {
+        phone.awaitExpressionValue("document.body.classList.contains('held')", "true");
+        projector.evaluate("fetch('lesson', {method: 'POST', body: 'experiment'})");
+        phone.awaitExpressionValue("document.body.classList.contains('past')", "false");
+    }
+
     private void giveLesson(BrowserPage projector, BrowserPage phone, String sharedUrl) throws Exception {
         List<Student> students = IntStream.range(0, STUDENT_COUNT)
                 .mapToObj(i -> new Student(sharedUrl, i))
                 .toList();
         students.forEach(student -> threads.execute(student::readEvents));
-        projector.click(buttonLookupScript("#choices", "Next"));
+        goToNextStep(projector);
         projector.awaitExpressionValue(VOTE_STATUS, " · 0 votes");
         awaitEveryStudent(students, "\"waits\":\"guess\"");
         for (Future<String> response : threads.invokeAll(students)) {
@@ -153,10 +161,15 @@ final class VotingIT {
         awaitEveryStudent(students, "\"answer\":2");
         assertThat(student.vote(questionId, 2)).contains("has ended");
 
-        projector.click(buttonLookupScript("#choices", "Next"));
+        goToNextStep(projector);
         projector.awaitExpressionValue(VOTE_STATUS, " · 0 votes");
         phone.awaitExpressionValue(VOTE_STATUS, " · tap to vote");
         assertThat(student.vote(questionId, 2)).contains("has ended");
+    }
+
+    /** Presses a key, because a click is lost if a slide replaces the button between press and release. */
+    private static void goToNextStep(BrowserPage projector) {
+        projector.pressKey("PageDown");
     }
 
     private static void voteReloadAndChangeVote(BrowserPage phone, String sharedUrl) {

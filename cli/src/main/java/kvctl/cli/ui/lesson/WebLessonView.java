@@ -97,7 +97,9 @@ final class WebLessonView implements LessonView {
 
     /** Records that the user has run a command that may have changed the cluster. May be called from any thread. */
     void onUserExperiment() {
-        hasUserExperiment.set(true);
+        if (!hasUserExperiment.getAndSet(true) && isFrozen) {
+            publishSlide(); // Spectators must leave the paused picture to see the experiment.
+        }
     }
 
     @Override
@@ -336,6 +338,7 @@ final class WebLessonView implements LessonView {
         json.writeFieldName("takeaway").writeString(takeaway);
         json.writeFieldName("plan").writeString(plan);
         json.writeFieldName("restoring").writeBoolean(isRestoring);
+        json.writeFieldName("experimenting").writeBoolean(hasUserExperiment.get());
         json.writeFieldName("figure").writeString(figure);
         json.writeFieldName("cachedGroup").writeNumber(cachedGroupId);
         json.writeFieldName("tokens").beginContainer('[');

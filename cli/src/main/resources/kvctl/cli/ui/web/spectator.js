@@ -1,5 +1,5 @@
 import './feed.js';
-import {onDraw, showError} from './picture.js';
+import {onDraw, seek, showError} from './picture.js';
 import {source} from './server.js';
 import {enableVoting} from './votes.js';
 
@@ -12,6 +12,20 @@ onDraw(() => document.querySelectorAll('main svg [role=button]').forEach(element
   element.removeAttribute('tabindex');
   element.style.pointerEvents = 'none';
 }));
+
+// The lecturer's page leaves a lesson's paused picture when it runs a command, and this page must follow.
+let isExperimenting = false;
+source.addEventListener('lesson', event => {
+  isExperimenting = !!JSON.parse(event.data)?.experimenting;
+  resumeForExperiment();
+});
+source.addEventListener('moment', resumeForExperiment); // The lesson's pause begins some time after its slide.
+
+function resumeForExperiment() {
+  if (isExperimenting && document.body.classList.contains('held')) {
+    seek(-1);
+  }
+}
 
 // A browser reconnects after a network failure, but not after the server has refused the stream.
 source.onerror = () => showError(source.readyState === EventSource.CLOSED ?
