@@ -140,7 +140,8 @@ final class CommandTemplate {
                 if (argument.startsWith("-") && !argument.matches("-\\d+") && (i > 0 || !token.isOption())) {
                     return command.toCommandLine();
                 }
-                words.add(CliText.quote(argument));
+                // A shell would take a one-way link for a redirection.
+                words.add(argument.matches("[\\w,]+>[\\w,]+") ? "'" + argument + "'" : CliText.quote(argument));
             }
         }
         return String.join(" ", words);

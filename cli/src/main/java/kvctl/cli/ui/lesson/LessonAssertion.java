@@ -50,6 +50,12 @@ final class LessonAssertion {
                     (state, match) -> state.allReplicasMatch(
                             match.group(1), replica -> state.latestWriteMatches(replica, match.group(2)))),
             Map.entry(
+                    "(\\S+) committed (\\S+)",
+                    (state, match) -> state.allReplicasMatch(
+                            match.group(1),
+                            replica -> state.latestWriteMatches(replica, match.group(2))
+                                    && state.logs.lastCommittedIndex(replica) == replica.lastIndex())),
+            Map.entry(
                     "(\\S+) voted for (\\S+)",
                     (state, match) -> state.allReplicasMatch(
                             match.group(1),

@@ -1,6 +1,7 @@
 package kvctl.cli.ui.lesson;
 
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -10,6 +11,7 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.BiFunction;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import kvctl.cli.core.monitor.ClusterSnapshot;
 import kvctl.client.RequestId;
 import kvctl.protocol.ShardMap;
@@ -32,7 +34,7 @@ final class LessonVariables {
 
     /** The variables that every lesson may use. */
     static final List<String> NAMES = List.of(
-            ("key prefix lock id shard group size majority leader followers one two half rest spare minority now faults"
+            ("key prefix lock id shard group size majority leader followers one two three four half rest spare minority now faults"
                             + " firstFault attempts shards slot other distant elsewhere new hosts outage controllers vnodes")
                     .split(" "));
 
@@ -40,6 +42,7 @@ final class LessonVariables {
 
     private static final int MIN_GROUP_SIZE = 3;
 
+    private static final int NAMED_NODE_COUNT = 5;
     private static final List<String> NUMBER_WORDS = List.of("two", "three", "four", "five", "six", "seven");
 
     /** The names of the list-valued lesson variables that expand to a single comma-separated argument in a command. */
@@ -72,6 +75,12 @@ final class LessonVariables {
                     "Lessons need a group of at least three nodes with a leader.",
                     "kvctl cluster up");
         }
+        if (needsFiveNodes(lesson) && group.nodeIds().size() != NAMED_NODE_COUNT) {
+            throw new UserException(
+                    ExitCode.CONFLICT,
+                    "This lesson needs a group of five nodes.",
+                    "'kvctl lesson raft' starts its own cluster, like the one in examples/class.yaml");
+        }
         cluster.requireCompatibleRelease(group.nodeIds());
         List<String> followers = group.nodeIds().stream()
                 .map(map::nodeName)
@@ -90,7 +99,9 @@ final class LessonVariables {
     /** Returns whether a cluster has the groups and nodes that a lesson needs. */
     static boolean canBind(Lesson lesson, ShardMap map) {
         ShardMap.Group owner = map.owner(Shards.forKey(Bytes.fromText(LESSON_KEY), map.shardGroups().length));
-        if (owner == null || owner.nodeIds().size() < MIN_GROUP_SIZE) {
+        if (owner == null
+                || owner.nodeIds().size() < MIN_GROUP_SIZE
+                || needsFiveNodes(lesson) && owner.nodeIds().size() != NAMED_NODE_COUNT) {
             return false;
         }
         try {
@@ -99,6 +110,15 @@ final class LessonVariables {
         } catch (UserException e) {
             return false;
         }
+    }
+
+    /** Returns whether a lesson gives each of four followers a part of its own. */
+    static boolean needsFiveNodes(Lesson lesson) {
+        return Stream.of("three", "four").anyMatch(name -> lesson.usesVariable(name) && !savesVariable(lesson, name));
+    }
+
+    private static boolean savesVariable(Lesson lesson, String name) {
+        return lesson.commands().stream().anyMatch(line -> line.contains("=> save") && line.contains(" " + name + "="));
     }
 
     /** Binds {@code id} to a request id that the cluster has not seen. */
@@ -139,6 +159,8 @@ final class LessonVariables {
         set("leader", leader);
         set("one", followers.get(0));
         set("two", followers.get(half));
+        set("three", followers.get(half - 1));
+        set("four", followers.get(followers.size() - 1));
         set("size", spellNumber(size));
         set("majority", spellNumber(group.majority()));
         bindings.put("followers", followers);
@@ -224,7 +246,12 @@ final class LessonVariables {
             case "now" -> List.of(Objects.requireNonNullElse(awaitLeader(), "nobody"));
             case "attempts" -> List.of(Integer.toString(cluster.otherClientAttempts()));
             case "faults" -> fixture.activeFaultIds();
-            case "firstFault" -> fixture.activeFaultIds().stream().limit(1).toList();
+            case "firstFault" ->
+                // Each node lists only the faults that concern it, so the ids must be sorted by their numbers.
+                fixture.activeFaultIds().stream()
+                        .sorted(Comparator.comparing(String::length).thenComparing(Comparator.naturalOrder()))
+                        .limit(1)
+                        .toList();
             default -> name.startsWith("{") ? List.of(name) : bindings.get(name);
         };
     }

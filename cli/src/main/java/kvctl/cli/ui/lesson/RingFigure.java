@@ -24,6 +24,11 @@ final class RingFigure {
     /** The number of stored keys from which the drawn ones are chosen. */
     static final int MAX_KEYS = 1000;
 
+    /** The number of keys that the picture of their distribution draws, each as a small dot. */
+    static final int MAX_DISTRIBUTION_KEYS = 2000;
+
+    private static final int NAMED_KEY_COUNT = 4;
+
     static final String STAGES_REGEX = "keys|shards|(mod|points|vnodes)( joined)?";
 
     private static final int NO_OWNER = -1;
@@ -54,6 +59,17 @@ final class RingFigure {
      */
     static List<String> variableNames(String stage) {
         return List.of(stage + "Moved", stage + "Fullest", stage + "Emptiest");
+    }
+
+    /** Returns the JSON description of the hash slots of keys, with the names of the first keys. */
+    static String describeDistribution(List<String> keys) {
+        JsonWriter json = new JsonWriter().beginContainer('{');
+        json.writeFieldName("kind").writeString("distribution");
+        json.writeFieldName("names").beginContainer('[');
+        keys.stream().limit(NAMED_KEY_COUNT).forEach(json::writeString);
+        json.endContainer(']').writeFieldName("slots").beginContainer('[');
+        keys.forEach(key -> json.writeNumber(Shards.hashSlot(Bytes.fromText(key))));
+        return json.endContainer(']').endContainer('}').toString();
     }
 
     /** Returns the JSON description of a stage, and sets its variables. */

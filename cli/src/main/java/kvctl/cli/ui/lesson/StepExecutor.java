@@ -16,8 +16,9 @@ import org.jspecify.annotations.Nullable;
 
 /** Performs the actions of a lesson's steps on the cluster: commands, assertions and directives. */
 final class StepExecutor {
-    static final String DIRECTIVE_REGEX = "ready|quick|watch|slow|still|hold|shards|controller|load|groups( \\S+){1,3}"
-            + "|ring (" + RingFigure.STAGES_REGEX + ")";
+    static final String DIRECTIVE_REGEX =
+            "ready|quick|watch|slow|still|hold|shards|controller|load|distribution|groups( \\S+){1,3}" + "|ring ("
+                    + RingFigure.STAGES_REGEX + ")";
 
     private final Lesson lesson;
     private final LessonCluster cluster;
@@ -127,6 +128,9 @@ final class StepExecutor {
             case "controller" -> view.showController();
             case "shards" -> view.showShards(null);
             case "groups", "load" -> view.showShards(describeGroupsFigure(words));
+            case "distribution" ->
+                view.showShards(RingFigure.describeDistribution(
+                        fixture.listKeys(variables.get("prefix"), RingFigure.MAX_DISTRIBUTION_KEYS)));
             case "ring" -> {
                 if (ring == null) {
                     List<String> keys = fixture.listKeys(variables.get("prefix"), RingFigure.MAX_KEYS);

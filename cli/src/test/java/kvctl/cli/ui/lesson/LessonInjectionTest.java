@@ -108,7 +108,8 @@ final class LessonInjectionTest {
     void nameFromTheClusterIsOneArgumentAndNeverAnOption() {
         StringBuilder lesson = new StringBuilder("== names: Names\n");
         for (String variable : LessonVariables.NAMES) {
-            if (!variable.matches("id|new")) { // The lesson generates these two itself.
+            // The lesson generates the first two itself, and the others need a larger group.
+            if (!variable.matches("id|new|three|four")) {
                 lesson.append("$ kill {%1$s}\n~ heal {%1$s}\n".formatted(variable));
             }
         }
