@@ -1,21 +1,22 @@
 import {drawClientOfGroup, forgetRequests} from './clientfigure.js';
-import {Layer, createSvgElement} from './drawing.js';
+import {Layer, createSvgElement, textWidth, truncate} from './drawing.js';
+import {hasEntry, parseEntry, termAt} from './group.js';
 import {drawGroups, drawLoad} from './groupsfigure.js';
-import {onDraw, shardsView} from './picture.js';
-import {drawRingStage} from './ringfigure.js';
+import {lastMinute, onDraw, shardsView} from './picture.js';
+import {drawDistribution, drawRingStage} from './ringfigure.js';
 
 /**
  * Draws the pictures that belong to a lesson's slide. A figure covers the shards view, and shows only what the step is about. In the
- * view of a Raft group, the lesson's client is added to the drawing.
+ * view of a Raft group, the lesson's client and the changes that the step has caused are added to the drawing.
  */
-const FIGURES = {ring: drawRingStage, groups: drawGroups, load: drawLoad};
+const FIGURES = {ring: drawRingStage, distribution: drawDistribution, groups: drawGroups, load: drawLoad};
 
 const drawing = document.getElementById('drawing');
 const svg = drawing.parentElement.appendChild(createSvgElement('svg', {'aria-label': 'the picture of this step'}));
 svg.id = 'figure';
 const figureLayer = new Layer(svg);
 const clientLayer = new Layer(drawing);
-drawing.prepend(clientLayer.root); // The client's arrow passes behind other nodes.
+const scenesAtQuestion = new Map(); // By step, the last scene that was drawn while its question was open.
 let slide = null;
 let figure = null;
 
@@ -27,6 +28,7 @@ export function showFigures(next) {
   }
   if (!next?.step && !next?.takeaway) {
     forgetRequests();
+    scenesAtQuestion.clear();
   }
   slide = next;
 }
@@ -40,5 +42,89 @@ onDraw((scene, frame) => {
       svg.setAttribute('viewBox', FIGURES[figure.kind](layer, {figure, slide, scene, frame, model: shardsView.model, isNarrow}));
     }
   });
-  clientLayer.draw(layer => slide && scene.group && String(scene.group.id) === slide.view && drawClientOfGroup(layer, slide, scene));
+  clientLayer.draw(layer => {
+    if (slide && scene.group && String(scene.group.id) === slide.view) {
+      drawClientOfGroup(layer, slide, scene, scene.layout.logs.fontSize ? drawChanges(layer, scene) : 0);
+    }
+  });
 });
+
+/** Draws what the nodes and logs alone do not show about a step, as the nodes have reported it. Returns the number of lines below the logs. */
+function drawChanges(layer, scene) {
+  if (slide.waits === 'guess') {
+    scenesAtQuestion.set(slide.step, scene);
+  }
+  const before = slide.answer ? scenesAtQuestion.get(slide.step) : undefined;
+  const {eventLog: {x, y}, logs: {fontSize}, right} = scene.layout;
+  const style = `font-size:${fontSize}px`;
+  const notes = [];
+  for (const node of before ? scene.members : []) {
+    const lost = findOverwrittenWrites(node, before, scene).join(', ');
+    const end = scene.logEnds.get(node.id);
+    if (lost && end && end.x + Math.max(textWidth(lost, fontSize, 700), textWidth('overwritten', fontSize)) < right + 16) {
+      layer.put(`lost${node.id}`, 'text', {class: 'badtext strong struck', x: end.x, y: end.y - 5, style}, lost);
+      layer.put(`overwritten${node.id}`, 'text', {class: 'badtext', x: end.x, y: end.y + fontSize - 2, style}, 'overwritten');
+    } else if (lost) {
+      notes.push(`Overwritten on ${node.name}: ${lost}`);
+    }
+  }
+  const note = notes[0] ?? describeUncommittedMajority(scene) ?? (before && (describeSnapshot(before, scene) ?? describeElection(before, scene)));
+  if (note) {
+    layer.put('note', 'text', {class: 'note strong', x, y, style}, truncate(note, right - x, fontSize, 700));
+  }
+  return note ? 1 : 0;
+}
+
+function replicaOf(scene, id) {
+  return scene.members.find(node => node.id === id)?.replica;
+}
+
+/** Returns the indexes of a replica's last entries, whose texts the frame includes. */
+function recentIndexes(replica) {
+  return replica ? Array.from({length: 8}, (_, i) => replica.last - 7 + i).filter(index => hasEntry(replica, index)) : [];
+}
+
+function describeWrite(scene, replica, index) {
+  const {write} = parseEntry(scene.textOf(index, termAt(replica.terms, index)), scene);
+  return write === 'no-op' ? '' : write;
+}
+
+function findOverwrittenWrites({id, replica}, before, scene) {
+  const old = replicaOf(before, id);
+  const isReplaced = index => index > replica.last || ![0, termAt(old.terms, index)].includes(termAt(replica.terms, index));
+  return recentIndexes(old).filter(index => replica && index > old.committed && isReplaced(index))
+    .map(index => describeWrite({...before, omitsKey: scene.omitsKey}, old, index)).filter(Boolean);
+}
+
+/** Describes a write of an earlier term that is on a majority and not committed, as in Figure 8 of the Raft paper. */
+function describeUncommittedMajority(scene) {
+  const leader = scene.leader?.replica;
+  for (const index of recentIndexes(leader).filter(each => each > leader.committed && termAt(leader.terms, each) < leader.term)) {
+    const copies = scene.members.filter(({replica}) => hasEntry(replica, index) && termAt(replica.terms, index) === termAt(leader.terms, index)).length;
+    if (copies > scene.members.length / 2 && describeWrite(scene, leader, index)) {
+      return `${describeWrite(scene, leader, index)} is on ${copies} of ${scene.members.length} nodes, and not committed.`;
+    }
+  }
+  return undefined;
+}
+
+/** Describes a follower that has caught up although the leader had deleted the entries that it needed. */
+function describeSnapshot(before, scene) {
+  const follower = before.members.find(({id, replica}) => replica?.last + 1 < before.leader?.replica.first && replicaOf(scene, id)?.first > replica.last + 1);
+  const count = index => index.toLocaleString('en');
+  return follower && `${follower.name} got a snapshot, and went from entry ${count(follower.replica.last)} to ${count(replicaOf(scene, follower.id).last)}.`;
+}
+
+/** Describes how the election of a new leader began, if the old one has stopped or there was none when the question was asked. */
+function describeElection(before, scene) {
+  if (!scene.leader || scene.leader.id === before.leader?.id) {
+    return undefined;
+  }
+  const events = lastMinute().events.filter(each => each.group === scene.group.id && each.at > before.at && each.at <= scene.at);
+  const silence = events.find(each => each.kind === 'silence');
+  const candidacies = events.filter(each => each.kind === 'stands' && each.term === scene.leader.replica.term);
+  if (silence && scene.members.some(node => node.id === before.leader?.id && node.state !== 'up')) {
+    return `${scene.name(silence.node)} timed out first: no heartbeat for ${silence.value.toLocaleString('en')} ms.`;
+  }
+  return !before.leader && candidacies.length === 1 ? `${scene.leader.name} started this election before any other node.` : undefined;
+}

@@ -1,4 +1,4 @@
-import {groupStyle} from './drawing.js';
+import {formatCount, groupStyle, truncate} from './drawing.js';
 import {SLOT_COUNT} from './shardmodel.js';
 import {arcPath, assignLanes, findFirstShardEnds, point, sectorPath} from './shardring.js';
 
@@ -34,6 +34,33 @@ export function drawRingStage(layer, {figure, isNarrow}) {
     drawShares(layer, figure, styles.slice(0, figure.members), isNarrow ? {x: -225, y: 265} : {x: 400, y: 8});
   }
   return isNarrow ? `-250 -235 500 ${560 + 46 * figure.members}` : '-370 -235 1280 470';
+}
+
+/** Draws stored keys as dots at their hash slots, inside the real shards, and returns the view box. A dot's distance from the centre means nothing. */
+export function drawDistribution(layer, {figure: {names, slots}, model: {shards, groups}, isNarrow}) {
+  const shardOf = slot => shards[Math.floor(slot * shards.length / SLOT_COUNT)];
+  const [inner, outer] = [196, 228];
+  shards.forEach(({id, owner}) => {
+    layer.put(`shard${id}`, 'path', {class: `band ${owner?.colour ?? 'cold'}`, d: sectorPath((id + 0.03) / shards.length, (id + 0.97) / shards.length, inner, outer)});
+    const [x, y] = point((id + 0.5) / shards.length, (inner + outer) / 2);
+    shards.length <= 40 && layer.put(`number${id}`, 'text', {class: 'on middle', x, y: y + 7, style: 'font-size:21px'}, id);
+  });
+  groups.forEach(group => {
+    const {colour, shape} = groupStyle(group.name);
+    const dots = slots.map((slot, i) => shardOf(slot).owner === group ? shape(...point(slot / SLOT_COUNT, Math.sqrt(92 ** 2 + (188 ** 2 - 92 ** 2) * (i * 0.618034 % 1))), 2.2) : '');
+    layer.put(`dots${group.id}`, 'path', {class: `shape dots ${colour}`, d: dots.join('')});
+  });
+  const counts = shards.map(shard => slots.filter(slot => shardOf(slot) === shard).length);
+  layer.put('total', 'text', {class: 'middle large strong', y: 4}, slots.length.toLocaleString('en'));
+  layer.put('unit', 'text', {class: 'middle soft', y: 34}, 'keys');
+  const [x, y] = isNarrow ? [-225, 275] : [380, -192];
+  names.forEach((name, i) => layer.put(`name${i}`, 'text', {x, y: y + 34 * i}, `${truncate(name, 300, 24)} → shard ${shardOf(slots[i]).id}`));
+  layer.put('range', 'text', {class: 'strong', x, y: y + 148}, `${Math.min(...counts)} to ${formatCount(Math.max(...counts), 'key')} in each shard`);
+  if (!isNarrow) {
+    const keys = slots.map(slot => [slot, groups.indexOf(shardOf(slot).owner)]);
+    drawShares(layer, {keys}, groups.map(({name}) => ({name, ...groupStyle(name)})), {x, y: 24});
+  }
+  return isNarrow ? '-250 -235 500 680' : '-370 -235 1280 470';
 }
 
 function drawKeys(layer, {keys, shards}, styles, hasMoves) {
@@ -100,7 +127,7 @@ function drawShares(layer, {keys}, members, {x, y}) {
     layer.put(`symbol${i}`, 'path', {class: `shape ${colour}`, d: shape(x + 12, middle, 11)});
     layer.put(`group${i}`, 'text', {class: `own strong ${colour}`, x: x + 32, y: middle + 8}, name);
     layer.put(`bar${i}`, 'rect', {class: `shape ${colour}`, x: left, y: middle - step * 0.33, width: counts[i] * scale, height: step * 0.66, rx: 4});
-    layer.put(`count${i}`, 'text', {x: Math.max(left + counts[i] * scale, fair) + 10, y: middle + 8}, counts[i]);
+    layer.put(`count${i}`, 'text', {x: Math.max(left + counts[i] * scale, fair) + 10, y: middle + 8}, counts[i].toLocaleString('en'));
   });
   const bottom = y + 18 + step * members.length;
   layer.put('fair', 'line', {class: 'fair', x1: fair, x2: fair, y1: y + 14, y2: bottom});

@@ -127,20 +127,35 @@ export function groupStyle(name) {
 
 export const reducedMotion = matchMedia('(prefers-reduced-motion: reduce)');
 
-/** Animates a message as a dot that travels between two points. A lost message stops about halfway. */
+/** Returns the rectangle that a line of text covers. `anchor` is -1 if the text ends at x, 0 if it is centred, and 1 if it starts there. */
+export function textBox({x, y}, width, size, anchor = 0) {
+  return {x: x + (anchor - 1) * width / 2, y: y - size, width, height: 1.3 * size};
+}
+
+/** Returns whether a rectangle {x, y, width, height} overlaps another one, or a circle {x, y, r}. */
+export function overlaps(box, shape) {
+  if (shape.r) {
+    const distance = (centre, start, length) => Math.max(start - centre, 0, centre - start - length);
+    return Math.hypot(distance(shape.x, box.x, box.width), distance(shape.y, box.y, box.height)) < shape.r;
+  }
+  return box.x < shape.x + shape.width && shape.x < box.x + box.width && box.y < shape.y + shape.height && shape.y < box.y + box.height;
+}
+
+/**
+ * Animates a message as a dot that travels between two points. A lost message stops about halfway.
+ *
+ * @param label {text, x, y} of a label that stays in place while the dot travels, or undefined
+ */
 export function animateMessage(parent, from, to, label, kind, lost) {
   const flight = parent.appendChild(createSvgElement('g', {class: `flight ${kind} ${lost ? 'lost' : ''}`}));
-  flight.append(createSvgElement('circle', {r: kind === 'beat' ? 5 : 9}));
+  const dot = flight.appendChild(createSvgElement('circle', {r: kind === 'beat' ? 7 : 9}));
   if (label) {
-    const isHorizontal = Math.abs(to.y - from.y) < 60;
-    const atEdge = Math.min(from.x, to.x) < 60; // A label on the left would be clipped.
-    const side = atEdge ? 1 : isHorizontal ? 0 : to.x < from.x ? -1 : 1;
-    flight.append(createSvgElement('text', {class: 'strong over', x: side * 16, y: isHorizontal ? -18 : 6, 'text-anchor': ['end', 'middle', 'start'][side + 1]}, label));
+    flight.append(createSvgElement('text', {class: 'strong middle over', x: label.x, y: label.y}, label.text));
   }
   const fraction = lost ? 0.45 : 1;
   const end = {x: from.x + (to.x - from.x) * fraction, y: from.y + (to.y - from.y) * fraction};
   const translate = point => `translate(${point.x}px, ${point.y}px)`;
   const midpoint = {x: (from.x + end.x) / 2, y: (from.y + end.y) / 2};
   const keyframes = reducedMotion.matches ? [{transform: translate(midpoint)}, {transform: translate(midpoint)}] : [{transform: translate(from)}, {transform: translate(end)}];
-  flight.animate(keyframes, {duration: 700, easing: 'ease-in-out', fill: 'forwards'}).finished.then(() => flight.remove());
+  dot.animate(keyframes, {duration: 700, easing: 'ease-in-out', fill: 'forwards'}).finished.then(() => flight.remove());
 }

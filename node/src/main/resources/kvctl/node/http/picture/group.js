@@ -1,9 +1,10 @@
-import {Layer, formatCount, animateMessage, reducedMotion, tokenMark, truncate, termClass, textWidth} from './drawing.js';
+import {Layer, formatCount, animateMessage, overlaps, reducedMotion, tokenMark, truncate, termClass, textBox, textWidth} from './drawing.js';
 
 /** Draws one Raft group: its nodes and their roles, the links between them, and their logs. */
-const MIN_ENTRY_WIDTH = 56;
-const MAX_ENTRY_WIDTH = 136;
-const MAX_CONDITIONAL_ENTRY_WIDTH = 210;
+const ENTRY_WIDTHS = {min: 56, max: 136, maxConditional: 210};
+const LARGE_ENTRY_WIDTHS = {min: 112, max: 200, maxConditional: 270};
+const LESSON_WRITE = /^lesson(\.tmp\d+)?=/;
+const HEARTBEAT_KEY_MS = 3000;
 const REFUSED_SUFFIX = ' (refused: condition failed)';
 const FRAME_MS = 100;
 const MAX_ANIMATED_MESSAGES = 40;
@@ -20,6 +21,9 @@ export class GroupView {
     this.first = 1;
     this.busyUntil = new Map();
     this.hasServices = false;
+    this.obstacles = [];        // the circles and rectangles of nodes and labels, which arrows and other labels must avoid
+    this.messageLabels = [];    // {box, until} of the labels of animated messages
+    this.heartbeatAt = -Infinity;
     this.lostVotes = new Set(); // 'voter/term' of each vote that was lost on its way to the candidate
   }
 
@@ -30,8 +34,13 @@ export class GroupView {
     this.messageLayer.replaceChildren();
   }
 
+  /** Draws the scene, and adds to it what other scripts need to draw on top: its `obstacles`, and the `logEnds` by node id. */
   draw(scene) {
     this.positions = ringPositions(scene.members.length, scene.layout);
+    this.obstacles = scene.obstacles = [];
+    scene.logEnds = new Map();
+    [this.links.root, this.nodes.root, this.messageLayer, this.reportedMessages.root].forEach(root => setFontSize(root, scene.layout.ring));
+    setFontSize(this.logs.root, scene.layout.logs);
     scene.messages.filter(isVote).forEach(({from, fields, lost}) => this.lostVotes[lost ? 'add' : 'delete'](`${from}/${fields.term}`));
     this.links.draw(layer => this.#drawLinks(layer, scene));
     this.nodes.draw(layer => scene.members.forEach((node, i) => this.#drawNode(layer, scene, node, this.positions[i])));
@@ -39,7 +48,10 @@ export class GroupView {
     this.logs.draw(layer => {
       scene.hasNoRoles ? this.#drawMessageRates(layer, scene) : this.#drawLogs(layer, scene);
       Object.entries(externalPositions(scene.layout)).filter(([name]) => scene.traffic && (name === 'clients' || this.hasServices))
-        .forEach(([name, {x, y}]) => layer.put(name, 'text', {class: 'soft middle', x, y: y + 6}, name));
+        .forEach(([name, {x, y}]) => {
+          layer.put(name, 'text', {class: 'soft middle', x, y: y + 6}, name);
+          this.obstacles.push(textBox({x, y: y + 6}, textWidth(name, 16), 16));
+        });
     });
   }
 
@@ -54,9 +66,10 @@ export class GroupView {
         const ba = linkRules(scene, b.id, a.id);
         const all = [...ab, ...ba];
         const cuts = [ab, ba].filter(rules => rules.some(rule => rule.verb === 'cut')).length;
+        const isHeld = !cuts && all.some(rule => rule.verb === 'clog');
         const touchesLeader = scene.leader && (scene.leader.id === a.id || scene.leader.id === b.id);
         const isInactive = INACTIVE_STATES.has(a.state) || INACTIVE_STATES.has(b.state);
-        const kind = cuts ? 'cut' : isInactive ? 'dead' : all.length ? 'slowed' : touchesLeader ? 'led' : '';
+        const kind = cuts ? 'cut' : isInactive ? 'dead' : isHeld ? 'clogged' : all.length ? 'slowed' : touchesLeader ? 'led' : '';
         const name = `${a.id}-${b.id}`;
         const label = cuts === 1 ? 'one way' : cuts ? '' : [...new Set(all.map(rule => rule.label))].join(', ');
         const link = layer.put(name, 'g', {class: `link ${kind}`, tabindex: 0, role: 'button',
@@ -66,26 +79,35 @@ export class GroupView {
         const line = {x1: ends.from.x, y1: ends.from.y, x2: ends.to.x, y2: ends.to.y};
         put('line', {class: 'wire', ...line});
         put('line', {class: 'focus', ...line});
-        const x = (ends.from.x + ends.to.x) / 2;
-        const y = (ends.from.y + ends.to.y) / 2;
-        if (cuts) {
-          put('circle', {class: 'plate', cx: x, cy: y, r: 16});
-          put('path', {d: `M${x - 9} ${y - 9}l18 18m0 -18l-18 18`});
-        }
+        const middle = {x: (ends.from.x + ends.to.x) / 2, y: (ends.from.y + ends.to.y) / 2};
+        const text = isInactive || isHeld ? '' : label;
+        this.#drawLinkMark(put, middle, kind, text, scene.layout.ring.fontSize ?? 16);
         const coming = !cuts && !isInactive && scene.preview.ofLink(a.name, b.name);
         if (coming) {
           put('line', {class: 'coming', ...line});
-          drawComingTag(put, x, y + (label ? -24 : 0), ['delay', 'drop'].includes(coming) ? coming : 'next');
-        }
-        if (label && !isInactive) {
-          const labelWidth = textWidth(label, 16);
-          put('rect', {class: 'plate', x: x - labelWidth / 2 - 5, y: y + (cuts ? 14 : -12), width: labelWidth + 10, height: 23});
-          put('text', {class: 'soft middle', x, y: y + (cuts ? 31 : 6)}, label);
+          drawComingTag(put, scene, middle.x, middle.y + (text ? -27 : 0), ['delay', 'drop'].includes(coming) ? coming : 'next');
         }
       }
     }
   }
 
+  #drawLinkMark(put, {x, y}, kind, text, size) {
+    const hasSymbol = kind === 'cut' || kind === 'clogged';
+    if (hasSymbol) {
+      put('circle', {class: 'plate', cx: x, cy: y, r: 16});
+      put('path', {d: kind === 'cut' ? `M${x - 9} ${y - 9}l18 18m0 -18l-18 18` : pauseSymbol(x, y)});
+      this.obstacles.push({x, y, r: 14});
+    }
+    if (text) {
+      const baseline = y + (hasSymbol ? 15 + size : size / 3);
+      const box = textBox({x, y: baseline}, textWidth(text, size) + 10, size);
+      put('rect', {class: 'plate', ...box});
+      put('text', {class: 'soft middle', x, y: baseline}, text);
+      this.obstacles.push(box);
+    }
+  }
+
+  /** Draws a node. A leader is filled and has a crown, whatever its term. A candidate is a square, and a follower is a circle. */
   #drawNode(layer, scene, node, position) {
     const replica = node.replica;
     const isInactive = INACTIVE_STATES.has(node.state);
@@ -93,7 +115,8 @@ export class GroupView {
     const isCurrentLeader = isLeader && scene.leader === node;
     const isRoleUnknown = replica?.role === 'untold';
     const isDetached = !isInactive && !isRoleUnknown && (isLeader ? !isCurrentLeader : !replica?.leader);
-    const kind = isInactive ? 'gone' : isCurrentLeader ? 'leads' : isDetached ? 'apart' : '';
+    const isCandidate = !isInactive && /candidate/.test(replica?.role);
+    const kind = `${isInactive ? 'gone' : isCurrentLeader ? 'leads' : isDetached ? 'apart' : ''} ${isLeader ? 'leader' : isCandidate ? replica.role : ''}`;
     const [role, detail] = describeRole(scene, node, isInactive, isCurrentLeader, this.lostVotes);
     const figure = layer.put(node.id, 'g', {class: `figure ${kind} ${termClass(replica?.term ?? 0, scene.term)}`, tabindex: 0,
       role: 'button', 'aria-label': `${node.name}: ${role}${detail && ', '}${detail}`});
@@ -101,30 +124,34 @@ export class GroupView {
     const put = layer.childrenOf(figure, node.id);
     const {x, y, r} = position;
     put('circle', {class: 'focus', cx: x, cy: y, r: r + 14});
-    put('circle', {class: 'body', cx: x, cy: y, r});
+    put('path', {class: 'square', d: isCandidate ? outline(position, -2, true) : ''}); // Always present, so that it stays below the texts.
+    put('circle', {class: 'body', cx: x, cy: y, r: isLeader ? r + 6 : r});
     if (!isInactive && !isLeader && replica?.wait) {
-      const circumference = 2 * Math.PI * (r + 8);
-      put('circle', {class: 'timer', cx: x, cy: y, r: r + 8, transform: `rotate(-90 ${x} ${y})`, 'stroke-dasharray': circumference,
-        'stroke-dashoffset': circumference * (1 - replica.left / replica.wait)});
+      put('path', {class: 'timer', d: outline(position, isCandidate ? 6 : 8, isCandidate), pathLength: 100, 'stroke-dasharray': 100,
+        'stroke-dashoffset': 100 * (1 - replica.left / replica.wait)});
     }
-    const size = Math.max(16, Math.min(21, Math.floor(21 * (2 * r - 20) / textWidth(node.name, 21, 700))));
-    put('text', {class: 'in strong middle', x, y: isRoleUnknown && !isInactive ? y + 7 : y - 2, style: `font-size:${size}px`}, truncate(node.name, 2 * r - 10, size, 700));
-    put('text', {id: 'term', class: 'in middle', x, y: y + (r < 46 ? 18 : 22), style: `font-size:${r < 46 ? 16 : 17}px`}, isInactive ? node.state : replica && !isRoleUnknown ? `${r < 37 && replica.term > 9 ? 't' : 'term '}${replica.term}` : '');
-    put('title', {}, node.name);
+    this.obstacles.push({x, y, r: isCandidate ? 1.36 * r : r + 10});
+    drawNodeContents(put, scene, node, position, isLeader);
     const coming = !isInactive && scene.preview.ofNode(node.name);
     if (coming) {
       put('circle', {class: 'coming', cx: x, cy: y, r: r + 9});
-      drawComingTag(put, x, y + (position.above || position.side ? r + 8 : -r - 8), `next: ${coming}`);
+      drawComingTag(put, scene, x, y + (position.above || position.side ? r + 14 : -r - 14), `next: ${coming}`);
     }
-    const lines = scene.members.length > 5 || scene.layout.isPhone ? [role] : [role, detail];
+    this.#drawNodeLabel(put, scene.layout, position, scene.members.length > 5 || scene.layout.isPhone ? [role] : [role, detail]);
+  }
+
+  #drawNodeLabel(put, layout, {x, y, r, side, above, isLowest, isHighest, maxLabelWidth}, lines) {
+    const lineHeight = (layout.ring.fontSize ?? 17) + 3;
+    const firstLine = side ? (isLowest ? 22 : isHighest ? -22 : 6) - (lines.length - 1) / 2 * lineHeight :
+      above ? -r - 17 - (lines.length - 1) * lineHeight : r + 12 + lineHeight;
     lines.forEach((text, i) => {
-      const offset = position.side ? (position.isLowest ? 22 : 6) + (i - (lines.length - 1) / 2) * 20 : position.above ? -r - 17 - (lines.length - 1 - i) * 21 : r + 32 + i * 21;
-      const anchor = ['end', 'middle', ''][position.side + 1];
-      const font = i ? [16, 400] : [17, 700];
-      const label = truncate(text, position.maxLabelWidth, ...font);
-      const margin = textWidth(label, ...font) / 2 + 4;
-      const labelX = position.side ? x + position.side * (r + 14) : Math.max(margin, Math.min(scene.layout.width - margin, x));
-      put('text', {id: `line${i}`, class: `${i ? 'soft' : 'strong'} ${anchor} over`, x: labelX, y: y + offset}, label);
+      const font = [layout.ring.fontSize ?? (i ? 16 : 17), i ? 400 : 700];
+      const label = truncate(text, maxLabelWidth, ...font);
+      const width = textWidth(label, ...font);
+      const point = {x: side ? x + side * (r + 16) : Math.max(width / 2 + 4, Math.min(layout.width - width / 2 - 4, x)), y: y + firstLine + i * lineHeight};
+      put('text', {id: `line${i}`, class: `${i ? 'soft' : 'strong'} ${['end', 'middle', ''][side + 1]} over`, ...point}, label);
+      // A label may grow while a message is in flight, so more than its width is reserved.
+      this.obstacles.push(textBox(point, Math.max(width, Math.min(maxLabelWidth, (i ? 8 : 6) * font[0])), font[0], side));
     });
   }
 
@@ -147,17 +174,19 @@ export class GroupView {
 
   #drawLogs(layer, scene) {
     const {members, layout: {logs, right}} = scene;
-    const height = Math.min(52, logs.step - 4);
-    const nameWidth = Math.min(170, Math.max(44, ...members.map(node => textWidth(node.name, 18, 700)))) + 14;
-    const hasTexts = height >= 38 && !scene.isBusy;
+    const height = Math.min(logs.fontSize ? 72 : 52, logs.step - 4);
+    const [size, nameSize] = logs.fontSize ? [logs.fontSize, logs.fontSize + 2] : [16, 18];
+    const nameWidth = Math.min(170, Math.max(44, ...members.map(node => textWidth(node.name, nameSize, 700)))) + 14;
+    const hasTexts = height >= 2 * size + 6 && !scene.isBusy;
     const textOf = (replica, index) => hasTexts && hasEntry(replica, index) ? scene.textOf(index, termAt(replica.terms, index))
       ?.replace(/(?<= if .*)v(\d+)(?= \(refused|$)/, (whole, version) => whole + tokenMark(scene.lesson?.tokens, version)) : undefined;
+    scene.omitsKey = !!logs.fontSize && !hasWritesToOtherKeys(scene);
     const columns = this.#layoutColumns(scene, logs.x + nameWidth, right, index =>
-      Math.max(MIN_ENTRY_WIDTH, ...members.map(node => entryWidth(parseEntry(textOf(node.replica, index))))));
-    layer.put('title', 'text', {class: 'strong', x: logs.x, y: logs.y, style: 'font-size:18px'}, 'Logs');
+      Math.max(...members.map(node => entryWidth(parseEntry(textOf(node.replica, index), scene), logs))));
+    layer.put('title', 'text', {class: 'strong', x: logs.x, y: logs.y, style: `font-size:${nameSize}px`}, 'Logs');
     let nextFreeX = 0;
     columns.forEach((column, i) => {
-      const half = textWidth(String(column.index), 16) / 2 + 6;
+      const half = textWidth(String(column.index), size) / 2 + 6;
       const middle = column.x + column.width / 2 - 1;
       if (middle - half >= nextFreeX) {
         layer.put(`index${i}`, 'text', {class: 'soft middle', x: middle, y: logs.y}, column.index);
@@ -167,13 +196,13 @@ export class GroupView {
     let needsLegendHint = false; // True if a row has entries to be overwritten but no space for that label.
     members.forEach((node, row) => {
       const y = logs.y + 12 + row * logs.step;
-      layer.put(`name${node.id}`, 'text', {class: 'strong', x: logs.x, y: y + height / 2 + 6, style: 'font-size:18px'},
-        truncate(node.name, nameWidth - 10, 18, 700));
+      layer.put(`name${node.id}`, 'text', {class: 'strong', x: logs.x, y: y + height / 2 + 6, style: `font-size:${nameSize}px`},
+        truncate(node.name, nameWidth - 10, nameSize, 700));
       needsLegendHint = this.#drawLogRow(layer, node, {scene, y, height, columns, textOf}) || needsLegendHint;
     });
     if (logs.legend) {
       const hasRefused = members.some(node => columns.some(({index}) => textOf(node.replica, index)?.endsWith(REFUSED_SUFFIX)));
-      this.#drawLegend(layer, logs, needsLegendHint ? '╱ will be overwritten' : hasRefused ? '✗ refused: its condition failed' : '');
+      this.#drawLegend(layer, logs, needsLegendHint ? '╱ will be overwritten' : hasRefused ? logs.fontSize ? '✗ condition failed' : '✗ refused: its condition failed' : '');
     }
   }
 
@@ -194,7 +223,7 @@ export class GroupView {
     } else {
       const earliest = firstIndexFor(this.maxLastIndex, right - left);
       if (this.maxLastIndex < this.first || earliest > this.first) {
-        this.first = firstIndexFor(this.maxLastIndex, right - left - 2 * MIN_ENTRY_WIDTH);
+        this.first = firstIndexFor(this.maxLastIndex, right - left - 2 * ENTRY_WIDTHS.min);
       }
       const minCommitIndex = Math.min(...active.map(node => node.replica.committed)); // Start diverging logs where they still agree.
       this.first = minCommitIndex >= earliest ? Math.min(this.first, minCommitIndex) : this.first;
@@ -212,6 +241,7 @@ export class GroupView {
     const {replica} = node;
     const putStatus = (text, x, kind) => layer.put(`say${node.id}`, 'text', {class: kind, x, y: y + height / 2 + 6}, text);
     const left = columns[0].x;
+    const size = scene.layout.logs.fontSize ?? 16;
     if (scene.map.programs && replica && !replica.terms.length) {
       putStatus('no entries reported', left + 4, 'soft');
       return false;
@@ -227,16 +257,18 @@ export class GroupView {
       const isLost = firstLost > 0 && index >= firstLost;
       const term = termAt(replica.terms, index);
       const text = textOf(replica, index);
-      const {write, condition, isRefused} = parseEntry(text);
+      const {write, condition, isRefused} = parseEntry(text, scene);
       const kind = `${isLost ? 'lost' : index > replica.committed ? 'open' : isRefused ? 'refused' : ''} ${INACTIVE_STATES.has(node.state) ? 'past' : ''}`;
       const name = `entry${node.id}/${index}`;
       const box = layer.put(name, 'g', {class: `entry ${kind} ${termClass(term, scene.term)}`, 'data-index': index});
       const put = layer.childrenOf(box, name);
       const middle = {x: x + columnWidth / 2 - 1, y: y + height / 2};
       put('rect', {x: x + 1.5, y: y + 1.5, width: columnWidth - 5, height: height - 3, rx: 8});
-      put('text', {x: middle.x, y: middle.y + (text ? -3 : 6)}, truncate(`${term}${condition}`, columnWidth - 8, 17, 700));
+      const isLarge = size > 16;
+      const heading = isLarge && !condition ? `term ${term}` : `${term}${condition}`;
+      put('text', {x: middle.x, y: middle.y + (text ? isLarge ? -5 : -3 : size / 3)}, truncate(heading, columnWidth - 8, isLarge ? size : 17, isLarge ? 400 : 700));
       if (text) {
-        put('text', {class: 'holds', x: middle.x, y: middle.y + 14}, shortenWrite(write, columnWidth - 12));
+        put('text', {class: 'holds', x: middle.x, y: middle.y + (isLarge ? 18 : 14)}, shortenWrite(write, columnWidth - 12, size));
         put('title', {}, text);
       }
       if (isLost) { // If the entry has a text, strike out only the term so that the text stays readable.
@@ -248,13 +280,14 @@ export class GroupView {
       const put = layer.childrenOf(layer.put(`snapshot${node.id}`, 'g', {class: 'snapshot'}), `snapshot${node.id}`);
       const columnWidth = lastCompacted.x + lastCompacted.width - left;
       put('rect', {x: left, y, width: columnWidth - 3, height, rx: 8});
-      put('text', {class: 'soft middle', x: left + columnWidth / 2, y: y + height / 2 + 6}, truncate('snapshot', columnWidth - 6, 16));
+      put('text', {class: 'soft middle', x: left + columnWidth / 2, y: y + height / 2 + 6}, truncate('snapshot', columnWidth - 6, size));
     }
     const lost = firstLost > 0 && held.some(column => column.index >= firstLost);
     const end = held.length ? held.at(-1).x + held.at(-1).width + 8 : left;
+    scene.logEnds.set(node.id, {x: end, y: y + height / 2});
     if (replica.last < this.first) {
       putStatus(`ends at entry ${replica.last}, ${(this.maxLastIndex - replica.last).toLocaleString('en')} behind`, left + 4, 'soft');
-    } else if (INACTIVE_STATES.has(node.state) && scene.layout.right - end > textWidth(node.state, 16)) {
+    } else if (INACTIVE_STATES.has(node.state) && scene.layout.right - end > textWidth(node.state, size)) {
       putStatus(node.state, end, 'soft');
     } else if (lost && scene.layout.right - end > textWidth('will be overwritten')) {
       putStatus('will be overwritten', end, 'badtext');
@@ -263,13 +296,15 @@ export class GroupView {
     return lost;
   }
 
-  #drawLegend(layer, {x, legend: y}, warning) {
+  #drawLegend(layer, {x, legend: y, fontSize}, warning) {
     const put = layer.childrenOf(layer.put('legend', 'g', {class: 'legend'}), 'legend');
-    put('rect', {id: 'a', x: x + 2, y: y - 13, width: 15, height: 15, rx: 4});
-    put('text', {id: 'a', class: 'soft', x: x + 26, y}, 'committed');
-    put('rect', {id: 'b', class: 'open', x: x + 128, y: y - 13, width: 15, height: 15, rx: 4});
-    put('text', {id: 'b', class: 'soft', x: x + 152, y}, 'not committed');
-    put('text', {id: 'c', class: warning ? 'badtext' : 'soft', x: x + 290, y}, warning || 'number and colour: term');
+    const scale = (fontSize ?? 16) / 16;
+    const square = {y: y - 13 * scale, width: 15 * scale, height: 15 * scale, rx: 4};
+    put('rect', {id: 'a', x: x + 2, ...square});
+    put('text', {id: 'a', class: 'soft', x: x + 26 * scale, y}, 'committed');
+    put('rect', {id: 'b', class: 'open', x: x + 128 * scale, ...square});
+    put('text', {id: 'b', class: 'soft', x: x + 152 * scale, y}, 'not committed');
+    put('text', {id: 'c', class: warning ? 'badtext' : 'soft', x: x + 290 * scale, y}, warning || (fontSize ? '' : 'number and colour: term'));
   }
 
   // --- message animations ---
@@ -277,9 +312,10 @@ export class GroupView {
   /** Draws the messages that the simulation reports, each at its current position. A key in the corner replaces labels, which would overlap. */
   #drawReportedMessages(layer, scene) {
     const key = new Map();
+    const size = scene.layout.ring.fontSize ?? 17;
     const drawDot = (put, symbol) => {
-      put('circle', {class: 'dot', r: symbol ? 11 : 7});
-      put('text', {class: 'strong middle', y: 6}, symbol);
+      put('circle', {class: 'dot', r: symbol ? size * 0.62 : 7});
+      put('text', {class: 'strong middle', y: size / 3}, symbol);
     };
     for (const message of scene.messages) {
       const isLost = message.lost > 0 && message.lost <= scene.at;
@@ -306,16 +342,54 @@ export class GroupView {
       drawDot(put, symbol);
       key.set(meaning, {symbol, kind});
     }
+    const heartbeat = scene.lesson ? 'empty heartbeat' : 'heartbeat';
     if (scene.leader && key.size) { // These two alternate quickly, so list both.
       key.delete('reply');
-      key.set('heartbeat', {symbol: '', kind: termClass(scene.term, scene.term)}).set('reply', {symbol: '', kind: `reply ${termClass(scene.term, scene.term)}`});
+      key.delete('heartbeat');
+      key.set(heartbeat, {symbol: '', kind: termClass(scene.term, scene.term)}).set('reply', {symbol: '', kind: `reply ${termClass(scene.term, scene.term)}`});
+    } else if (scene.leader && performance.now() - this.heartbeatAt < HEARTBEAT_KEY_MS) {
+      key.set(heartbeat, {symbol: '', kind: 'beat'});
     }
-    [...key].sort(([, one], [, other]) => other.symbol.length - one.symbol.length).slice(0, 2).forEach(([meaning, {symbol, kind}], i) => {
-      const row = layer.put(`key${i}`, 'g', {class: `key ${kind}`, transform: `translate(${scene.layout.messageKey.x} ${scene.layout.messageKey.y + i * 25})`});
-      const put = layer.childrenOf(row, `key${i}`);
-      drawDot(put, symbol);
-      put('text', {class: 'soft', x: 16, y: 6}, meaning);
+    const rows = [...key].sort(([, one], [, other]) => other.symbol.length - one.symbol.length);
+    if (this.links.root.querySelector('.clogged')) {
+      rows.unshift(['held back', {kind: 'clogged'}]);
+    }
+    rows.slice(0, 2).forEach(([meaning, {symbol, kind}], i) => {
+      const [x, y] = [scene.layout.messageKey.x, scene.layout.messageKey.y + i * (size + 7)];
+      const put = layer.childrenOf(layer.put(`key${i}`, 'g', {class: `key ${kind}`, transform: `translate(${x} ${y})`}), `key${i}`);
+      kind === 'clogged' ? put('path', {d: pauseSymbol(0, 0)}) : drawDot(put, symbol);
+      put('text', {class: 'soft', x: size - 1, y: size / 3}, meaning);
+      this.obstacles.push(textBox({x: x - 14, y: y + size / 3}, 10 * size, size, 1));
     });
+  }
+
+  /** Returns {text, x, y} for a label beside a link, or undefined if the label would cover a node or another label everywhere. */
+  #placeMessageLabel({layout: {ring, logs, width: totalWidth}}, {from, to}, fullText) {
+    if (!fullText) {
+      return undefined;
+    }
+    const now = performance.now();
+    this.messageLabels = this.messageLabels.filter(each => each.until > now);
+    const taken = [...this.obstacles, ...this.messageLabels.map(each => each.box)];
+    const size = ring.fontSize ?? 17;
+    const text = truncate(fullText, 190, size, 700);
+    const width = textWidth(text, size, 700) + 6;
+    const length = Math.hypot(to.x - from.x, to.y - from.y);
+    const normal = {x: (to.y - from.y) / length, y: (from.x - to.x) / length};
+    const distance = Math.abs(normal.x) * width / 2 + Math.abs(normal.y) * size * 0.65 + 11;
+    const area = {right: ring.hasApex ? logs.x - 8 : totalWidth, top: ring.top - 10, bottom: ring.top + ring.height + 10};
+    const offsets = [distance, -distance, ...Math.abs(normal.x) < 0.1 ? [Math.sign(normal.y) * (distance + ring.radius)] : []]; // A level link has room below its nodes.
+    for (const along of [0.5, 0.35, 0.65, 0.2, 0.8]) {
+      for (const across of offsets) {
+        const point = {x: from.x + (to.x - from.x) * along + normal.x * across, y: from.y + (to.y - from.y) * along + normal.y * across + size / 3};
+        const box = textBox(point, width, size);
+        if (box.x > 0 && box.x + width < area.right && box.y > area.top && point.y < area.bottom && !taken.some(shape => overlaps(box, shape))) {
+          this.messageLabels.push({box, until: now + 800});
+          return {text, ...point};
+        }
+      }
+    }
+    return undefined;
   }
 
   /** Animates a message between two nodes. Shows at most one message at a time per link and direction. */
@@ -328,8 +402,9 @@ export class GroupView {
     }
     this.busyUntil.set(name, now + 800);
     const line = lineBetween(this.positions[ends[0]], this.positions[ends[1]]);
-    const lost = linkRules(scene, from, to).some(rule => rule.verb === 'cut') || INACTIVE_STATES.has(scene.members[ends[1]].state);
-    animateMessage(this.messageLayer, line.from, line.to, label, kind, lost);
+    const lost = linkRules(scene, from, to).some(rule => rule.blocksLink) || INACTIVE_STATES.has(scene.members[ends[1]].state);
+    this.heartbeatAt = kind === 'beat' ? now : this.heartbeatAt;
+    animateMessage(this.messageLayer, line.from, line.to, this.#placeMessageLabel(scene, line, label), kind, lost);
   }
 
   /**
@@ -349,61 +424,116 @@ export class GroupView {
     for (const type of new Set(flights.map(flight => flight.type))) {
       if (tryReserve(` ${type}`)) {
         const sameType = flights.filter(flight => flight.type === type);
-        (sameType.find(flight => tryReserve(flight.link)) ?? sameType[0]).label = truncate(type, 190, 17, 700);
+        (sameType.find(flight => tryReserve(flight.link)) ?? sameType[0]).label = type;
       }
     }
     const capacity = MAX_ANIMATED_MESSAGES - this.messageLayer.childElementCount;
     flights.filter((flight, i) => i < capacity + (flight.label ? MAX_ANIMATED_MESSAGES : 0))
-      .forEach(({from, to, label, lost}) => animateMessage(this.messageLayer, from, to, label, label ? 'real' : 'beat', lost));
+      .forEach(({from, to, label, lost}) => animateMessage(this.messageLayer, from, to, this.#placeMessageLabel(scene, {from, to}, label), label ? 'real' : 'beat', lost));
   }
 }
 
+/** Sets the size of all text below an element to that of a part of the layout, or to the stylesheet's sizes if the part has none. */
+function setFontSize(element, {fontSize}) {
+  element.style.setProperty('--size', fontSize ? `${fontSize}px` : '');
+  element.classList.toggle('enlarged', !!fontSize);
+}
+
+/** Returns the path of a circle or a rounded square, `margin` outside a node. The path runs clockwise from the top. */
+function outline({x, y, r}, margin, isSquare) {
+  const half = r + margin;
+  const corner = isSquare ? 14 + margin : half;
+  const edge = half - corner;
+  const turn = (dx, dy) => `a${corner} ${corner} 0 0 1 ${dx * corner} ${dy * corner}`;
+  return `M${x} ${y - half}h${edge}${turn(1, 1)}v${2 * edge}${turn(-1, 1)}h${-2 * edge}${turn(-1, -1)}v${-2 * edge}${turn(1, -1)}Z`;
+}
+
+function pauseSymbol(x, y) {
+  return `M${x - 5} ${y - 10}v20m10 0v-20`;
+}
+
+/** Draws what is inside a node: its name, its term or its state, and the crown of a leader. */
+function drawNodeContents(put, {layout: {ring}}, {name, state, replica}, {x, y, r}, isLeader) {
+  const isInactive = INACTIVE_STATES.has(state);
+  const hasTerm = replica && replica.role !== 'untold';
+  const [minSize, maxSize] = ring.fontSize ? [ring.fontSize, 26] : [16, 21];
+  const size = Math.max(minSize, Math.min(maxSize, Math.floor(maxSize * (2 * r - 20) / textWidth(name, maxSize, 700))));
+  const baseline = y + (isLeader ? r / 8 : replica && !hasTerm && !isInactive ? 7 : ring.fontSize ? -8 : -3);
+  put('text', {class: 'in strong middle', x, y: baseline, style: `font-size:${size}px`}, truncate(name, 2 * r - 6, size, 700));
+  const term = hasTerm && textWidth(`term ${replica.term}`, minSize) > 2 * r - 12 ? `t${replica.term}` : `term ${replica?.term}`;
+  put('text', {id: 'term', class: 'in middle', x, y: baseline + minSize + 3, style: `font-size:${minSize}px`}, isInactive ? state : hasTerm ? term : '');
+  if (isLeader) {
+    put('path', {class: 'crown', d: 'M-15 0l-3 -19l10 8l8 -12l8 12l10 -8l-3 19Z', transform: `translate(${x} ${baseline - size * 0.8 - 4}) scale(${r / 50})`});
+  }
+  put('title', {}, name);
+}
+
 /** Draws the label of a fault that has not been injected yet. */
-function drawComingTag(put, x, y, text) {
-  const width = textWidth(text, 16) + 14;
-  put('rect', {class: 'coming', x: x - width / 2, y: y - 11, width, height: 22, rx: 11});
-  put('text', {class: 'coming middle', x, y: y + 5}, text);
+function drawComingTag(put, {layout: {ring: {fontSize = 16}}}, x, y, text) {
+  const [width, height] = [textWidth(text, fontSize) + 14, fontSize + 6];
+  put('rect', {class: 'coming', x: x - width / 2, y: y - height / 2, width, height, rx: height / 2});
+  put('text', {class: 'coming middle', x, y: y + fontSize / 3}, text);
 }
 
 /** Returns the positions of an external program's clients and services, in the corners outside the ring of nodes. */
 function externalPositions({ring}) {
-  const y = ring.top + ring.height + (ring.hasSideLabels ? 0 : 36);
-  return {clients: {x: 52, y, r: 14}, services: {x: 2 * ring.x - 52, y, r: 14}};
+  const y = ring.hasApex ? ring.top + 14 : ring.top + ring.height + (ring.hasSideLabels ? 0 : 36);
+  return {clients: {x: 52, y, r: 14}, services: {x: 2 * ring.x - (ring.hasApex ? 28 : 52), y, r: 14}};
 }
 
-/** Returns the positions of the nodes on a ring, with space for a two-line label above, below or beside each. */
+/**
+ * Returns the positions of the nodes on a ring, with space for a two-line label above, below or beside each. A ring with an apex has a
+ * node at the top, which leaves a gap without labels on the right, where the arrow of a lesson's client enters.
+ */
 function ringPositions(count, {ring, width: totalWidth, isPhone}) {
   const r = ring.radius;
-  const start = count % 2 ? 90 + 360 / count : 180;
+  const start = count % 2 ? (ring.hasApex ? 270 : 90 + 360 / count) : 180;
   const angles = Array.from({length: count}, (_, i) => (start + i * 360 / count) * Math.PI / 180);
   const heights = angles.map(angle => count < 3 ? 0 : Math.sin(angle));
   const [top, bottom] = [Math.min(...heights), Math.max(...heights)];
   return angles.map((angle, i) => {
     const x = ring.x + Math.cos(angle) * ring.radiusX;
-    const y = ring.top + (count < 3 ? ring.height / 2 : r + (heights[i] - top) * (ring.height - 2 * r) / (bottom - top));
-    const side = !ring.hasSideLabels ? 0 : x < ring.x - 1 ? -1 : 1;
-    const maxLabelWidth = side ? Math.min(x, totalWidth - x) - r - 18 : isPhone ? 150 : Math.min(230, 2 * Math.min(x - 16, 2 * ring.x + 12 - x));
-    return {x, y, r, above: heights[i] < -0.1, isLowest: heights[i] > 0.99, side, maxLabelWidth};
+    const drop = ring.hasApex && count > 4 && heights[i] < 0 && heights[i] > top + 0.01 ? 8 : 0; // Keeps its label clear of the one at the top.
+    const y = ring.top + drop + (count < 3 ? ring.height / 2 : r + (heights[i] - top) * (ring.height - 2 * r) / (bottom - top));
+    const isHighest = ring.hasApex && count > 2 && heights[i] < top + 0.01;
+    const side = !ring.hasSideLabels && !isHighest ? 0 : x < ring.x - 1 ? -1 : 1;
+    const maxLabelWidth = side ? Math.min(x, (isHighest ? 2 * ring.x : totalWidth) - x) - r - 18 : isPhone ? 150 :
+      Math.min(230, 2 * Math.min(x - 4, 2 * ring.x + 12 - x));
+    return {x, y, r, above: heights[i] < (ring.hasApex ? 0.1 : -0.1), isLowest: heights[i] > 0.99, isHighest, side, maxLabelWidth};
   });
 }
 
+/** Returns whether the recent entries of a lesson write any key but the lesson's own. Otherwise the entries need not name the key. */
+function hasWritesToOtherKeys({members, lesson, textOf}) {
+  return members.some(({replica}) => replica && Array.from({length: 8}, (_, back) => replica.last - back)
+    .filter(index => index >= lesson?.firstIndex).map(index => textOf(index, termAt(replica.terms, index)) ?? '')
+    .some(text => text.includes('=') && !LESSON_WRITE.test(text)));
+}
+
 /** Splits an entry's summary, such as `file=Ann if lock v3`, into the write and a short form of its version check. */
-function parseEntry(text = '') {
+export function parseEntry(text = '', {omitsKey}) {
   const isRefused = text.endsWith(REFUSED_SUFFIX);
-  const summary = isRefused ? text.slice(0, -REFUSED_SUFFIX.length) : text;
+  const summary = (isRefused ? text.slice(0, -REFUSED_SUFFIX.length) : text).replace(omitsKey ? LESSON_WRITE : '', '');
   const [, write = summary, version] = summary.match(/^(.*) if (?:\S+ )?(v\d+(?: \S+)?)$/) ?? [];
   return {write, isRefused, condition: (version ? ` · if ${version}` : '') + (isRefused ? ' ✗' : '')};
 }
 
-function entryWidth({write, condition}) {
-  const conditionWidth = condition ? textWidth(`00${condition}`, 17, 700) + 14 : 0;
-  return Math.max(Math.min(MAX_ENTRY_WIDTH, textWidth(write, 16) + 14), Math.min(MAX_CONDITIONAL_ENTRY_WIDTH, conditionWidth));
+function entryWidth({write, condition}, {fontSize}) {
+  const {min, max, maxConditional} = fontSize ? LARGE_ENTRY_WIDTHS : ENTRY_WIDTHS;
+  const conditionWidth = condition ? textWidth(`00${condition}`, fontSize ?? 17, fontSize ? 400 : 700) + 14 : 0;
+  return Math.max(min, Math.min(max, writeWidth(write, fontSize ?? 16) + 14), Math.min(maxConditional, conditionWidth));
+}
+
+/** Returns the width of a write, which is bold in large entries. */
+function writeWidth(write, size) {
+  return textWidth(write, size, size > 16 ? 700 : 400);
 }
 
 /** Fits a write into the width. The key's hash tag and the TTL are left out first, so that the value stays readable. */
-function shortenWrite(write, maxWidth) {
+function shortenWrite(write, maxWidth, size) {
   const withoutTag = write.replace(/\{[^}=]*}:?(?=[^=])/, '…');
-  return [write, withoutTag].find(each => textWidth(each, 16) <= maxWidth) ?? truncate(withoutTag.replace(/ for \d+ \w+( \d+ \w+)?$/, ''), maxWidth, 16);
+  return [write, withoutTag].find(each => writeWidth(each, size) <= maxWidth) ??
+    truncate(withoutTag.replace(/ for \d+ \w+( \d+ \w+)?$/, ''), maxWidth, size, size > 16 ? 700 : 400);
 }
 
 /** Returns the symbol in a message's dot, and the explanation of that symbol. Heartbeats and acknowledgements have no symbol. */
@@ -424,7 +554,7 @@ function isVote({type, fields}) {
   return type === 'RequestVote reply' && fields.voteGranted === 'true';
 }
 
-function hasEntry(replica, index) {
+export function hasEntry(replica, index) {
   return replica && index >= replica.first && index <= replica.last;
 }
 
@@ -446,21 +576,21 @@ function linkRules(scene, from, to) {
 function describeRole(scene, node, isInactive, isCurrentLeader, lostVotes) {
   const {replica} = node;
   if (isInactive) {
-    const reasons = {paused: 'its process is frozen', silent: 'does not respond', new: 'never started', starting: 'loading from disk'};
+    const reasons = {paused: 'process is frozen', silent: 'no response', new: 'never started', starting: 'loading its data'};
     return [node.state, reasons[node.state] ?? 'not running'];
   }
   if (!replica) {
-    return node.state === 'unseen' ? ['unknown', 'click to open its page'] : ['no replica yet', ''];
+    return node.state === 'unseen' ? ['unknown', 'click for its page'] : ['no replica yet', ''];
   }
   if (node.state === 'unseen') {
-    return [replica.role, 'click to open its page'];
+    return [replica.role, 'click for its page'];
   }
   if (replica.role === 'untold') {
     return ['running', ''];
   }
   if (replica.role === 'leader') {
     const followerCount = activeFollowers(scene, node).length;
-    return [isCurrentLeader ? 'leader' : 'old leader', followerCount ? formatCount(followerCount, 'follower') : 'no followers'];
+    return ['leader', !isCurrentLeader ? 'of an old term' : followerCount ? formatCount(followerCount, 'follower') : 'no followers'];
   }
   if (replica.role === 'candidate') {
     const hasArrived = ({id}) => !lostVotes.has(`${id}/${replica.term}`) && !scene.messages.some(each => isVote(each) && each.from === id);
@@ -469,12 +599,13 @@ function describeRole(scene, node, isInactive, isCurrentLeader, lostVotes) {
   }
   const voted = replica.vote && `voted for ${replica.vote === node.id ? 'itself' : scene.name(replica.vote)}`;
   if (replica.role === 'pre-candidate' || !replica.leader) {
-    const isElection = voted && scene.members.some(other => other.id === replica.vote && other.replica?.role === 'candidate');
+    const awaitsWinner = replica.vote === scene.leader?.id && replica.role === 'follower' && termAt(replica.terms, replica.last) < replica.term;
+    const isElection = voted && (awaitsWinner || scene.members.some(other => other.id === replica.vote && other.replica?.role === 'candidate'));
     const hasLost = replica.vote === node.id && replica.role === 'follower' && termAt(replica.terms, replica.last) < replica.term;
     const hasRefused = !replica.vote && scene.members.some(other => other.replica?.term === replica.term && other.replica.vote === other.id);
     return [replica.role, isElection ? voted : hasRefused && !scene.leader ? 'refused its vote' : hasLost ? 'lost the election' : 'knows no leader'];
   }
-  return [replica.role, replica.role === 'forgetful' ? 'recovering its data' : replica.vote === replica.leader ? voted : `follows ${scene.name(replica.leader)}`];
+  return [replica.role, replica.role === 'forgetful' ? 'recovering data' : replica.vote === replica.leader ? voted : `follows ${scene.name(replica.leader)}`];
 }
 
 /** Returns the nodes that currently follow the leader. The leader itself detects a lost follower only after an election timeout. */

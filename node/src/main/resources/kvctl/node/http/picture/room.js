@@ -6,6 +6,7 @@ const TOP = 58;
 const MIN_WIDE_WIDTH = 1100;
 const MAX_PHONE_PIXELS = 500;
 const PHONE_WIDTH = 420;
+const LARGE_FONT_SIZE = 21; // It stays above 20 pixels if the panel of a lesson takes a few pixels from the drawing.
 let zoom = 1;
 let last = {ratio: devicePixelRatio, pixels: innerWidth * devicePixelRatio};
 let scale = 1;
@@ -34,14 +35,17 @@ export function computeLayout(svg, nodeCount) {
   return layout;
 }
 
+/** A lesson has no chart and no event log. Its logs are large, and the lines of its client take the place of the events. */
 function sideBySideLayout(width, height, nodeCount) {
-  const hasChart = height > 570;
+  const isLesson = nodeCount > 0 && document.body.classList.contains('teaching');
+  const hasChart = height > 570 && !isLesson;
   return {
     width, right: width - 24, bottom: hasChart ? 676 : 528, hasChart,
-    ring: {x: 280, top: 122, height: 346, radius: nodeCount < 5 ? 54 : nodeCount < 7 ? 46 : 40, radiusX: [0, 0, 150, 182][nodeCount] ?? 192},
-    logs: {x: 590, y: 98, step: Math.min(78, 236 / nodeCount), legend: 373},
-    messageKey: {x: 34, y: 486},
-    eventLog: {x: 590, y: 410, count: 4},
+    ring: {x: 300, top: 70, height: 386, radius: nodeCount < 5 ? 56 : nodeCount < 7 ? 50 : 44, radiusX: nodeCount < 3 ? 150 : 212, hasApex: true, fontSize: LARGE_FONT_SIZE},
+    logs: isLesson ? {x: 620, y: 84, step: Math.min(92, 288 / nodeCount), legend: 407, fontSize: LARGE_FONT_SIZE} :
+      {x: 620, y: 98, step: Math.min(78, 236 / nodeCount), legend: 373},
+    messageKey: {x: 30, y: 77},
+    eventLog: {x: 620, y: isLesson ? 436 : 410, count: 4},
   };
 }
 
