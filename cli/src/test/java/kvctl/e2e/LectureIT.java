@@ -87,7 +87,7 @@ final class LectureIT {
                 Files.readAllLines(ui.out()).get(0));
         page.resize(1280, 720);
         page.setColorScheme(System.getProperty("kvctl.scheme", "light"));
-        page.awaitExpressionValue("!!document.querySelector('.figure')", "true");
+        page.awaitExpressionValue("!!document.querySelector('#overview .leader')", "true");
     }
 
     @AfterAll

@@ -118,14 +118,17 @@ final class ShardsViewIT {
         page.evaluate(
                 "document.getElementById('line').value = 'locate pune', document.getElementById('shell').requestSubmit()");
         awaitText(".path", "in shard " + shard);
-        clickButton(".phases", "freeze");
-        awaitText(".outcome", "will pause at freeze");
+        clickButton(".actions", "Pause migration");
+        clickButton("#menu", "At freeze");
+        awaitText(".notices", "will pause at freeze");
         page.evaluate("['keydown', 'keyup'].forEach(type => document.querySelector('#shards svg')"
                 + ".dispatchEvent(new KeyboardEvent(type, {key: 'Enter', bubbles: true})))");
         awaitText(".sample", "pune");
         clickButton(".actions", "Move it");
         page.click("document.querySelector('#menu button')");
         awaitText(".outcome", "No group serves it");
+        awaitText("#migration .phase.current", "freeze");
+        awaitText("#migration .held.blocked", "frozen");
         awaitText("#ran", "move " + shard);
         awaitText("#state", "31 of 32 shards");
         assertThat(run("migrations", "--phases")).contains("\tfreeze\t");
@@ -139,7 +142,8 @@ final class ShardsViewIT {
         clickButton(".actions", "Add a group");
         awaitText(".details", "Keys that move when g3 joins");
         awaitText(".strategy.actual", "ring (in use)");
-        assertThat(page.evaluate("document.querySelectorAll('.group').length")).isEqualTo("2");
+        assertThat(page.evaluate("document.querySelectorAll('#shards .group').length"))
+                .isEqualTo("2");
         clickButton(".actions", "Run: join g3 n1");
         page.awaitExpressionValue("document.querySelectorAll('.vnode').length", "9");
     }

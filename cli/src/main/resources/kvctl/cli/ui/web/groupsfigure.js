@@ -1,89 +1,132 @@
 import {describeRequest, drawArrow} from './clientfigure.js';
 import {formatCount, textWidth, truncate} from './drawing.js';
-import {select} from './picture.js';
+import {select, shardsView} from './picture.js';
 import {SLOT_COUNT, hashSlot} from './shardmodel.js';
 import {PHASES} from './shardpanel.js';
 
-/** Draws two groups with their nodes, one shard and its keys, that shard's migration, and the client. */
-const BOX = {width: 500, height: 250};
-const MAX_KEY_MARKS = 24;
+/**
+ * Draws two groups with their nodes, one shard and its keys, and that shard's migration. A lesson's figure adds the client. The compact
+ * layout serves narrow windows and the panel of the shards view.
+ */
 const TRANSFERS = {copy: 'all keys', 'catch-up': 'new writes', freeze: 'last writes'};
+const LINE_HEIGHT = 22;
 
+/** The positions of `name`, `problem`, `nodes` and `shard` are relative to a group's box, and those inside `shard` to the shard's box. */
 const WIDE = {
-  viewBox: '0 0 1280 470', top: {x: 190, width: 900}, boxes: [{x: 40, y: 64}, {x: 740, y: 64}], client: {x: 640, y: 424},
-  transfer: [{x: 550, y: 226}, {x: 730, y: 226}], transferLabel: {x: 640, y: 262},
+  width: 1280, height: 470, font: {large: 30, normal: 24, medium: 22, small: 20},
+  phases: {x: 190, y: 8, width: 900, height: 42}, controller: {x: 390, y: 4, width: 500, height: 52, nodesX: 176, step: 52},
+  boxes: [{x: 40, y: 64}, {x: 740, y: 64}], box: {width: 500, height: 250},
+  name: {x: 54, y: 46, width: 110}, problem: {x: 20, y: 84, anchor: ''}, nodes: {y: 42, width: 320, step: 100, radius: 30, roleY: 95},
+  shard: {x: 18, y: 108, width: 300, height: 128, padding: 14, titleY: 30, keysY: 116, marks: {y: 54, step: 22.5, radius: 8, max: 24}},
+  transfer: [{x: 550, y: 226}, {x: 730, y: 226}], transferLabel: {x: 640, y: 262}, client: {x: 640, y: 424},
 };
-const NARROW = {
-  viewBox: '0 0 520 790', top: {x: 10, width: 500}, boxes: [{x: 10, y: 60}, {x: 10, y: 364}], client: {x: 260, y: 656},
-  transfer: [{x: 150, y: 314}, {x: 150, y: 360}], transferLabel: {x: 260, y: 344},
+const COMPACT = {
+  isCompact: true, width: 420, height: 256, font: {large: 22, normal: 17, medium: 17, small: 17},
+  phases: {x: 0, y: 2, width: 420, height: 30}, controller: {x: 3, y: 2, width: 414, height: 34, nodesX: 130, step: 38},
+  boxes: [{x: 3, y: 40}, {x: 214, y: 40}], box: {width: 203, height: 182},
+  name: {x: 34, y: 25, width: 62}, problem: {x: 196, y: 24, anchor: 'end'}, nodes: {y: 49, width: 187, step: 62, radius: 17, roleY: 82},
+  shard: {x: 6, y: 110, width: 191, height: 66, padding: 7, titleY: 19, keysY: 59, marks: {y: 33, step: 15, radius: 5.5, max: 12}},
+  transfer: [{x: 104, y: 225}, {x: 316, y: 226}, {x: 210, y: 276}], transferLabel: {x: 210, y: 240},
 };
 
-/** Draws the figure, and returns its view box. */
-export function drawGroups(layer, context) {
-  const {figure, slide, model, isNarrow} = context;
-  const layout = isNarrow ? NARROW : WIDE;
+const fontSize = size => `font-size:${size}px`;
+
+shardsView.attachFigure((layer, shard, groups, context) => {
+  const move = shard.move?.phase ? shard.move : null;
+  drawPhases(layer, PHASES.indexOf(move?.phase), {...context, layout: COMPACT});
+  drawMigration(layer, groups, move, {...context, layout: COMPACT, shard});
+  return `0 0 ${COMPACT.width} ${COMPACT.height}`;
+});
+
+/** Draws the figure of a lesson, and returns its view box. */
+export function drawGroups(layer, lessonContext) {
+  const {figure, slide, model, isNarrow} = lessonContext;
+  const layout = isNarrow ? COMPACT : WIDE;
   const shard = model.shards[figure.shard];
+  const context = {...lessonContext, layout, shard};
   const groups = figure.groups.map(name => model.groups.find(group => group.name === name)).filter(Boolean).slice(0, 2);
   // The migration that the cleanup of an earlier lesson has left behind goes the other way.
   const move = shard.move?.from === groups[0]?.id && shard.move.to === groups[1]?.id ? shard.move : null;
   if (figure.groups.includes('controller')) {
-    drawController(layer, model.controller, layout.top, context);
+    drawController(layer, model.controller, context);
   } else if (move) {
-    drawPhases(layer, move.phase ? PHASES.indexOf(move.phase) : PHASES.length, layout.top);
+    drawPhases(layer, move.phase ? PHASES.indexOf(move.phase) : PHASES.length, context);
   }
-  groups.forEach((group, i) => {
-    drawGroup(layer, group, layout.boxes[i], context);
-    drawShard(layer, `shard${i}`, describeShard(shard, move, group), layout.boxes[i]);
-    drawOtherShards(layer, group, layout.boxes[i], context);
-  });
-  if (TRANSFERS[move?.phase]) {
-    drawArrow(layer, 'transfer', 'ok', ...layout.transfer);
-    layer.put('transferLabel', 'text', {class: 'middle', ...layout.transferLabel}, TRANSFERS[move.phase]);
-  }
+  drawMigration(layer, groups, move, context);
   if (/^move /.test(slide.command) && slide.result.startsWith('error')) {
-    drawArrow(layer, 'refusedMove', 'failed', ...layout.transfer);
-    layer.put('refusedMoveLabel', 'text', {class: 'bad strong middle', ...layout.transferLabel}, 'move fails');
+    drawTransfer(layer, 'failed', 'move fails', layout);
   } else if (slide.command === 'check stop' && !isNarrow) {
     layer.put('verdict', 'text', {class: 'strong', x: 40, y: 368}, 'The checker:');
     layer.put('verdictResult', 'text', {x: 40, y: 402}, truncate(slide.result, 460, 24));
   }
-  drawClient(layer, groups, layout, context);
-  return layout.viewBox;
+  return `0 0 ${layout.width} ${layout.height + drawClient(layer, groups, context)}`;
 }
 
-function drawPhases(layer, current, {x, width}) {
-  const step = width / PHASES.length;
+function drawMigration(layer, groups, move, context) {
+  const {layout, shard} = context;
+  groups.forEach((group, i) => {
+    drawGroup(layer, group, layout.boxes[i], context);
+    drawShard(layer, `shard${group.id}`, describeShard(shard, move, group), layout.boxes[i], layout);
+    drawOtherShards(layer, group, layout.boxes[i], context);
+  });
+  if (TRANSFERS[move?.phase]) {
+    drawTransfer(layer, 'ok', TRANSFERS[move.phase], layout);
+  }
+}
+
+function drawTransfer(layer, kind, label, {transfer, transferLabel, font}) {
+  drawArrow(layer, 'transfer', kind, ...transfer);
+  layer.put('transferLabel', 'text', {class: `middle ${kind === 'ok' ? '' : 'bad strong'}`, ...transferLabel, style: fontSize(font.normal)}, label);
+}
+
+/** Draws the phases, each as wide as its name needs. They are buttons if the context has the click handler `onPhase`. */
+function drawPhases(layer, current, {layout: {phases: {x: left, y, width, height}, font}, model, onPhase}) {
+  const labels = PHASES.map(phase => phase.replace('-', ' '));
+  const widths = labels.map(label => textWidth(label, font.normal, 700));
+  const padding = (width - widths.reduce((sum, each) => sum + each)) / PHASES.length;
+  let x = left;
   PHASES.forEach((phase, i) => {
-    const put = layer.childrenOf(layer.put(phase, 'g', {class: `phase ${i < current ? 'done' : i === current ? 'current' : ''}`}), phase);
-    put('rect', {x: x + i * step + 3, y: 8, width: step - 6, height: 42, rx: 8});
-    put('text', {class: 'middle', x: x + (i + 0.5) * step, y: 37, style: `font-size:${step < 120 ? 18 : 24}px`}, phase.replace('-', ' '));
+    const name = `${phase}${onPhase ? 'Button' : ''}`;
+    const button = onPhase && {role: 'button', tabindex: 0, 'aria-label': `pause at ${labels[i]}`, 'aria-pressed': phase === model.map.pauseAt};
+    const element = layer.put(name, 'g', {class: `phase ${i < current ? 'done' : i === current ? 'current' : ''}`, ...button});
+    element.onclick = () => onPhase?.(phase);
+    const put = layer.childrenOf(element, name);
+    const step = widths[i] + padding;
+    put('rect', {x: x + 3, y, width: step - 6, height, rx: 8});
+    put('text', {class: 'middle', x: x + step / 2, y: y + height / 2 + font.normal / 3, style: fontSize(font.normal)}, labels[i]);
+    x += step;
   });
 }
 
-function drawController(layer, controller, {x, width}, context) {
-  const left = x + width / 2 - BOX.width / 2;
-  layer.put('controller', 'rect', {class: `box cold ${controller.problem ? 'down' : ''}`, x: left, y: 4, width: BOX.width, height: 52, rx: 12});
-  layer.put('controllerName', 'text', {class: 'strong', x: left + 14, y: 38}, 'controller');
-  controller.nodes.slice(0, 5).forEach((node, i) => drawNode(layer, {...controller, colour: 'cold'}, node, {x: left + 176 + i * 52, y: 30, r: 22}, context));
-  layer.put('controllerState', 'text', {class: `end ${controller.problem ? 'bad strong' : 'soft'}`, x: left + BOX.width - 14, y: 38}, controller.problem || 'available');
+function drawController(layer, controller, context) {
+  const {controller: {x, y, width, height, nodesX, step}, font, shard: {padding}} = context.layout;
+  const textY = y + height / 2 + font.normal / 3;
+  layer.put('controller', 'rect', {class: `box cold ${controller.problem ? 'down' : ''}`, x, y, width, height, rx: 12});
+  layer.put('controllerName', 'text', {class: 'strong', x: x + padding, y: textY, style: fontSize(font.normal)}, 'controller');
+  controller.nodes.slice(0, 5).forEach((node, i) =>
+    drawNode(layer, {...controller, colour: 'cold'}, node, {x: x + nodesX + i * step, y: y + height / 2, r: Math.max(15, height / 2 - 4)}, context));
+  layer.put('controllerState', 'text', {class: `end ${controller.problem ? 'bad strong' : 'soft'}`, x: x + width - padding, y: textY, style: fontSize(font.medium)},
+    controller.problem || 'available');
 }
 
 function drawGroup(layer, group, {x, y}, context) {
-  const {id, name, colour, shape, nodes, problem} = group;
-  layer.put(`box${id}`, 'rect', {class: `box ${colour} ${problem ? 'down' : ''}`, x, y, ...BOX, rx: 16});
-  layer.put(`symbol${id}`, 'path', {class: `shape ${colour}`, d: shape(x + 32, y + 36, 12)});
-  layer.put(`name${id}`, 'text', {class: `own strong ${colour}`, x: x + 54, y: y + 46, style: 'font-size:30px'}, truncate(name, 110, 30, 700));
-  layer.put(`problem${id}`, 'text', {class: 'bad strong', x: x + 20, y: y + 84, style: 'font-size:20px'}, problem);
-  const step = Math.min(100, 320 / nodes.length);
-  nodes.forEach((node, i) => {
-    const position = {x: x + BOX.width - 8 - (nodes.length - i - 0.5) * step, y: y + 42, r: Math.min(30, step / 2 - 3)};
+  const {id, colour, shape, problem} = group;
+  const {box, font, name, nodes, problem: problemAt} = context.layout;
+  layer.put(`box${id}`, 'rect', {class: `box ${colour} ${problem ? 'down' : ''}`, x, y, ...box, rx: font.large / 2});
+  layer.put(`symbol${id}`, 'path', {class: `shape ${colour}`, d: shape(x + name.x - 0.73 * font.large, y + name.y - font.large / 3, 0.4 * font.large)});
+  layer.put(`name${id}`, 'text', {class: `tinted strong ${colour}`, x: x + name.x, y: y + name.y, style: fontSize(font.large)},
+    truncate(group.name, name.width, font.large, 700));
+  layer.put(`problem${id}`, 'text', {class: `bad strong ${problemAt.anchor}`, x: x + problemAt.x, y: y + problemAt.y, style: fontSize(font.small)}, problem);
+  const step = Math.min(nodes.step, nodes.width / group.nodes.length);
+  group.nodes.forEach((node, i) => {
+    const position = {x: x + box.width - 8 - (group.nodes.length - i - 0.5) * step, y: y + nodes.y, r: Math.min(nodes.radius, step * 0.45)};
     const state = drawNode(layer, group, node, position, context);
-    layer.put(`role${id}/${node.id}`, 'text', {class: `middle ${node.isDown ? 'bad' : 'soft'}`, x: position.x, y: y + 95, style: 'font-size:20px'}, state);
+    layer.put(`role${id}/${node.id}`, 'text', {class: `middle ${node.isDown ? 'bad' : 'soft'}`, x: position.x, y: y + nodes.roleY, style: fontSize(font.small)}, state);
   });
 }
 
 /** Draws a node that can be clicked, and returns the word for its state or role. */
-function drawNode(layer, group, node, {x, y, r}, {frame, scene}) {
+function drawNode(layer, group, node, {x, y, r}, {frame, scene, layout: {font}}) {
   const reported = frame.nodes.find(each => each.id === node.id);
   const isLeader = node.name === group.leader;
   const state = node.isDown ? reported?.state ?? 'down' : isLeader ? 'leader' : '';
@@ -92,8 +135,9 @@ function drawNode(layer, group, node, {x, y, r}, {frame, scene}) {
     'aria-label': `${node.name}: ${state || 'follower'} in ${group.name}`});
   element.onclick = () => select(element, {node: {id: node.id, name: node.name, state: reported?.state}});
   const put = layer.childrenOf(element, name);
+  const size = r < 26 ? font.small : font.normal;
   put('circle', {class: 'body', cx: x, cy: y, r});
-  put('text', {class: 'strong middle', x, y: y + 8, style: `font-size:${r < 26 ? 20 : 24}px`}, truncate(node.name, 2 * r - 6, 20, 700));
+  put('text', {class: 'strong middle', x, y: y + size / 3, style: fontSize(size)}, truncate(node.name, 2 * r - 2, font.small, 700));
   if (!node.isDown && scene.preview.ofNode(node.name)) {
     put('circle', {class: 'coming', cx: x, cy: y, r: r + 6});
   }
@@ -115,38 +159,49 @@ function describeShard(shard, move, group) {
   return move?.phase ? {...common, share: 1, state: 'old copy', kind: 'copy'} : move && {...common, share: 0, state: 'moved', kind: 'gone'};
 }
 
-function drawShard(layer, name, shard, box) {
+function drawShard(layer, name, shard, box, layout) {
   if (!shard) {
     return;
   }
-  const [x, y] = [box.x + 18, box.y + 108];
+  const {shard: {width, height, padding, titleY, keysY, marks}, font, isCompact} = layout;
+  const [x, y] = [box.x + layout.shard.x, box.y + layout.shard.y];
   const put = layer.childrenOf(layer.put(name, 'g', {class: `held ${shard.kind}`}), name);
-  put('rect', {x, y, width: 300, height: 128, rx: 10});
-  put('text', {class: 'strong', x: x + 14, y: y + 30}, `shard ${shard.id}`);
-  put('text', {class: 'state strong end', x: x + 288, y: y + 30}, shard.state);
-  const marks = Array.from({length: Math.round(Math.min(MAX_KEY_MARKS, shard.keys) * shard.share)},
-    (_, i) => shard.style.shape(x + 26 + i % 12 * 22.5, y + 54 + Math.floor(i / 12) * 24, 8));
-  put('path', {class: `shape ${shard.style.colour}`, d: marks.join('')});
-  put('text', {class: 'soft', x: x + 14, y: y + 116}, shard.share === 1 ? formatCount(shard.keys, 'key') : '');
+  put('rect', {x, y, width, height, rx: 10});
+  put('text', {class: 'strong', x: x + padding, y: y + titleY, style: fontSize(font.normal)}, `shard ${shard.id}`);
+  const [upperRight, lowerLeft] = [{x: x + width - padding, y: y + titleY, 'text-anchor': 'end'}, {x: x + padding, y: y + keysY, 'text-anchor': 'start'}];
+  put('text', {class: 'state strong', ...isCompact ? lowerLeft : upperRight, style: fontSize(font.medium)}, shard.state);
+  put('text', {class: 'soft', ...isCompact ? upperRight : lowerLeft, style: fontSize(font.medium)}, shard.share === 1 ? formatCount(shard.keys, 'key') : '');
+  const shapes = Array.from({length: Math.round(Math.min(marks.max, shard.keys) * shard.share)},
+    (_, i) => shard.style.shape(x + padding + (i % 12 + 0.5) * marks.step, y + marks.y + Math.floor(i / 12) * 24, marks.radius));
+  put('path', {class: `shape ${shard.style.colour}`, d: shapes.join('')});
 }
 
-function drawOtherShards(layer, group, box, {figure, model}) {
-  const others = model.shards.filter(shard => shard.id !== figure.shard && shard.server === group);
+function drawOtherShards(layer, group, box, {shard: {id}, model, layout}) {
+  const others = model.shards.filter(shard => shard.id !== id && shard.server === group);
   const rate = others.reduce((sum, shard) => sum + shard.rate, 0);
+  const hasLoad = rate >= 10; // The lesson's own requests are not a load.
+  if (layout.isCompact) {
+    const text = group.problem ? `${others.length} more unavailable` : hasLoad ? `${others.length} more: ${rate} req/s` : formatCount(others.length, 'other shard');
+    layer.put(`others${group.id}`, 'text', {class: `middle ${group.problem ? 'bad' : 'soft'}`, x: box.x + layout.box.width / 2, y: box.y + 103,
+      style: fontSize(layout.font.small)}, text);
+    return;
+  }
   const x = box.x + 410;
-  layer.put(`others${group.id}`, 'text', {class: 'soft middle', x, y: box.y + 138}, `${others.length} other`);
+  layer.put(`others${group.id}`, 'text', {class: 'soft middle', x, y: box.y + 138, style: fontSize(22)}, `${others.length} other`);
   layer.put(`othersNoun${group.id}`, 'text', {class: 'soft middle', x, y: box.y + 164}, others.length === 1 ? 'shard' : 'shards');
   if (group.problem) {
-    layer.put(`othersDown${group.id}`, 'text', {class: 'bad strong middle', x, y: box.y + 204, style: 'font-size:22px'}, 'unavailable');
-  } else if (rate >= 10) { // The lesson's own requests are not a load.
-    layer.put(`rate${group.id}`, 'text', {class: `own strong middle ${group.colour}`, x, y: box.y + 202, style: 'font-size:30px'}, rate);
+    layer.put(`othersDown${group.id}`, 'text', {class: 'bad strong middle', x, y: box.y + 204, style: fontSize(22)}, 'unavailable');
+  } else if (hasLoad) {
+    layer.put(`rate${group.id}`, 'text', {class: `tinted strong middle ${group.colour}`, x, y: box.y + 202, style: fontSize(30)}, rate);
     layer.put(`rateUnit${group.id}`, 'text', {class: 'soft middle', x, y: box.y + 228}, 'requests/s');
   }
 }
 
-/** Draws the client with an arrow and the requests for each group. A request that was redirected appears at both. */
-function drawClient(layer, groups, layout, {figure, slide, model, isNarrow}) {
-  const {x, y} = layout.client;
+/**
+ * Draws the client with an arrow and the requests for each group. A request that was redirected appears at both. The compact layout has
+ * only lines of text, below the figure. Returns the height that those lines add.
+ */
+function drawClient(layer, groups, {figure, slide, model, layout}) {
   const cached = model.byId.get(slide.cachedGroup);
   const requests = slide.requests.flatMap(request => {
     const shard = model.shards[Math.floor(hashSlot(request.command.split(' ')[1] ?? '') * model.shards.length / SLOT_COUNT)];
@@ -155,28 +210,36 @@ function drawClient(layer, groups, layout, {figure, slide, model, isNarrow}) {
     return [refusal, {...request, group, step: refusal ? '2. ' : ''}].filter(Boolean);
   });
   if (!requests.length && !cached) {
-    return;
+    return 0;
   }
-  let row = 0;
-  groups.forEach((group, i) => {
-    const own = requests.filter(request => request.group === group).slice(isNarrow ? -1 : -2);
-    const side = i ? 1 : -1;
-    if (own.length && !isNarrow) {
-      drawArrow(layer, `request${i}`, own.at(-1).state, {x: x + side * 100, y: y - 34}, {x: x + side * 190, y: 320}, {x: x + side * 180, y: y - 50});
-    }
-    own.forEach((request, j) => layer.put(`line${i}/${j}`, 'text', {
-      class: `request strong ${request.state} ${isNarrow ? 'middle' : i ? '' : 'end'}`,
-      x: isNarrow ? x : x + side * 210, y: isNarrow ? y + 72 + 30 * row++ : 368 + 34 * j,
-    }, request.step + (isNarrow ? `${group.name}: ` : '') + describeRequest(request, 410, 24)));
-  });
   const mapped = requests.findLast(request => request.other && request.state === 'ok')?.group ?? cached;
   const map = mapped ? `its map: shard ${figure.shard} → ${mapped.name}` : '';
   const isStale = mapped && mapped !== model.shards[figure.shard].owner;
+  const title = mapped && !cached ? 'new client' : 'client';
+  if (layout.isCompact) {
+    const lines = groups.flatMap(group => requests.filter(request => request.group === group).slice(-1))
+      .map(request => [`request strong ${request.state}`, `${request.step}${request.group.name}: ${describeRequest(request, 350, layout.font.normal)}`]);
+    map && lines.unshift([isStale ? 'bad' : 'soft', `${title}, ${map}`]);
+    lines.forEach(([kind, text], i) => layer.put(`compactLine${i}`, 'text',
+      {class: `middle ${kind}`, x: layout.width / 2, y: layout.height + 15 + i * LINE_HEIGHT, style: fontSize(layout.font.normal)}, text));
+    return lines.length * LINE_HEIGHT;
+  }
+  const {x, y} = layout.client;
+  groups.forEach((group, i) => {
+    const own = requests.filter(request => request.group === group).slice(-2);
+    const side = i ? 1 : -1;
+    if (own.length) {
+      drawArrow(layer, `request${i}`, own.at(-1).state, {x: x + side * 100, y: y - 34}, {x: x + side * 190, y: 320}, {x: x + side * 180, y: y - 50});
+    }
+    own.forEach((request, j) => layer.put(`line${i}/${j}`, 'text', {class: `request strong ${request.state} ${i ? '' : 'end'}`, x: x + side * 210, y: 368 + 34 * j},
+      request.step + describeRequest(request, 410, 24)));
+  });
   const width = Math.max(220, textWidth(map, 22) + 60);
   const put = layer.childrenOf(layer.put('client', 'g', {class: 'client'}), 'client');
   put('rect', {x: x - width / 2, y: y - 36, width, height: map ? 72 : 52, rx: map ? 36 : 26});
-  put('text', {class: 'strong middle', x, y: y - (map ? 6 : 2)}, mapped && !cached ? 'new client' : 'client');
+  put('text', {class: 'strong middle', x, y: y - (map ? 6 : 2)}, title);
   put('text', {id: 'map', class: `middle ${isStale ? 'bad' : 'soft'}`, x, y: y + 22}, map);
+  return 0;
 }
 
 /** Draws each group's requests per second as a bar with a segment for each shard, and returns the view box. */
@@ -190,7 +253,7 @@ export function drawLoad(layer, {model: {groups, shards}, isNarrow}) {
     const labelY = isNarrow ? y - 14 : y + height / 2 + 10;
     const busy = shards.filter(shard => shard.server === group && shard.rate);
     layer.put(`symbol${i}`, 'path', {class: `shape ${group.colour}`, d: group.shape(isNarrow ? 32 : 72, labelY - 10, 12)});
-    layer.put(`name${i}`, 'text', {class: `own strong ${group.colour}`, x: isNarrow ? 54 : 96, y: labelY, style: 'font-size:30px'}, truncate(group.name, 70, 30, 700));
+    layer.put(`name${i}`, 'text', {class: `tinted strong ${group.colour}`, x: isNarrow ? 54 : 96, y: labelY, style: 'font-size:30px'}, truncate(group.name, 70, 30, 700));
     let x = left;
     for (const shard of busy) {
       const length = shard.rate / total * width;

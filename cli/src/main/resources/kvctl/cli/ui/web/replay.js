@@ -1,4 +1,5 @@
 import {seek, showTab, addShardMap, addFrame, addEvents} from './picture.js';
+import './groupsfigure.js';
 import './past.js';
 import './theme.js';
 

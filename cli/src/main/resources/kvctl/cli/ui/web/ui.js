@@ -50,10 +50,10 @@ function isBroken({faults, nodes}) {
 $('mend').onclick = () => runCommand('mend');
 $('slow').onclick = () => runCommand(current()?.moment.slow > 1 ? 'slow off' : 'slow');
 
-/** Returns a key that belongs to the displayed group, or to any group on the shards tab. */
+/** Returns a key that belongs to the displayed group, or to any group in the overview and the shards view. */
 function sampleKey() {
   const {map, shown} = current() ?? {};
-  return map?.groups.find(each => shown === 'shards' ? each.key : each.id === shown)?.key;
+  return map?.groups.find(each => typeof shown === 'string' ? each.key : each.id === shown)?.key;
 }
 
 async function writeSample(verb) {

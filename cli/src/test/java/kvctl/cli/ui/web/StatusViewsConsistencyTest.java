@@ -179,6 +179,7 @@ final class StatusViewsConsistencyTest {
         assumeTrue(page != null, Chromium.NOT_INSTALLED_MESSAGE);
         await().atMost(Duration.ofMinutes(1)).untilAsserted(() -> {
             VIEWERS.publishSnapshot(snapshot, List.of());
+            page.pressKey("1");
             assertThat(page.evaluate("document.getElementById('state')?.textContent"))
                     .endsWith(scenario.expectedTop);
             String labels =

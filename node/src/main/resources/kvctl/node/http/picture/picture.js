@@ -1,5 +1,7 @@
 import {GroupView, activeFollowers} from './group.js';
+import {OverviewView} from './overview.js';
 import {computeLayout, fitWindow} from './room.js';
+import {buildModel, describeAvailability} from './shardmodel.js';
 import {ShardsView} from './shards.js';
 import {TimelineView} from './time.js';
 import {formatCount, truncate, termClass} from './drawing.js';
@@ -10,6 +12,7 @@ import {formatCount, truncate, termClass} from './drawing.js';
  */
 const MAX_HISTORY_CHARS = 24_000_000;
 const DISPLAY_LAG_MS = 200; // Nodes are polled every 100 ms, and a response is drawn one poll later.
+const MIN_REPLICA_LAG_MS = 1000;
 const $ = id => document.getElementById(id);
 
 const svg = $('drawing');
@@ -19,13 +22,15 @@ const drawListeners = [];
 let pastEndHandler = () => {};
 const groupView = new GroupView(svg, (element, target) => selectHandler(element, target));
 export const shardsView = new ShardsView(svg);
+const overview = new OverviewView(svg, select, openGroup);
 const timeline = new TimelineView(svg);
 
 const maps = new Map();
 const frameHistory = [];        // {at, text} of each frame, oldest first
 let historyChars = 0;
 const faultTexts = new Map();
-let activeTab = null;       // a group id, or 'shards'
+const initialLastIndexes = new Map(); // the last log index of each group when the page first saw that group
+let activeTab = null;       // a group id, 'overview' or 'shards'
 let extraTab = null;    // {id, name} of a tab that another script draws
 let isExtraTabActive = false;    // true while the extra tab replaces the drawing
 let latest = null;         // the newest frame
@@ -79,7 +84,11 @@ export function addFrame(text) {
 
 /** Switches to the group that a lesson is about. A lesson that runs in a terminal writes its key first, which identifies the group. */
 function followLesson() {
-  const entryKey = Object.keys(latest.entries).find(each => /^lesson(\.tmp\d+)?\+?=/.test(latest.entries[each]) && !previous?.entries[each]);
+  for (const {group, last} of latest.nodes.flatMap(node => node.replicas).sort((one, other) => other.last - one.last)) {
+    initialLastIndexes.set(group, initialLastIndexes.get(group) ?? last);
+  }
+  const isNew = key => !previous?.entries[key] && Number(key.split('/')[1]) > initialLastIndexes.get(parseInt(key));
+  const entryKey = Object.keys(latest.entries).find(each => /^lesson(\.tmp\d+)?\+?=/.test(latest.entries[each]) && isNew(each));
   if (entryKey && activeTab !== 'shards' && !document.body.classList.contains('teaching')) {
     showTab(parseInt(entryKey));
   }
@@ -287,30 +296,44 @@ function draw(frame) {
   if (!map) {
     return;
   }
-  if (activeTab === null || activeTab !== 'shards' && !map.groups.some(each => each.id === activeTab)) {
-    activeTab = map.groups.find(each => each.id !== 0)?.id ?? 'shards';
+  const tabs = listTabs(map, frame);
+  if (activeTab !== 'shards' && !tabs.some(each => each.id === activeTab)) {
+    activeTab = tabs[0].id;
   }
   const scene = buildScene(frame);
   displayed = scene;
-  drawTabs(map);
+  drawTabs(tabs);
+  const model = scene.group ? null : buildModel(map, frame, id => leaderOf(frame, id));
   if (scene.group) {
-    shardsView.hide();
     groupView.draw(scene);
     scene.positions = groupView.positions;
   } else {
     groupView.hide();
-    shardsView.draw(map, frame, id => leaderOf(frame, id));
   }
+  activeTab === 'shards' ? shardsView.draw(model, scene, frame) : shardsView.hide();
+  activeTab === 'overview' ? drawOverview(model, scene, frame) : overview.hide();
   timeline.draw(scene, startedAt, frame.at);
-  drawStatus(scene, frame);
+  drawStatus(scene, model ? describeAvailability(model) : groupStatus(scene, frame));
   drawListeners.forEach(callback => callback(scene, frame));
   notifyPosition();
 }
 
-function drawTabs(map) {
+function drawOverview(model, scene, frame) {
+  const earlier = frameHistory.findLast(each => each.at <= frame.at - MIN_REPLICA_LAG_MS) ?? frameHistory[0];
+  overview.draw(model, scene, frame, JSON.parse(earlier.text));
+  timeline.drawChartAlone(overview.chart, scene, startedAt);
+}
+
+/** Returns the {id, name} of each tab. A single group needs no overview, and a node's home page does not have the data for one. */
+function listTabs(map, frame) {
   const dataGroups = map.groups.filter(each => each.id !== 0);
-  const tabs = [...dataGroups, ...map.groups.filter(each => each.id === 0), ...map.shards.length > 1 || dataGroups.length < map.groups.length ? [{id: 'shards', name: 'shards'}] : [],
-    ...extraTab ? [extraTab] : []];
+  const controller = map.groups.find(each => each.id === 0);
+  const hasOverview = controller && frame.groups;
+  const hasShards = controller || map.shards.length > 1;
+  return [hasOverview && {id: 'overview', name: 'overview'}, ...dataGroups, controller, hasShards && {id: 'shards', name: 'shards'}, extraTab].filter(Boolean);
+}
+
+function drawTabs(tabs) {
   const nav = $('tabs');
   if (nav.dataset.groups !== tabs.map(each => each.name).join()) {
     nav.dataset.groups = tabs.map(each => each.name).join();
@@ -327,7 +350,13 @@ function drawTabs(map) {
   }
 }
 
-/** Switches to a tab, identified by a group id, 'shards', or the name passed to `addTab`. */
+/** Shows a group that was chosen in the overview. The focus moves to the group's tab, because the overview disappears. */
+function openGroup(id) {
+  showTab(id);
+  $('tabs').querySelector('[aria-current=true]').focus();
+}
+
+/** Switches to a tab, identified by a group id, 'overview', 'shards', or the name passed to `addTab`. */
 export function showTab(id) {
   if (id === (isExtraTabActive ? extraTab.id : activeTab)) {
     return;
@@ -343,8 +372,7 @@ export function showTab(id) {
   $('tabs').querySelector('[aria-current=true]')?.scrollIntoView({inline: 'nearest', block: 'nearest'});
 }
 
-function drawStatus(scene, frame) {
-  const [text, bad] = scene.group ? groupStatus(scene, frame) : shardsView.status();
+function drawStatus(scene, [text, bad]) {
   $('state').textContent = text;
   $('state').className = pausedIndex >= 0 ? 'past' : bad ? 'bad' : scene.hasNoRoles ? 'untold' : '';
 }
@@ -492,7 +520,9 @@ addEventListener('keydown', event => {
   } else if (event.key === 'ArrowLeft' || event.key === 'ArrowRight') {
     (event.shiftKey ? stepToEvent : step)(event.key === 'ArrowLeft' ? -1 : 1);
   } else if (/^[1-9]$/.test(event.key)) {
-    $('tabs').children[event.key - 1]?.click();
+    $('tabs').querySelectorAll(':not([data-id=overview])')[event.key - 1]?.click();
+  } else if (event.key === '0' && !document.body.classList.contains('teaching')) {
+    $('tabs').querySelector('[data-id=overview]')?.click();
   } else {
     return;
   }

@@ -55,18 +55,20 @@ export function describeLegend({map, shards}) {
     shards.some(shard => shard.rate) && element('p', 'right', 'inner bars:', element('br', ''), 'requests/s')].filter(Boolean);
 }
 
-export function describeNotices({controller, hotShard, hasLoad}) {
+export function describeNotices({map, shards, controller, hotShard, hasLoad}) {
   return [
     controller?.problem && element('p', 'bad', `The controller has ${controller.problem}: no shard can change its group.`),
     hotShard && element('p', 'hot', element('b', '', `Shard ${hotShard.shard.id} is hot:`),
       ` ${formatPercent(hotShard.share)} of all requests${hotShard.shard.server ? `, served by ${hotShard.shard.server.name}` : ''}.`),
+    map.pauseAt && !shards.some(shard => shard.target || shard.move?.phase) &&
+      element('p', '', `The next migration will pause at ${map.pauseAt.replace('-', ' ')}.`),
     !hasLoad && element('p', 'soft', "This is one node's view. 'kvctl ui' adds sizes, load and migration phases."),
   ].filter(Boolean);
 }
 
 /**
- * Describes the most relevant migration as {title, phase, text, isBlocked}, where `phase` is an index into PHASES, -1 before the first
- * phase and PHASES.length after the last. Returns null if no shard is moving or has just moved.
+ * Describes the most relevant migration as {title, text}. One in progress also has `shard`, `isBlocked` and, if both exist, its source
+ * and target as `groups`. Returns undefined if no shard is moving or has just moved.
  */
 export function describeMigration(model, preferredIds) {
   const {shards, map} = model;
@@ -77,7 +79,8 @@ export function describeMigration(model, preferredIds) {
     return describeFinishedMigrations(shards.map(each => each.move).filter(Boolean), name);
   }
   const {move, owner, target, server} = shard;
-  const [from, to] = move ? [move.from ? name(move.from) : 'no group', name(move.to)] : [owner?.name ?? 'no group', target.name];
+  const [from, to] = move?.phase ? [move.from ? name(move.from) : 'no group', name(move.to)] : [owner?.name ?? 'no group', target.name];
+  const groups = move?.phase ? [model.byId.get(move.from), model.byId.get(move.to)] : [owner, target];
   const title = `Shard ${shard.id} is moving from ${from} to ${to}${moving.length > 1 ? ` · ${moving.length - 1} more` : ''}`;
   const copied = move?.total ? ` ${formatBytes(move.copied)} of ${formatBytes(move.total)} are copied.` : '';
   const outage = move?.outage >= 0 ? formatOutage(move) : '';
@@ -90,7 +93,7 @@ export function describeMigration(model, preferredIds) {
     delete: `${to} serves it.${waited || ` ${from} deletes its copy.`}`,
   }[move?.phase] ?? (model.hasLoad && owner ? `${from} still serves it. ${map.paused ? 'Migrations are paused.' : 'No phase is reported yet.'}` : '');
   const stalled = [server, target, owner].find(group => group?.problem);
-  return {title, phase: PHASES.indexOf(move?.phase), isBlocked: !shard.isAvailable,
+  return {title, shard, groups: groups.every(Boolean) ? groups : null, isBlocked: !shard.isAvailable,
     text: stalled ? `${stalled.name} has ${stalled.problem}. ${shard.isAvailable ? `${server.name} serves the shard.` : "The shard's clients wait."}` : text};
 }
 
@@ -102,7 +105,6 @@ function describeFinishedMigrations(moves, name) {
   const [longest] = moves.toSorted((one, other) => other.outage - one.outage);
   return longest && {
     title: moves.length > 1 ? 'The shards have moved' : `Shard ${longest.shard} has moved to ${name(longest.to)}`,
-    phase: PHASES.length,
     text: `${moves.length > 1 ? `Shard ${longest.shard} was unavailable longest:` : 'It was unavailable to clients for'} ${formatOutage(longest)}.`,
   };
 }

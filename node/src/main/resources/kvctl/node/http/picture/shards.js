@@ -1,10 +1,10 @@
-import {SLOT_COUNT, buildModel, describeAvailability, hashSlot} from './shardmodel.js';
-import {PHASES, describeGroups, describeKey, describeLegend, describeMigration, describeNotices, describePlan, describeShard, element} from './shardpanel.js';
+import {SLOT_COUNT, hashSlot} from './shardmodel.js';
+import {describeGroups, describeKey, describeLegend, describeMigration, describeNotices, describePlan, describeShard, element} from './shardpanel.js';
 import {ShardRing} from './shardring.js';
-import {createSvgElement, groupStyle} from './drawing.js';
+import {Layer, createSvgElement, groupStyle} from './drawing.js';
 
 /**
- * The shards view: the hash ring with a key's path, beside the groups, the current migration, and a selected shard or a plan. It only
+ * The shards view: the hash ring with a key's path, beside the groups or the current migration, and a selected shard or a plan. It only
  * displays; the owner's page attaches the controls that run commands. It covers the drawing of the group view while it is shown.
  */
 export class ShardsView {
@@ -14,15 +14,18 @@ export class ShardsView {
   plan = null;
   #controls = null;     // {update(), onSelect(), onKey(key), onPhase(phase), showPlan(command)}
   #requestedPlan = '';
+  #drawFigure = null;   // the function passed to attachFigure
+  #drawn = null;        // {scene, frame} from which the model was built
 
   constructor(drawing) {
     const svg = createSvgElement('svg', {tabindex: 0, role: 'slider', 'aria-label': 'shard; arrow keys select, Enter lists its keys', 'aria-valuemin': 0});
     this.ring = new ShardRing(svg);
     this.input = Object.assign(element('input', ''), {id: 'key', placeholder: 'key', ariaLabel: 'key to locate', spellcheck: false, autocomplete: 'off'});
-    this.phases = PHASES.map(phase => Object.assign(element('button', '', phase.replace('-', ' ')), {onclick: () => this.#controls?.onPhase(phase)}));
+    const figure = Object.assign(createSvgElement('svg', {role: 'group', 'aria-label': 'the groups between which the shard moves'}), {id: 'migration'});
+    this.figure = new Layer(figure);
     const parts = this.parts = Object.fromEntries(['legend', 'path', 'groups', 'notices', 'title', 'outcome', 'details', 'actions']
       .map(name => [name, element(name === 'title' ? 'h2' : 'div', name)]));
-    this.migration = element('div', 'migration', parts.title, element('div', 'phases', ...this.phases), parts.outcome);
+    this.migration = element('div', 'migration', parts.title, figure, parts.outcome);
     this.root = Object.assign(element('div', '', element('div', 'ring', svg, parts.legend, element('div', 'centre', this.input, parts.path)),
       element('div', 'panel', parts.groups, parts.notices, this.migration, parts.details, parts.actions)), {id: 'shards', hidden: true});
     drawing.after(this.root);
@@ -65,6 +68,11 @@ export class ShardsView {
     this.showPlan(this.#requestedPlan);
   }
 
+  /** Sets the function that draws a migration on a layer and returns the view box. Without one, a migration is only described in words. */
+  attachFigure(drawFigure) {
+    this.#drawFigure = drawFigure;
+  }
+
   select(shardId, listsKeys) {
     this.selected = shardId;
     this.sample = '';
@@ -85,21 +93,17 @@ export class ShardsView {
     this.#controls?.showPlan(command);
   }
 
-  /** Returns the text for the page header, and whether it reports a problem. */
-  status() {
-    return describeAvailability(this.model);
-  }
-
   hide() {
     this.root.hidden = true;
-    document.body.classList.remove('shards');
+    document.body.classList.remove('shards', 'migrating');
   }
 
-  draw(map, frame, leaderOf) {
+  draw(model, scene, frame) {
     this.root.hidden = false;
     document.body.classList.add('shards');
-    this.model = buildModel(map, frame, leaderOf);
-    if (this.plan?.configuration < map.number) { // The plan describes an earlier change than the one that is shown.
+    this.model = model;
+    this.#drawn = {scene, frame};
+    if (this.plan?.configuration < model.map.number) { // The plan describes an earlier change than the one that is shown.
       this.plan = null;
     }
     this.redraw();
@@ -122,8 +126,8 @@ export class ShardsView {
     replaceIfChanged(parts.path, describeKey(model, this.input.value, slot));
     replaceIfChanged(parts.groups, describeGroups(model));
     replaceIfChanged(parts.notices, describeNotices(model));
-    replaceIfChanged(parts.details, plan ? describePlan(plan, model.shards.length) : selected === null ? [] : describeShard(model, selected, this.sample));
-    this.#drawMigration(describeMigration(model, [selected, this.#keyShard()]));
+    const hasFigure = this.#drawMigration(describeMigration(model, [selected, this.#keyShard()]));
+    replaceIfChanged(parts.details, plan && !hasFigure ? describePlan(plan, model.shards.length) : selected === null ? [] : describeShard(model, selected, this.sample));
     this.#controls?.update();
   }
 
@@ -133,21 +137,18 @@ export class ShardsView {
     return plan?.configuration > model.map.number ? new Map(plan.rows.map(row => [row.shard, groupStyle(row.to).colour])) : null;
   }
 
+  /** Shows a migration, or the result of the last one. Returns true if its figure replaces the groups' cards. A plan that has not run comes first. */
   #drawMigration(migration) {
-    const {pauseAt} = this.model.map;
-    const isOffered = pauseAt || this.#controls && !document.body.classList.contains('teaching');
-    const isMoving = migration?.phase < PHASES.length;
-    this.migration.hidden = !isMoving && (this.#plannedColours() || !migration && !isOffered);
-    this.migration.children[1].hidden = !this.model.hasLoad;
-    const hint = pauseAt ? `The next migration will pause at ${pauseAt.replace('-', ' ')}.` : 'Click a phase to pause the next migration there.';
-    replaceIfChanged(this.parts.title, [document.createTextNode(migration?.title ?? 'No shard is moving')]);
-    replaceIfChanged(this.parts.outcome, [element('p', migration?.isBlocked ? 'bad' : migration ? '' : 'soft', migration?.text ?? hint)]);
-    this.phases.forEach((button, i) => {
-      button.className = `${i < migration?.phase ? 'done' : i === migration?.phase ? 'current' : ''} ${PHASES[i] === pauseAt ? 'paused' : ''}`;
-      button.ariaCurrent = i === migration?.phase ? 'step' : null;
-      button.disabled = !this.#controls;
-      button.title = PHASES[i] === pauseAt ? 'Migrations pause here; click to resume' : this.#controls ? 'Pause migrations in this phase' : '';
-    });
+    const {model} = this;
+    const isPlanning = !!this.#plannedColours();
+    const hasFigure = !!this.#drawFigure && !!migration?.groups && !isPlanning;
+    document.body.classList.toggle('migrating', hasFigure);
+    this.migration.hidden = !migration || isPlanning && !migration.shard;
+    replaceIfChanged(this.parts.title, [document.createTextNode(migration?.title ?? '')]);
+    replaceIfChanged(this.parts.outcome, [element('p', migration?.isBlocked ? 'bad' : '', migration?.text)]);
+    this.figure.draw(layer => hasFigure && layer.root.ownerSVGElement.setAttribute('viewBox',
+      this.#drawFigure(layer, migration.shard, migration.groups, {...this.#drawn, model, onPhase: this.#controls?.onPhase})));
+    return hasFigure;
   }
 }
 

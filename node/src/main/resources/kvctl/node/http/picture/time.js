@@ -4,8 +4,12 @@ import {Layer, formatCount, truncate, termClass, textWidth} from './drawing.js';
 const SPAN_MS = 60_000;
 const FAULT_DEDUP_WINDOW_MS = 2_000; // All nodes report a fault within this time; a later report is a new fault.
 const LEFT = 24;
-const TOP = 580;
-const BOTTOM = 654;
+const CHART_TOP = 528;
+const CHART_HEIGHT = 148;
+const TOP = 568;     // the upper and lower edge of the plot
+const BOTTOM = 648;
+const AXIS_LINE = {style: 'stroke:var(--soft)'};
+const GRID_LINE = {style: 'stroke:var(--line)'};
 
 export class TimelineView {
   constructor(svg) {
@@ -57,7 +61,7 @@ export class TimelineView {
       const strong = line.isViolation ? 'badtext' : line.strong ? 'strong' : '';
       layer.put(`text${i}`, 'text', {class: strong, x: x + 72, y}, truncate(line.text, right - x - 72, 17, line.strong ? 700 : 400));
     }));
-    this.chart.draw(layer => hasChart && this.#drawChart(layer, scene, at));
+    this.chart.draw(layer => scene.group && hasChart && this.#drawChart(layer, scene, startedAt, LEFT, right));
   }
 
   #eventLines(scene, at) {
@@ -109,37 +113,52 @@ export class TimelineView {
 
   // --- throughput chart ---
 
-  #drawChart(layer, scene, at) {
+  /** Draws the chart on a layer whose SVG element contains nothing else. */
+  drawChartAlone(layer, scene, startedAt) {
+    const svg = layer.root.ownerSVGElement;
+    const width = Math.round(svg.clientWidth / svg.clientHeight * CHART_HEIGHT) || scene.layout.width;
+    const margin = document.body.classList.contains('narrow') ? 8 : LEFT;
+    svg.setAttribute('viewBox', `0 ${CHART_TOP} ${width} ${CHART_HEIGHT}`);
+    layer.draw(() => this.#drawChart(layer, scene, startedAt, margin, width - margin));
+  }
+
+  #drawChart(layer, scene, startedAt, left, right) {
+    const {at} = scene;
     const key = scene.traffic ? 'messages' : scene.group ? scene.group.id : 'all';
-    const {right} = scene.layout;
-    const x = time => right - (at - time) / SPAN_MS * (right - LEFT);
     const list = (this.samples.get(key) ?? []).filter(each => each.at > at - SPAN_MS && each.at <= at);
     const smoothed = list.map((each, i) => {
       const near = list.slice(Math.max(0, i - 4), i + 1);
       return {at: each.at, rate: near.reduce((sum, one) => sum + one.rate, 0) / near.length};
     });
-    const maxRate = Math.max(10, ...smoothed.map(each => each.rate)) * 1.1;
+    const maxRate = roundUp(Math.max(10, ...smoothed.map(each => each.rate)));
+    const axisX = left + Math.max(36, textWidth(maxRate.toLocaleString('en'), 16)) + 8;
+    const x = time => right - (at - time) / SPAN_MS * (right - axisX);
     const y = rate => BOTTOM - rate / maxRate * (BOTTOM - TOP);
-    layer.put('rule', 'line', {class: 'rule', x1: LEFT, x2: right, y1: 528, y2: 528});
-    layer.put('title', 'text', {class: 'strong', x: LEFT, y: 550}, chartTitle(scene));
+    layer.put('rule', 'line', {class: 'rule', x1: left, x2: right, y1: CHART_TOP + 1, y2: CHART_TOP + 1});
+    layer.put('title', 'text', {class: 'strong', x: left, y: 550}, chartTitle(scene));
     const now = `now ${Math.round(this.rate(key, at)).toLocaleString('en')}`;
     layer.put('now', 'text', {class: 'strong end', x: right, y: 550}, now);
-    layer.put('zero', 'line', {class: 'rule', x1: LEFT, x2: right, y1: BOTTOM, y2: BOTTOM});
+    [0, maxRate / 2, maxRate].forEach((rate, i) => {
+      layer.put(`level${i}`, 'line', {...rate ? GRID_LINE : AXIS_LINE, x1: axisX, x2: right, y1: y(rate), y2: y(rate)});
+      layer.put(`rate${i}`, 'text', {class: 'soft end', x: axisX - 8, y: y(rate) + 5}, rate.toLocaleString('en'));
+    });
+    layer.put('rateAxis', 'line', {...AXIS_LINE, x1: axisX, x2: axisX, y1: TOP, y2: BOTTOM});
+    drawTimeAxis(layer, at, startedAt, x);
     if (list.length > 1) {
       const line = smoothed.map(each => `${x(each.at).toFixed(1)} ${y(each.rate).toFixed(1)}`).join('L');
       layer.put('area', 'path', {class: 'area', d: `M${x(list[0].at)} ${BOTTOM}L${line}L${x(list.at(-1).at)} ${BOTTOM}Z`});
       layer.put('course', 'path', {class: 'course', d: `M${line}`});
     }
-    this.#drawMarkers(layer, scene, at, x, right - textWidth(now, 17, 700) - 14);
+    this.#drawMarkers(layer, scene, x, left + textWidth(chartTitle(scene), 17, 700) + 14, right - textWidth(now, 17, 700) - 14);
   }
 
   /** Draws the event markers, newest first. A label goes to the right or left of its line, and is omitted if it would overlap another. */
-  #drawMarkers(layer, scene, at, x, end) {
+  #drawMarkers(layer, scene, x, minX, end) {
+    const {at} = scene;
     const lastReportedAt = new Map();
     const markers = this.events.filter(event => event.at > at - SPAN_MS && event.at <= at)
       .map(event => toMarker(scene, event, lastReportedAt)).filter(Boolean)
       .filter((each, i, all) => !i || each.text !== all[i - 1].text || each.at > all[i - 1].at + 1500);
-    const minX = LEFT + textWidth(chartTitle(scene), 17, 700) + 14;
     let maxX = end;
     for (let i = markers.length - 1; i >= 0; i--) {
       const {at: when, text, kind} = markers[i];
@@ -155,6 +174,25 @@ export class TimelineView {
       }
       maxX = Math.min(maxX, markerX - 4, from < minX ? maxX : from - 6);
     }
+  }
+}
+
+/** Returns the smallest round number that is at least `rate`, and whose half is round too. */
+function roundUp(rate) {
+  const power = 10 ** Math.floor(Math.log10(rate));
+  return [1, 2, 3, 4, 6, 8, 10].find(factor => factor * power >= rate) * power;
+}
+
+/** Labels the time axis with the time of day, or in a simulation with the seconds since its start. */
+function drawTimeAxis(layer, at, startedAt, x) {
+  const isSimulated = document.body.classList.contains('simulated');
+  const [left, right] = [x(at - SPAN_MS), x(at)];
+  const stepMs = right - left > 700 ? 10_000 : 20_000;
+  const origin = isSimulated ? startedAt : 0;
+  for (let i = 0, time = at - (at - origin) % stepMs; time > at - SPAN_MS && time >= origin; i++, time -= stepMs) {
+    const label = isSimulated ? `${(time - origin) / 1000} s` : new Date(time).toTimeString().slice(0, 8);
+    layer.put(`tick${i}`, 'line', {...AXIS_LINE, x1: x(time), x2: x(time), y1: BOTTOM, y2: BOTTOM + 5});
+    layer.put(`time${i}`, 'text', {class: 'soft middle', x: Math.min(x(time), right - textWidth(label, 16) / 2), y: BOTTOM + 21}, label);
   }
 }
 

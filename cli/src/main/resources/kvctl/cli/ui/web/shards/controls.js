@@ -2,7 +2,7 @@ import {closeMenu, openMenu} from '../menu.js';
 import {isPaused, shardsView as view, showTab} from '../picture.js';
 import {runCommand} from '../run.js';
 import {post} from '../server.js';
-import {element} from '../shardpanel.js';
+import {PHASES, element} from '../shardpanel.js';
 
 /** The controls of the shards view. Each one runs a command, which the footer shows. */
 const SAMPLE_KEY_COUNT = 5;
@@ -91,10 +91,21 @@ function openMoveMenu() {
     .map(({name}) => [`To ${name}`, `move ${id} ${name}`, () => runCommand(`move ${id} ${name}`)]));
 }
 
+/** Resumes the migrations, or pauses them in the current phase. If no shard is moving, a menu offers the phases. */
 function togglePause() {
   const {map, shards} = view.model;
   const phase = (shards[view.selected]?.move?.phase ? shards[view.selected] : shards.find(shard => shard.move?.phase))?.move.phase;
-  runCommand(map.paused || map.pauseAt ? 'migrate resume' : `migrate pause --at ${phase ?? 'copy'}`);
+  if (map.paused || map.pauseAt) {
+    runCommand('migrate resume');
+  } else if (phase) {
+    togglePauseAt(phase);
+  } else {
+    openMenu(buttons.pause, PHASES.map(each => [`At ${each.replace('-', ' ')}`, `migrate pause --at ${each}`, () => togglePauseAt(each)]));
+  }
+}
+
+function togglePauseAt(phase) {
+  runCommand(view.model.map.pauseAt === phase ? 'migrate resume' : `migrate pause --at ${phase}`);
 }
 
 function button(label, onclick, className = '') {
@@ -160,5 +171,5 @@ view.attachControls({
   showPlan,
   onSelect: listKeys,
   onKey: key => runCommand(`locate ${keyArgument(key)}`),
-  onPhase: phase => runCommand(view.model.map.pauseAt === phase ? 'migrate resume' : `migrate pause --at ${phase}`),
+  onPhase: togglePauseAt,
 });
