@@ -1,4 +1,5 @@
 import './tour.js';
+import {addCommandExamples} from './help.js';
 import {discardAfter, pauseAtLatest, seek, pausedFrame, showError, showTab, onSeek, onStepPastEnd} from './picture.js';
 
 /**
@@ -9,6 +10,7 @@ const $ = id => document.getElementById(id);
 const TICK_MS = 100;
 const START_TIME_MS = 1_000_000;
 const FIRST_ELECTION_TICKS = 10;
+const INITIAL_KEYS_COMMAND = 'bench --fill --keys 320 --prefix user: --key-size 8';
 const SPEEDS = [1, 4, 16];
 
 /** A device that is too slow for the chosen speed runs fewer ticks, and still responds to input. */
@@ -49,6 +51,10 @@ function postLessonLine(line) {
 export function post(path, body) {
   if (path === 'lesson') {
     return postLessonLine(body);
+  }
+  if (/^(kvctl )?(help\b|--help$|-h$|\?$)/.test(body)) {
+    $('help').showModal();
+    return Promise.resolve({code: 0, out: '', err: ''});
   }
   return new Promise(resolve => core.run(body.replace(/^kvctl /, '').replaceAll('\n', ' '), (kind, json) => resolve(JSON.parse(json))));
 }
@@ -131,6 +137,7 @@ function adaptPage() {
   $('help').querySelector('h2').textContent = isSharded ? "kvctl's own code, on six simulated nodes in this page" :
     "kvctl's own Raft, on five simulated nodes in this page";
   [...$('help').querySelectorAll('dd')].find(each => each.textContent.startsWith('freeze')).textContent = 'stop time';
+  addCommandExamples(isSharded);
 }
 
 async function loadCore() {
@@ -151,6 +158,9 @@ function waitForPaint() {
 function startShardedCluster() {
   showTab('shards');
   core.beginSharded(seed, emit);
+  if (!params.has('lesson')) { // A lesson writes the keys that it needs.
+    post('run', INITIAL_KEYS_COMMAND);
+  }
 }
 
 function startRaftGroup() {

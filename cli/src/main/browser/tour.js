@@ -7,6 +7,7 @@ const STEP_COUNT = 4;
 
 const [panel, heading, hint] = ['section', 'h2', 'p'].map(create);
 panel.id = 'tour';
+panel.ariaLabel = 'hint';
 hint.setAttribute('aria-live', 'polite');
 panel.append(heading, hint);
 $('lesson').before(panel);
