@@ -199,6 +199,18 @@
         <artifactId>lettuce-core</artifactId>
         <version>7.9.0.RELEASE</version>
       </dependency>
+      <dependency>
+        <!-- The browser tests need only the script axe.min.js from this jar, to check accessibility. -->
+        <groupId>com.deque.html.axe-core</groupId>
+        <artifactId>playwright</artifactId>
+        <version>4.10.1</version>
+        <exclusions>
+          <exclusion>
+            <groupId>*</groupId>
+            <artifactId>*</artifactId>
+          </exclusion>
+        </exclusions>
+      </dependency>
     </dependencies>
   </dependencyManagement>
 

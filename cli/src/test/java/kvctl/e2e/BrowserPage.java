@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
+import java.io.InputStream;
+import java.io.UncheckedIOException;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -15,6 +17,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Base64;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -45,6 +48,11 @@ public final class BrowserPage implements AutoCloseable {
     private static final Pattern VALUE_FIELD = Pattern.compile("\"value\":\"([A-Za-z0-9+/=]*)\"");
 
     private static final Pattern DATA_FIELD = Pattern.compile("\"data\":\"([A-Za-z0-9+/=]*)\"");
+
+    /** Lists what axe-core reports, including labels that do not contain their element's text, which it skips by default. */
+    private static final String ACCESSIBILITY_VIOLATIONS = """
+            axe.run({preload: false, resultTypes: ['violations'], rules: {'label-content-name-mismatch': {enabled: true}}})
+              .then(result => result.violations.flatMap(rule => rule.nodes.map(node => `${rule.id} at ${node.target}`)))""";
 
     private final Process process;
     private final WebSocket socket;
@@ -176,6 +184,22 @@ public final class BrowserPage implements AutoCloseable {
                 .pollInterval(Duration.ofMillis(50))
                 .untilAsserted(
                         () -> assertThat(evaluate(expression, RETRY_AFTER)).isEqualTo(expected));
+    }
+
+    /** Waits until axe-core finds no accessibility violation on the page, which may be changing during a check. */
+    public void awaitAccessible() {
+        if (evaluate("'axe' in window").equals("false")) {
+            try (InputStream in = Objects.requireNonNull(BrowserPage.class.getResourceAsStream("/axe.min.js"))) {
+                String script = new String(in.readAllBytes(), UTF_8);
+                callDevToolsMethod("Runtime.evaluate", "{\"expression\":" + new JsonWriter().writeString(script) + "}");
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+        }
+        await().atMost(TIMEOUT)
+                .pollInSameThread()
+                .untilAsserted(
+                        () -> assertThat(evaluate(ACCESSIBILITY_VIOLATIONS)).isEmpty());
     }
 
     /**

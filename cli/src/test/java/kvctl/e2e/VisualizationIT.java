@@ -62,6 +62,7 @@ final class VisualizationIT {
         String address = Files.readAllLines(ui.out()).get(0);
         Path profile = Files.createDirectories(temp.resolve("profile"));
         try (BrowserPage page = BrowserPage.open(profile, address)) {
+            assertOverviewShowsFaultAndLag(page, shared);
             String old = awaitDisplayedLeader(page);
             assertClickShowsLeaderState(page, old);
             clickMenuItem(page, jsNodeCircle(old), "Kill");
@@ -100,11 +101,7 @@ final class VisualizationIT {
             assertSharedViewHidesKeysAndControls(
                     page, Files.readAllLines(ui.out()).get(1));
             ui.process().destroy();
-            page.navigate(Files.writeString(temp.resolve("minute.html"), saved)
-                    .toUri()
-                    .toString());
-            page.awaitExpressionValue("document.title", "demo, a saved minute – kvctl");
-            page.awaitExpressionValue("document.querySelectorAll('.figure').length", "3");
+            assertSavedPageReplays(page, saved);
         } finally {
             ui.process().destroy();
             // Wait for the process to exit, or its CPU time would be attributed to whichever test class runs at that
@@ -112,6 +109,46 @@ final class VisualizationIT {
             ui.awaitExit();
             SharedCluster.release();
         }
+    }
+
+    private void assertSavedPageReplays(BrowserPage page, String saved) throws Exception {
+        page.navigate(
+                Files.writeString(temp.resolve("minute.html"), saved).toUri().toString());
+        page.awaitExpressionValue("document.title", "demo, a saved minute – kvctl");
+        page.awaitExpressionValue("document.querySelectorAll('.figure').length", "3");
+        page.pressKey("0");
+        page.awaitExpressionValue("document.querySelectorAll('#overview .node').length", "3");
+    }
+
+    /** Isolates a node from the overview, heals it, and leaves the view of g1 open. */
+    private static void assertOverviewShowsFaultAndLag(BrowserPage page, KvctlRunner shared) throws Exception {
+        String states = "[...document.querySelectorAll('#overview .state')].map(each => each.textContent)";
+        String cells = "[...document.querySelectorAll('#overview tbody tr:first-child .replica')]";
+        String roles = cells + ".map(each => each.textContent).sort()";
+        String heading = buttonLookupScript("#overview", "n2");
+        page.awaitExpressionValue(roles, "follower,follower,leader");
+        page.awaitExpressionValue("document.querySelector('#overview tbody .number').textContent", "16");
+        page.awaitExpressionValue(
+                "/\\d\\d:\\d\\d:\\d0/.test(document.querySelector('#overview svg').textContent)", "true");
+        clickMenuItem(page, heading, "Cut off");
+        awaitCommandDone(page, "isolate");
+        page.awaitExpressionValue(states, "up,cut off,up");
+        page.awaitExpressionValue(
+                cells
+                        + ".map(each => each.matches('.leader')).join().match(/^true,false,false|false,false,true$/) !== null",
+                "true");
+        shared.run("put", "missed", "1", "--timeout", "30s").assertSuccess();
+        page.awaitExpressionValue(cells + ".map(each => / \\d+ behind$/.test(each.textContent))", "false,true,false");
+        page.awaitAccessible();
+        clickMenuItem(page, heading, "Heal");
+        awaitCommandDone(page, "heal");
+        page.awaitExpressionValue(roles, "follower,follower,leader");
+        page.pressKey("1");
+        page.awaitExpressionValue(STATUS_TEXT, HEALTHY_STATUS);
+        page.pressKey("0");
+        page.awaitExpressionValue("document.getElementById('overview').hidden", "false");
+        page.click(buttonLookupScript("#overview", "g1"));
+        page.awaitExpressionValue(STATUS_TEXT, HEALTHY_STATUS);
     }
 
     private static String jsLogEntriesWithText(String text) {
@@ -157,7 +194,10 @@ final class VisualizationIT {
 
     private static void assertSharedViewHidesKeysAndControls(BrowserPage page, String address) {
         page.navigate(address);
-        page.awaitExpressionValue("location.href + ' ' + !!document.querySelector('.entry .holds')", address + " true");
+        page.awaitExpressionValue(
+                "location.href + ' ' + !!document.querySelector('#overview .leader')", address + " true");
+        page.pressKey("1");
+        page.awaitExpressionValue("!!document.querySelector('.entry .holds')", "true");
         assertThat(page.evaluate("document.getElementById('slow').offsetWidth")).isEqualTo("0");
         String texts = page.evaluate("import('./picture.js').then(it => Object.values(it.current().moment.entries))");
         assertThat(texts).contains("lesson+=x").doesNotContain("key1", "key2");
@@ -266,6 +306,7 @@ final class VisualizationIT {
                 BrowserPage.open(profile, Files.readString(ui.out()).strip())) {
             String nodeLabels =
                     "[...document.querySelectorAll('.figure')].map(each => each.ariaLabel.split(',')[0]).join()";
+            page.click(buttonLookupScript("#overview", "g1"));
             page.awaitExpressionValue("document.querySelectorAll('.figure.leads').length", "1");
             KvctlRunner.RunningCommand check = kvctl.startCommand(
                     "check", "run", "--for", "60s", "--nemesis", "kill,pause,partition", "--every", "5s");

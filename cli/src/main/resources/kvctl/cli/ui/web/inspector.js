@@ -26,7 +26,7 @@ export function describeNode(scene, id) {
   ].filter(Boolean);
   const peers = isComplete ? replica.peers.map(peer => [scene.name(peer.id), peer.next, peer.match]) : [];
   const title = ['up', 'older'].includes(state) ? `${name}: ${replica.role}` : `${name}: ${state}, as last reported`;
-  return [element('h2', title), table(rows), ...peers.length ? [table(peers, ['', 'nextIndex', 'matchIndex'])] : []];
+  return [element('h2', title), table(rows), ...peers.length ? [table(peers, ['node', 'nextIndex', 'matchIndex'])] : []];
 }
 
 /** Returns the elements that show a message of the simulation. */

@@ -1,6 +1,6 @@
 import {displayedScene, onSeek} from './picture.js';
 
-/** The context menu of the web UI. At most one menu is open at a time. */
+/** The context menu of the web UI. At most one is open at a time. Its ARIA role is dialog, because a menu may not contain headings or tables. */
 const $ = id => document.getElementById(id);
 let describeTarget = null; // returns the details of the node or message whose menu is open
 
@@ -19,7 +19,7 @@ onSeek(refreshDetails);
 export function openMenu(element, items, describe) {
   const menu = $('menu');
   const createItem = ([label, hint, onclick]) => {
-    const item = Object.assign(document.createElement('button'), {role: 'menuitem', onclick});
+    const item = Object.assign(document.createElement('button'), {onclick});
     item.append(label, Object.assign(document.createElement('code'), {textContent: hint}));
     return item;
   };

@@ -17,6 +17,7 @@ import kvctl.cli.ui.lesson.Lesson;
 import kvctl.e2e.BrowserPage;
 import kvctl.protocol.HashRing;
 import kvctl.sim.SeedRun;
+import kvctl.text.ExitCode;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
@@ -139,6 +140,69 @@ final class BrowserSimulationIT {
     private static void openShardedCluster() {
         page.navigateViaBlankPage(HTML_FILE_URL + "#sharding&seed=7");
         page.awaitExpressionValue(STATE_TEXT_JS, ALL_SHARDS_AVAILABLE);
+        page.awaitExpressionValue(
+                "import('picture.js').then(it => it.current().moment.load.reduce((sum, [, keys]) => sum + keys, 0))",
+                "320");
+    }
+
+    @Test
+    void raftViewAndItsMenusAreAccessible() {
+        page.click("document.getElementById('pause')");
+        page.click("document.querySelector('.figure.leads circle.body')");
+        page.awaitExpressionValue("!!document.querySelector('#details table')", "true");
+        page.awaitAccessible();
+        page.click("document.getElementById('pause')");
+        page.click("document.getElementById('lessons')");
+        page.awaitExpressionValue("!!document.querySelector('#menu section')", "true");
+        page.awaitAccessible();
+    }
+
+    @Test
+    void helpListsExamplesThatTheSimulationAccepts() {
+        assertHelpExamplesAreAccepted();
+        openShardedCluster();
+        assertHelpExamplesAreAccepted();
+    }
+
+    private static void assertHelpExamplesAreAccepted() {
+        page.evaluate("document.getElementById('faster').click()");
+        runCommand("slow off");
+        page.evaluate(
+                "(document.getElementById('line').value = 'help', document.getElementById('shell').requestSubmit())");
+        page.awaitExpressionValue("document.getElementById('help').open", "true");
+        String examples =
+                page.evaluate("[...document.querySelectorAll('#examples code')].map(each => each.textContent)");
+        assertThat(examples.split(","))
+                .contains("put city Delhi", "mend")
+                .allSatisfy(line -> assertThat(page.evaluate(
+                                "import('server.js').then(it => it.post('run', '" + line + "')).then(it => it.code)"))
+                        .as(line)
+                        .isNotEqualTo(Integer.toString(ExitCode.USAGE.code())));
+    }
+
+    @Test
+    void migrationIsReadableOnPhoneAndPausesAtClickedPhase() {
+        String phase = "document.querySelector('#migration .phase.current')?.textContent";
+        openShardedCluster();
+        page.resize(390, 664);
+        try {
+            runCommand("migrate pause --at copy");
+            runCommand("move 3 g1");
+            page.awaitExpressionValue(phase, "copy");
+            page.click("document.querySelector('#migration [aria-label=\"pause at freeze\"]')");
+            page.awaitExpressionValue(phase, "freeze");
+            page.awaitExpressionValue(
+                    "[...document.querySelectorAll('#migration text')].every(each =>"
+                            + " parseFloat(getComputedStyle(each).fontSize) * each.getScreenCTM().a >= 14)",
+                    "true");
+            page.awaitExpressionValue(
+                    "document.querySelector('#shards .outcome').getBoundingClientRect().bottom"
+                            + " <= document.querySelector('main').getBoundingClientRect().bottom",
+                    "true");
+            page.awaitAccessible();
+        } finally {
+            page.resize(1280, 720);
+        }
     }
 
     private static String runCommand(String line) {
@@ -182,7 +246,8 @@ final class BrowserSimulationIT {
         runCommand("wait migrated");
         runCommand("kill all");
         runCommand("start all");
-        assertThat(runCommand("scan --keys-only --limit 1000 --timeout 20s")).hasLineCount(200);
+        assertThat(runCommand("scan bench: --keys-only --limit 1000 --timeout 20s"))
+                .hasLineCount(200);
         List<HashRing.Member> groups = IntStream.rangeClosed(1, 3)
                 .mapToObj(id -> new HashRing.Member(id, "g" + id, 1))
                 .toList();

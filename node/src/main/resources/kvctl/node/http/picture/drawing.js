@@ -33,9 +33,13 @@ export class Layer {
     return element;
   }
 
-  /** Returns a function that creates or updates the children of `group`, an element that was just put under `name`. */
+  /**
+   * Returns a function that creates or updates the children of `group`, an element that was just put under `name`. If the group has an
+   * ARIA label, screen readers get that sentence instead of the separate pieces of text.
+   */
   childrenOf(group, name) {
-    return (tag, attributes, text) => this.put(`${name}/${tag}${attributes.id ?? attributes.class ?? ''}`, tag, attributes, text, group);
+    const hidden = group.hasAttribute('aria-label') && {'aria-hidden': true};
+    return (tag, attributes, text) => this.put(`${name}/${tag}${attributes.id ?? attributes.class ?? ''}`, tag, {...hidden, ...attributes}, text, group);
   }
 }
 
