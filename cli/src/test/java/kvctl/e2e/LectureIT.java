@@ -126,6 +126,7 @@ final class LectureIT {
                 : Lesson.loadStandardLessons().stream()
                         .filter(lesson -> LONG || Set.of("commit", "join").contains(lesson.name()))
                         .map(Lesson::name)
+                        .filter(name -> !name.equals("figure-8")) // It needs five nodes; see RaftPictureIT.
                         .toList();
     }
 
@@ -303,6 +304,7 @@ final class LectureIT {
             page.evaluate("new Promise(done => setTimeout(done, %d))".formatted(label.endsWith("result") ? 1500 : 200));
             Files.write(Files.createDirectories(Path.of(SCREENSHOT_DIR)).resolve(label + ".png"), page.capturePng());
         }
+        RaftPictureAssertions.awaitReadableLessonPicture(page);
         assertThat(page.evaluate("document.getElementById('lesson').textContent"))
                 .as(label)
                 .doesNotContainPattern("\\{(?!lesson}:lock)");

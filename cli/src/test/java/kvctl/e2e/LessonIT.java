@@ -144,6 +144,7 @@ final class LessonIT {
         String rowsBefore = kvctl.run("scan").assertSuccess().out();
         kvctl.run("join", "g2", "n1", "n2", "n3", "--wait").assertSuccess();
         List<String> lessons = new ArrayList<>(LONG ? readLessonNames(LECTURE) : List.of("two-nodes", "lock"));
+        lessons.remove("figure-8"); // It needs five nodes.
         lessons.addAll(LONG ? List.of("locate", "move", "handover", "hot-key") : List.of("move"));
         for (String lesson : lessons) {
             assertThat(kvctl.run("lesson", lesson, "--auto").assertSuccess().out())
@@ -226,7 +227,7 @@ final class LessonIT {
                             .matcher(output)
                             .results())
                     .as("one answer per question")
-                    .hasSize(32);
+                    .hasSize(33);
             assertThat(countReceivedSnapshots(teacher.clusterDir("class")))
                     .as("snapshots sent in lesson 'behind'")
                     .isPositive();

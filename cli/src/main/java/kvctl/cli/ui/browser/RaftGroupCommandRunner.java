@@ -5,6 +5,7 @@ import static kvctl.cli.ui.browser.SimulatedRaftGroup.GROUP_ID;
 
 import java.util.Arrays;
 import java.util.List;
+import kvctl.protocol.Fault;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Op;
 import kvctl.sim.SimNode;
@@ -15,7 +16,7 @@ import kvctl.text.Bytes;
  */
 final class RaftGroupCommandRunner extends SimulatedCommandRunner {
     private static final List<String> COMMANDS =
-            List.of("put", "append", "delete", "get", "campaign", "transfer", "log", "drop-message");
+            List.of("put", "append", "delete", "get", "campaign", "transfer", "log", "clog", "drop-message");
     private static final List<String> OPTIONS = List.of("--timeout", "--ack", "--read", "--from");
 
     private final SimulatedRaftGroup group;
@@ -45,6 +46,11 @@ final class RaftGroupCommandRunner extends SimulatedCommandRunner {
                 transferLeadership(
                         parseNodeId(args.operands(2, 2, "a group and a node").get(1)), timeoutMs);
             case "campaign" -> startElections(args.operands(2, Integer.MAX_VALUE, "a group and a node"));
+            case "clog" -> {
+                String link = args.operand("a link such as n1-n2");
+                injectFault("clog " + link, parseLinkFaults(link, Fault.Clog::new));
+                yield () -> SUCCESS;
+            }
             case "drop-message" -> dropMessage(args.operand("the number of a message"));
             default -> {
                 // The log command does nothing, because the visualization already shows the logs.

@@ -45,7 +45,7 @@ final class ShardedCommandRunner extends SimulatedCommandRunner {
             "campaign",
             "transfer");
     private static final int DEFAULT_SCAN_LIMIT = 100;
-    private static final int MAX_SCAN_LIMIT = 1_000;
+    private static final int MAX_SCAN_LIMIT = 2_000;
 
     private final SimulatedShardedCluster cluster;
     private final KvClient mainClient;

@@ -189,7 +189,7 @@ abstract class SimulatedCommandRunner {
                 parseLinkFaults(linkAndTime.get(0), (from, to) -> new Fault.Delay(from, to, ms, 0)));
     }
 
-    private void injectFault(String text, List<Fault> rules) {
+    final void injectFault(String text, List<Fault> rules) {
         if (cluster.faults().size() >= Limits.MAX_ACTIVE_FAULTS) {
             throw usageError("There are " + Limits.MAX_ACTIVE_FAULTS + " faults already. Heal some first.");
         }
@@ -216,12 +216,19 @@ abstract class SimulatedCommandRunner {
         }
     }
 
-    private List<Fault> parseLinkFaults(String arg, BiFunction<Integer, Integer, Fault> rule) {
-        String[] sides = arg.equals("all") ? new String[] {arg, arg} : arg.split("-");
+    final List<Fault> parseLinkFaults(String arg, BiFunction<Integer, Integer, Fault> rule) {
+        String[] sides = arg.equals("all") ? new String[] {arg, arg} : arg.split("[->]");
         if (sides.length != 2) {
             throw usageError("'" + arg + "' is not a link such as n1-n2.");
         }
-        return createLinkFaultsBetween(parseNodeIds(List.of(sides[0])), parseNodeIds(List.of(sides[1])), rule);
+        List<Integer> senders = parseNodeIds(List.of(sides[0]));
+        List<Integer> receivers = parseNodeIds(List.of(sides[1]));
+        return createLinkFaultsBetween(senders, receivers, rule).stream()
+                .filter(fault -> !arg.contains(">")
+                        || fault instanceof Fault.OfLink link
+                                && senders.contains(link.from())
+                                && receivers.contains(link.to()))
+                .toList();
     }
 
     private static List<Fault> createLinkFaultsBetween(

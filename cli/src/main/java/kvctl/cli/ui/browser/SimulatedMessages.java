@@ -3,7 +3,10 @@ package kvctl.cli.ui.browser;
 import static kvctl.cli.ui.browser.SimulatedRaftGroup.GROUP_ID;
 
 import java.util.ArrayList;
+import java.util.Iterator;
 import java.util.List;
+import java.util.function.BiFunction;
+import java.util.function.BiPredicate;
 import java.util.stream.Collectors;
 import kvctl.cli.core.output.JsonWriter;
 import kvctl.raft.Message;
@@ -18,9 +21,15 @@ import kvctl.sim.SimNode;
 final class SimulatedMessages {
     private static final int MAX_REPORTED_MESSAGES = 40;
 
+    /** The number of messages on clogged links at which further ones are lost. */
+    private static final int MAX_HELD_MESSAGES = 1_000;
+
     private final SimCluster cluster;
     private final List<InFlightMessage> inFlight = new ArrayList<>();
+    private final List<HeldMessage> held = new ArrayList<>();
     private int lastId;
+
+    private record HeldMessage(int from, int to, Message message) {}
 
     private static final class InFlightMessage {
         final int id;
@@ -52,6 +61,31 @@ final class SimulatedMessages {
     void intercept(int from, int to, Message message, long nowMs, long delayMs) {
         cluster.network().dropNextMessage(from, to);
         inFlight.add(new InFlightMessage(++lastId, from, to, message, nowMs, nowMs + delayMs));
+    }
+
+    /** Takes over a message for a clogged link. As on a real node, the message waits at its sender. */
+    void hold(int from, int to, Message message) {
+        cluster.network().dropNextMessage(from, to);
+        if (held.size() < MAX_HELD_MESSAGES) {
+            held.add(new HeldMessage(from, to, message));
+        }
+    }
+
+    void dropHeldMessagesFrom(int nodeId) {
+        held.removeIf(each -> each.from() == nodeId);
+    }
+
+    /** Sends the held messages whose links are no longer clogged. */
+    void releaseHeldMessages(
+            BiPredicate<Integer, Integer> isClogged, long nowMs, BiFunction<Integer, Integer, Long> delayMs) {
+        for (Iterator<HeldMessage> waiting = held.iterator(); waiting.hasNext(); ) {
+            HeldMessage each = waiting.next();
+            if (!isClogged.test(each.from(), each.to())) {
+                waiting.remove();
+                long arrivalMs = nowMs + delayMs.apply(each.from(), each.to());
+                inFlight.add(new InFlightMessage(++lastId, each.from(), each.to(), each.message(), nowMs, arrivalMs));
+            }
+        }
     }
 
     /**

@@ -7,6 +7,7 @@ import kvctl.cli.core.monitor.ClusterSnapshot;
 import kvctl.cli.core.monitor.SnapshotJsonEncoder;
 import kvctl.node.core.ReplicaDiagnostics;
 import kvctl.protocol.EntryText;
+import kvctl.protocol.Fault;
 import kvctl.protocol.NodeSight;
 import kvctl.protocol.ShardMap;
 import kvctl.raft.Message;
@@ -130,6 +131,7 @@ final class SimulatedRaftGroup extends SimulatedCluster {
     @Override
     void crashNode(int nodeId) {
         cluster.crash(nodeId);
+        messages.dropHeldMessagesFrom(nodeId);
         nodes.get(nodeId).status = null;
     }
 
@@ -165,8 +167,22 @@ final class SimulatedRaftGroup extends SimulatedCluster {
         scheduleArrivals();
     }
 
+    @Override
+    void onDelaysChanged() {
+        messages.releaseHeldMessages(this::isClogged, nowMs(), this::linkDelayMs);
+    }
+
+    private boolean isClogged(int from, int to) {
+        Fault clog = new Fault.Clog(from, to);
+        return faults().stream()
+                .anyMatch(fault ->
+                        fault.rules().stream().anyMatch(rule -> rule.fault().equals(clog)));
+    }
+
     private void interceptIfDelayed(int from, int to, Message message) {
-        if (linkDelayMs(from, to) > 0) {
+        if (isClogged(from, to)) {
+            messages.hold(from, to, message);
+        } else if (linkDelayMs(from, to) > 0) {
             messages.intercept(from, to, message, nowMs(), linkDelayMs(from, to));
             scheduleArrivals();
         }

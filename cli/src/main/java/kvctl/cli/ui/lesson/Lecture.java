@@ -60,7 +60,10 @@ public final class Lecture implements AutoCloseable {
             source = () -> LessonFile.read(name, commands);
         } else {
             Lesson lesson = findBuiltInLesson(shell, name);
-            return new Lecture(shell, () -> List.of(lesson), null);
+            source = () -> List.of(lesson);
+            if (!LessonVariables.needsFiveNodes(lesson)) {
+                return new Lecture(shell, source, null);
+            }
         }
         List<Lesson> lessons = source.get();
         if (fitsCurrentCluster(shell, lessons)) {
@@ -102,16 +105,20 @@ public final class Lecture implements AutoCloseable {
         return Lesson.findByName(lessons, name);
     }
 
-    /** A cluster that the user has named is used in any case, so that a mistake in its name is reported. */
+    /**
+     * A cluster that the user has named is used even if it is unreachable or unsuitable, so that the reason is
+     * reported. The exception is a lesson for five nodes, because the lecture on Raft must run with any named cluster.
+     */
     private static boolean fitsCurrentCluster(Shell shell, List<Lesson> lessons) {
-        if (shell.settings().cluster() != null) {
-            return true;
-        }
+        boolean isNamed = shell.settings().cluster() != null;
         try {
             ShardMap map = shell.connection().fetchShardMapOrCached();
-            return !map.isOfPrograms() && lessons.stream().allMatch(lesson -> LessonVariables.canBind(lesson, map));
+            return (isNamed || !map.isOfPrograms())
+                    && lessons.stream()
+                            .filter(lesson -> !isNamed || LessonVariables.needsFiveNodes(lesson))
+                            .allMatch(lesson -> LessonVariables.canBind(lesson, map));
         } catch (KvException | UserException e) {
-            return false;
+            return isNamed;
         }
     }
 

@@ -34,8 +34,9 @@ final class LessonVariables {
 
     /** The variables that every lesson may use. */
     static final List<String> NAMES = List.of(
-            ("key prefix lock id shard group size majority leader followers one two three four half rest spare minority now faults"
-                            + " firstFault attempts shards slot other distant elsewhere new hosts outage controllers vnodes")
+            ("key prefix lock id shard group size majority leader followers one two three four half rest spare "
+                            + "minority now faults firstFault attempts shards slot other distant elsewhere new hosts"
+                            + " outage controllers vnodes")
                     .split(" "));
 
     private static final int MAX_KEY_CANDIDATES = 10;
@@ -79,7 +80,7 @@ final class LessonVariables {
             throw new UserException(
                     ExitCode.CONFLICT,
                     "This lesson needs a group of five nodes.",
-                    "'kvctl lesson raft' starts its own cluster, like the one in examples/class.yaml");
+                    "'kvctl ui --lesson raft' starts its own cluster, like the one in examples/class.yaml");
         }
         cluster.requireCompatibleRelease(group.nodeIds());
         List<String> followers = group.nodeIds().stream()
