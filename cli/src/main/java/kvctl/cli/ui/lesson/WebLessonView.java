@@ -196,6 +196,10 @@ final class WebLessonView implements LessonView {
         }
         requests.clear();
         step = number;
+        // A question is asked over the previous step's picture, but any other step acts at once.
+        isFrozen = isFrozen
+                && number > 0
+                && !lesson.steps().get(number - 1).question().isEmpty();
         question = "";
         questionId = 0;
         comingFaults = List.of();

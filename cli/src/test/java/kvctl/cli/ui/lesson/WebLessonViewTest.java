@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Test;
 
 class WebLessonViewTest {
     private final Lesson lesson =
-            Lesson.parse("== vote: A vote\n? Which?\n+ a\n- b\n").get(0);
+            Lesson.parse("== vote: A vote\n? Which?\n+ a\n- b\n\nText\n").get(0);
     private final AtomicReference<String> slide = new AtomicReference<>("");
 
     private WebLessonView startRun() {
@@ -31,5 +31,16 @@ class WebLessonViewTest {
         view.onStepStarted(2, 2);
         assertThat(List.of(0, first, askQuestion(view), askQuestion(startRun())))
                 .doesNotHaveDuplicates();
+    }
+
+    @Test
+    void pictureStaysHeldOnlyForStepWithQuestion() {
+        WebLessonView view = startRun();
+        view.freezeVisualization();
+        for (int step = 1; step <= 2; step++) {
+            view.onStepStarted(step, 2);
+            view.showText("Text");
+            assertThat(slide.get()).contains("\"holds\":" + (step == 1));
+        }
     }
 }
