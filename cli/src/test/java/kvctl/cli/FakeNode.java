@@ -16,6 +16,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import kvctl.node.kv.KvStateMachine;
 import kvctl.node.kv.WatchEventBuffer;
@@ -29,6 +30,7 @@ import kvctl.protocol.Freshness;
 import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
 import kvctl.protocol.Limits;
+import kvctl.protocol.NodeSight;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.ProtocolException;
 import kvctl.protocol.Request;
@@ -59,7 +61,9 @@ public final class FakeNode implements AutoCloseable {
         /** Receives writes but never applies them or responds. */
         UNRESPONSIVE,
         /** Behaves like an old release that does not support the version request. */
-        OLD_RELEASE
+        OLD_RELEASE,
+        /** Fails the first request for diagnostics, as a node does that is not listening yet, and answers the others. */
+        STARTING
     }
 
     private final ServerSocket server;
@@ -69,6 +73,7 @@ public final class FakeNode implements AutoCloseable {
     private final List<Socket> sockets = new ArrayList<>();
     private final Thread acceptor;
     private volatile ResponseMode mode = ResponseMode.OK;
+    private final AtomicBoolean hasStarted = new AtomicBoolean();
     private volatile FakeShardedCluster shards;
     private final Set<String> writtenKeys = ConcurrentHashMap.newKeySet();
     private volatile long faultResponseDelayMs = -1;
@@ -177,6 +182,14 @@ public final class FakeNode implements AutoCloseable {
                         && received instanceof Frame.Ask ask
                         && ask.request() instanceof Request.GetVersion) {
                     return; // Close the connection, as a real node does when it receives an unknown request type.
+                }
+                if (mode == ResponseMode.STARTING
+                        && received instanceof Frame.Ask ask
+                        && ask.request() instanceof Request.GetSight
+                        && hasStarted.getAndSet(true)) {
+                    Response reply = new Response.SightReply(new NodeSight(1, 0, List.of(), List.of()));
+                    writeResponseFrame(out, new Frame.Answer(ask.correlationId(), reply));
+                    continue;
                 }
                 boolean isFaultRequest = received instanceof Frame.Ask ask && ask.request() instanceof Request.OfFaults;
                 if (isFaultRequest && faultResponseDelayMs < 0

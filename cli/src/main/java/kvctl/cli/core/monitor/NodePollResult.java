@@ -7,6 +7,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiFunction;
 import java.util.function.IntToLongFunction;
+import java.util.function.Supplier;
 import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
@@ -74,12 +75,17 @@ public record NodePollResult(
      */
     public static CompletableFuture<NodePollResult> poll(
             KvClient client, int nodeId, long lastEventNumber, long timeoutMs) {
-        return client.admin()
+        Supplier<CompletableFuture<NodePollResult>> request = () -> client.admin()
                 .diagnosticsAsync(nodeId, lastEventNumber, Duration.ofMillis(timeoutMs))
-                .handle((diagnostics, error) -> new NodePollResult(diagnostics, false, toKvException(error)))
+                .handle((diagnostics, error) -> new NodePollResult(diagnostics, false, toKvException(error)));
+        return request.get()
                 .thenCompose(result -> result.diagnostics != null || result.isTimedOut()
                         ? CompletableFuture.completedFuture(result)
-                        : pollOlderReleaseNode(client, nodeId, timeoutMs));
+                        : pollOlderReleaseNode(client, nodeId, timeoutMs))
+                // A node that has started between the two requests also answers only the second one.
+                .thenCompose(result -> result.isOlderRelease
+                        ? request.get().thenApply(retry -> retry.diagnostics != null ? retry : result)
+                        : CompletableFuture.completedFuture(result));
     }
 
     /** Polls a node whose release does not support the diagnostics request, by requesting its status instead. */

@@ -101,6 +101,16 @@ class TimelineTest {
     }
 
     @Test
+    void nodeThatStartsDuringPollIsNotTakenForOlderRelease() throws IOException {
+        try (FakeNode node = new FakeNode()) {
+            node.setResponseMode(FakeNode.ResponseMode.STARTING);
+            kv.env.put("KVCTL_CLUSTER", node.address());
+            assertThat(kv.run("timeline")).isZero();
+            assertThat(kv.err()).doesNotContain("older release");
+        }
+    }
+
+    @Test
     void olderNodeWithoutEventLogIsReported() throws IOException {
         try (FakeNode node = new FakeNode()) {
             kv.env.put("KVCTL_CLUSTER", node.address());
