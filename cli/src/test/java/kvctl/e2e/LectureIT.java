@@ -32,7 +32,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Walks through every step of the lessons in the web UI, at the size of a projector, on one cluster. Ordinary builds
  * run one lesson of each lecture; long rounds run both lectures completely.
  *
- * <p>{@code -Dkvctl.screenshots=DIR} saves a picture of every question, result and takeaway.
+ * <p>{@code -Dkvctl.screenshots=DIR} saves a picture of every question, result and takeaway, and checks its layout.
  * {@code -Dkvctl.lessons=A,B} selects lessons, and {@code -Dkvctl.topology=class.yaml} selects another topology from
  * {@code examples}.
  */
@@ -126,7 +126,8 @@ final class LectureIT {
                 : Lesson.loadStandardLessons().stream()
                         .filter(lesson -> LONG || Set.of("commit", "join").contains(lesson.name()))
                         .map(Lesson::name)
-                        .filter(name -> !name.equals("figure-8")) // It needs five nodes; see RaftPictureIT.
+                        .filter(name ->
+                                !name.equals("figure-8")) // It needs five nodes; see RaftPictureIT and LessonIT.
                         .toList();
     }
 
@@ -303,8 +304,8 @@ final class LectureIT {
             // Let transitions end and rates settle, as they do while a class reads the slide.
             page.evaluate("new Promise(done => setTimeout(done, %d))".formatted(label.endsWith("result") ? 1500 : 200));
             Files.write(Files.createDirectories(Path.of(SCREENSHOT_DIR)).resolve(label + ".png"), page.capturePng());
+            RaftPictureAssertions.awaitReadableLessonPicture(page);
         }
-        RaftPictureAssertions.awaitReadableLessonPicture(page);
         assertThat(page.evaluate("document.getElementById('lesson').textContent"))
                 .as(label)
                 .doesNotContainPattern("\\{(?!lesson}:lock)");

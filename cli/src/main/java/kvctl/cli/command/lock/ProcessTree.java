@@ -21,8 +21,8 @@ import kvctl.cluster.local.ProcessRef;
  */
 final class ProcessTree implements AutoCloseable {
     /**
-     * Each line of input replaces the list of processes. A process is suspended before its children are listed, so that it
-     * cannot start another one unnoticed.
+     * Each line of input replaces the list of processes. A process is suspended before its children are listed, so that
+     * it cannot start another one unnoticed.
      */
     private static final String WATCHDOG_SCRIPT = ProcessRef.IS_REUSED_FUNCTION + """
             trap '' HUP INT QUIT TERM TSTP

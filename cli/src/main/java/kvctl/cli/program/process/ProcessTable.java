@@ -31,7 +31,8 @@ final class ProcessTable {
     private long lastListingNs = System.nanoTime();
 
     /**
-     * A process as it was when it was first listed. Its parent may have exited since, and any of its ids may have been reused.
+     * A process as it was when it was first listed. Its parent may have exited since, and any of its ids may have been
+     * reused.
      *
      * @param variable the process's {@code NAME=value} entry for the table's environment variable, which is empty if it
      *     has none, or null if its environment could not be read

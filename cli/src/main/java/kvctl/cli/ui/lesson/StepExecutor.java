@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 /** Performs the actions of a lesson's steps on the cluster: commands, assertions and directives. */
 final class StepExecutor {
     static final String DIRECTIVE_REGEX =
-            "ready|quick|watch|slow|still|hold|shards|controller|load|distribution|groups( \\S+){1,3}" + "|ring ("
+            "ready|quick|watch|slow|still|hold|shards|controller|load|distribution|groups( \\S+){1,3}|ring ("
                     + RingFigure.STAGES_REGEX + ")";
 
     private final Lesson lesson;
