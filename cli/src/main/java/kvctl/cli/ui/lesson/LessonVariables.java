@@ -33,9 +33,9 @@ final class LessonVariables {
     static final Pattern PATTERN = Pattern.compile("\\{(\\w+|\\{\\w+})}");
 
     /** The variables that every lesson may use. */
-    static final List<String> NAMES = List.of(
-            ("key prefix lock id shard group size majority leader followers one two three four half rest spare "
-                            + "minority now faults firstFault attempts shards slot other distant elsewhere new hosts"
+    static final List<String> NAMES =
+            List.of(("key prefix lock id shard group size majority leader followers one two three four half rest spare"
+                            + " minority now faults firstFault attempts shards slot other distant elsewhere new hosts"
                             + " outage controllers vnodes")
                     .split(" "));
 
