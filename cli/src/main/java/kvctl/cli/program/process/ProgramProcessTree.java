@@ -220,7 +220,7 @@ final class ProgramProcessTree {
             try {
                 writeToGuard("forget");
             } catch (IOException e) {
-                // The guard has exited, so it sends no more signals.
+                // The guard has exited, so it cannot signal the reused pid.
             }
         }
     }

@@ -107,7 +107,7 @@ function updateStatus() {
   }
 }
 
-/** Returns whether the slide reveals the answer to a question on which somebody has voted. */
+/** Returns whether the slide reveals the answer to a question with at least one vote. */
 export function hasVoteCounts(slide) {
   const tally = tallies.get(slide.questionId);
   return !!slide.answer && !!tally?.counts && tally.voters > 0;

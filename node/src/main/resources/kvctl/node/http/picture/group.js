@@ -363,7 +363,7 @@ export class GroupView {
     });
   }
 
-  /** Returns {text, x, y} for a label beside a link, or undefined if the label would cover a node or another label everywhere. */
+  /** Returns {text, x, y} for a label next to a link, or undefined if the label would cover a node or another label everywhere. */
   #placeMessageLabel({layout: {ring, logs, width: totalWidth}}, {from, to}, fullText) {
     if (!fullText) {
       return undefined;
@@ -378,7 +378,7 @@ export class GroupView {
     const normal = {x: (to.y - from.y) / length, y: (from.x - to.x) / length};
     const distance = Math.abs(normal.x) * width / 2 + Math.abs(normal.y) * size * 0.65 + 11;
     const area = {right: ring.hasApex ? logs.x - 8 : totalWidth, top: ring.top - 10, bottom: ring.top + ring.height + 10};
-    const offsets = [distance, -distance, ...Math.abs(normal.x) < 0.1 ? [Math.sign(normal.y) * (distance + ring.radius)] : []]; // A level link has room below its nodes.
+    const offsets = [distance, -distance, ...Math.abs(normal.x) < 0.1 ? [Math.sign(normal.y) * (distance + ring.radius)] : []]; // The label of a horizontal link may also go below its nodes.
     for (const along of [0.5, 0.35, 0.65, 0.2, 0.8]) {
       for (const across of offsets) {
         const point = {x: from.x + (to.x - from.x) * along + normal.x * across, y: from.y + (to.y - from.y) * along + normal.y * across + size / 3};
@@ -482,7 +482,7 @@ function externalPositions({ring}) {
 }
 
 /**
- * Returns the positions of the nodes on a ring, with space for a two-line label above, below or beside each. A ring with an apex has a
+ * Returns the positions of the nodes on a ring, with space for a two-line label above, below or next to each. A ring with an apex has a
  * node at the top, which leaves a gap without labels on the right, where the arrow of a lesson's client enters.
  */
 function ringPositions(count, {ring, width: totalWidth, isPhone}) {

@@ -4,7 +4,7 @@ import {ShardRing} from './shardring.js';
 import {Layer, createSvgElement, groupStyle} from './drawing.js';
 
 /**
- * The shards view: the hash ring with a key's path, beside the groups or the current migration, and a selected shard or a plan. It only
+ * The shards view: the hash ring with a key's path, next to the groups or the current migration, and a selected shard or a plan. It only
  * displays; the owner's page attaches the controls that run commands. It covers the drawing of the group view while it is shown.
  */
 export class ShardsView {
