@@ -43,6 +43,7 @@ final class ReleasedJsonTest {
                     "cluster use",
                     "expect",
                     "expect-error",
+                    "lock",
                     "nemesis start",
                     "nemesis stop",
                     "sleep",

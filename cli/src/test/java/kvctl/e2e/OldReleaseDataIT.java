@@ -145,6 +145,38 @@ final class OldReleaseDataIT {
         assertKeysMatchListing(listing, "version");
     }
 
+    @Test
+    void sessionsAndIdempotencyKeysDeduplicateRetriesThroughJoinAndRestart() throws Exception {
+        Path home = unzipHome("/release-059082ca/home.zip");
+        Path listing = home.resolve("keys.ndjson");
+        startCluster();
+        assertKeysMatchListing(listing);
+        assertRetriesChangeNothing(listing);
+
+        // The new group receives every shard, with its sessions.
+        kvctl.run("-e", "join g3 n1 --wait", "-e", "leave g1 g2 --wait --yes").assertSuccess();
+        kvctl.run("restart", "n1", "--wait", "120s").assertSuccess();
+        assertRetriesChangeNothing(listing);
+        assertIncrementReturns("key=flushed:orders&request-id=order-51", 51);
+
+        for (String prefix : List.of("flushed", "logged", "{")) {
+            kvctl.run("delete", "--prefix", prefix, "--yes").assertSuccess();
+        }
+        kvctl.run("restore", home.resolve("keys.backup").toString()).assertSuccess();
+        assertKeysMatchListing(listing, "version");
+    }
+
+    /** Repeats every write of release 059082ca that has a request id or an idempotency key. */
+    private void assertRetriesChangeNothing(Path listing) throws Exception {
+        replayIdempotentWrites("flushed", "19a2b3c4d5e-7c1e9a0b12345678");
+        replayIdempotentWrites("logged", "19a2b3c4d5f-7c1e9a0b12345678");
+        for (int order = 1; order <= 50; order++) {
+            assertIncrementReturns("key=flushed:orders&request-id=order-" + order, order);
+            assertIncrementReturns("key=logged:orders&request-id=order-" + order, order);
+        }
+        assertKeysMatchListing(listing);
+    }
+
     /** Unzips a home directory, creates the runner for it and returns its path. */
     private Path unzipHome(String resource) throws IOException {
         Path home = temp.resolve("home");
@@ -177,14 +209,17 @@ final class OldReleaseDataIT {
                 """.replace("PREFIX", prefix).replace("SESSION", session);
         Path file = Files.writeString(temp.resolve("repeat.kv"), script);
         assertThat(kvctl.run("-f", file.toString()).assertSuccess().out()).startsWith("42\n");
+        assertIncrementReturns("key=" + prefix + ":http-counter&by=7&request-id=order-1", 7);
+    }
 
-        URI incr = URI.create("http://127.0.0.1:" + kvctl.basePort() + "/incr?key=" + prefix
-                + ":http-counter&by=7&request-id=order-1");
+    private void assertIncrementReturns(String query, int expectedSum) {
+        URI incr = URI.create("http://127.0.0.1:" + kvctl.basePort() + "/incr?" + query);
         await().atMost(Duration.ofSeconds(60))
+                .pollDelay(Duration.ZERO)
                 .ignoreExceptionsInstanceOf(IOException.class)
                 .untilAsserted(() -> {
                     try (InputStream sum = incr.toURL().openStream()) {
-                        assertThat(sum).hasContent("7");
+                        assertThat(sum).hasContent(Integer.toString(expectedSum));
                     }
                 });
     }

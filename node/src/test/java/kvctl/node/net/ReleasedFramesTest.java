@@ -19,8 +19,8 @@ import kvctl.protocol.ProtocolException;
 import org.junit.jupiter.api.Test;
 
 /**
- * Checks that frames of every kind, as a release with protocol version 8 encoded them, still decode to the same fields
- * and encode to the same bytes. Each heading in {@code released-frames.txt} is a frame in hexadecimal.
+ * Checks that frames of every kind, as the releases with protocol versions 8 and 9 encoded them, still decode to the
+ * same fields and encode to the same bytes. Each heading in {@code released-frames.txt} is a frame in hexadecimal.
  */
 final class ReleasedFramesTest {
     private static final HexFormat HEX = HexFormat.of();
@@ -28,7 +28,7 @@ final class ReleasedFramesTest {
     @Test
     void handshakeOffersEveryReleasedVersion() {
         assertThat(Hello.OLDEST_VERSION).isEqualTo(1);
-        assertThat(Hello.VERSION).isGreaterThanOrEqualTo(8);
+        assertThat(Hello.VERSION).isGreaterThanOrEqualTo(9);
     }
 
     @Test

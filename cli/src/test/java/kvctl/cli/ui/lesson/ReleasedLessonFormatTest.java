@@ -68,6 +68,15 @@ final class ReleasedLessonFormatTest {
     }
 
     @Test
+    void variablesNameTheSameFollowersInGroupOfFive() {
+        LessonRecorder recorder = new LessonRecorder(SimulatedLessonClusters.startRaftGroup("transfer g1 n1"));
+
+        recorder.run(HEADING + "{one} {two} {three} {four}; {half}; {rest}");
+
+        assertThat(recorder.transcript).contains("showText [n2 n4 n3 n5; n2 and n3; n4 and n5]");
+    }
+
+    @Test
     void unmetExpectationFailsTheLesson() {
         for (String command :
                 List.of("get none", "get city => Delhi", "get city => exit 3", "get city => save a=none")) {
