@@ -202,6 +202,7 @@ final class ConnectionManager {
             for (ShardMap.Node node : received.nodes()) {
                 linksById.put(node.nodeId(), resolveLinkForNode(node));
             }
+            linksByAddress.values().removeIf(this::isUnusedLinkToRemovedNode);
         }
         for (ShardMap.Group group : received.groups()) {
             if (cachedLeaderId(group.groupId()) == 0 && group.leaderId() != 0) {
@@ -211,6 +212,13 @@ final class ConnectionManager {
         if (newer) {
             listener.onShardMapChanged(previous);
         }
+    }
+
+    private boolean isUnusedLinkToRemovedNode(NodeLink link) {
+        return link.state == NodeLink.State.IDLE
+                && link.nodeId != 0
+                && !linksById.containsKey(link.nodeId)
+                && !endpoints.contains(link);
     }
 
     /**
@@ -422,6 +430,9 @@ final class ConnectionManager {
             closeIncompatibleConnection(
                     node, "belongs to cluster '" + hello.clusterId() + "', not '" + clusterId + "'");
             return;
+        }
+        if (node.nodeId != 0 && node.nodeId != hello.nodeId() && hello.map() != null) {
+            updateShardMap(hello.map()); // A newer map may show that another node has taken over the address.
         }
         ShardMap.Node previous = findNodeReachedByAlias(node);
         if (previous != null && previous.nodeId() != hello.nodeId()) {

@@ -94,6 +94,20 @@ class KvClientTest {
     }
 
     @Test
+    void idleClientAcceptsNodesThatReplacedAllOthersAtTheSameAddresses() {
+        net.awaitResult(client.putAsync(utf8("a"), utf8("1")));
+        for (int nodeId = 1; nodeId <= 3; nodeId++) {
+            net.killNode(net.nodeState(nodeId));
+            int port = cluster.ports.remove(nodeId);
+            cluster.ports.put(nodeId + 3, port);
+            net.nodes.put("127.0.0.1:" + port, new VirtualTransport.NodeNetworkState(nodeId + 3));
+        }
+        cluster.leaderId = 5;
+        cluster.setGroupMembers(1, 4, 5, 6);
+        assertThat(net.awaitResult(client.getAsync(utf8("a"))).node()).isEqualTo("n5");
+    }
+
+    @Test
     void E2_writeWithLostResponseIsRetriedWithSameRequestId() {
         cluster.dropResponses = true;
         CompletableFuture<Result> append = client.appendAsync(utf8("a"), utf8("1"));
