@@ -307,6 +307,17 @@ public final class Controller implements StateMachine {
         return evaluateReconfiguration(toReconfigureCommand(request), lastApplied + 1).response;
     }
 
+    /** Returns whether the request has created a configuration, so that proposing it again changes nothing. */
+    public boolean hasApplied(Request.Reconfigure request) {
+        reloadIfSnapshotInstalled();
+        return configurations.findNumberByRequestId(toReconfigureCommand(request).id()) != 0;
+    }
+
+    /** Returns the id that the next added node gets. */
+    public int nextNodeId() {
+        return new ReplicaPlacementPlanner(shardMap(), initialMap.nodes(), desiredMembership()).nextNodeId();
+    }
+
     /**
      * Reads a configuration from the local state. The caller must ensure that this state is fresh enough to show to a
      * client.

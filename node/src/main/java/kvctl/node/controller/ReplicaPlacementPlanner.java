@@ -141,12 +141,15 @@ final class ReplicaPlacementPlanner {
                     !node.host().equals(add.host()) || node.port() != add.port(),
                     "Node '" + node.name() + "' already uses " + add.host() + ":" + add.port() + ".");
         }
-        int nodeId = 1
+        return membership.withNodeAdded(new ShardMap.Node(nextNodeId(), add.name(), add.host(), add.port()));
+    }
+
+    int nextNodeId() {
+        return 1
                 + Stream.concat(initialNodes.stream(), membership.addedNodes().values().stream())
                         .mapToInt(ShardMap.Node::nodeId)
                         .max()
                         .orElse(0);
-        return membership.withNodeAdded(new ShardMap.Node(nodeId, add.name(), add.host(), add.port()));
     }
 
     private DesiredMembership removeEmptyNode(ShardMap.Node node) throws InvalidChangeException {

@@ -1,5 +1,7 @@
 package kvctl.node.core;
 
+import kvctl.protocol.Change;
+import java.util.List;
 import kvctl.node.controller.Controller;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Hello;
@@ -121,13 +123,47 @@ final class AdminHandler {
             pending.respond(versionRejection);
             return;
         }
-        Refused diskRejection =
-                leaders.isLeader(ShardMap.CONTROLLER) ? groups.checkDiskSpace(ShardMap.CONTROLLER, true) : null;
-        if (diskRejection != null) {
-            pending.respond(diskRejection);
+        boolean isLeader = leaders.isLeader(ShardMap.CONTROLLER);
+        Refused rejection = isLeader ? groups.checkDiskSpace(ShardMap.CONTROLLER, true) : null;
+        Controller controller = replicaManager.controllerStateMachine();
+        if (isLeader && rejection == null && change.change() instanceof Change.AddNode add && !controller.hasApplied(change)) {
+            rejection = checkNodeFitsTopology(add, controller);
+        }
+        if (rejection != null) {
+            pending.respond(rejection);
             return;
         }
         writes.propose(pending, ShardMap.CONTROLLER, () -> Controller.encodeReconfigure(change));
+    }
+
+    /**
+     * Returns a rejection if no valid topology could list the new node, which then could not start, otherwise null
+     * (HAZARDS M12). The leader checks this before it proposes the change, because the state machine must decide as it
+     * does in older releases.
+     */
+    private @Nullable Refused checkNodeFitsTopology(Change.AddNode add, Controller controller) {
+        List<ShardMap.Node> nodes = controller.shardMap().nodes();
+        int freeSlots = Topology.MAX_NODES - nodes.size();
+        int freeIds = Topology.MAX_NODE_ID + 1 - controller.nextNodeId();
+        if (freeSlots <= 0) {
+            return badRequest("A cluster can have at most " + Topology.MAX_NODES + " nodes; remove one first.");
+        } else if (freeIds <= 0) {
+            return badRequest("This cluster has used all " + Topology.MAX_NODE_ID
+                    + " node ids; restore a backup into a new cluster.");
+        }
+        for (ShardMap.Node node : nodes) {
+            if (node.name().equalsIgnoreCase(add.name()) && !node.name().equals(add.name())) {
+                return badRequest("The names '" + add.name() + "' and '" + node.name()
+                        + "' differ only in case; choose another name.");
+            }
+        }
+        // Each entry that has not been applied yet may add a node too.
+        long unapplied = raft.replicaStatus(ShardMap.CONTROLLER).lastLogIndex() - controller.lastApplied();
+        return unapplied < Math.min(freeSlots, freeIds) ? null : groups.tooBusyRejection(ShardMap.CONTROLLER);
+    }
+
+    private static Refused badRequest(String message) {
+        return new Refused(Code.BAD_REQUEST, message, 0);
     }
 
     private Response handleLeadershipTransfer(Request.TransferLeadership transfer) {

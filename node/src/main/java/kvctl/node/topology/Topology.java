@@ -44,7 +44,12 @@ public record Topology(
     /** The default with {@code placement: ring}, which is even only if there are many more shards than groups. */
     public static final int DEFAULT_RING_SHARDS = 256;
 
+    /** Limit on the current nodes. Removed nodes do not count. */
     public static final int MAX_NODES = 128;
+
+    /** The highest id that an added node gets. A topology file that lists all earlier nodes must remain readable. */
+    public static final int MAX_NODE_ID = 4096;
+
     public static final int MAX_GROUPS = 256;
     public static final int DEFAULT_GROUPS = 2;
     public static final int MAX_REPLICAS = 9;

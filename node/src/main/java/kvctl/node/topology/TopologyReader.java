@@ -96,7 +96,7 @@ final class TopologyReader {
                 parseNodeSettings(commonFields, Settings.DEFAULT),
                 !commonFields.containsKey("faults"),
                 NODE_FIELDS);
-        nodes.forEach(node -> recordReusedNodeName(node, nodes));
+        nodes.stream().filter(node -> node.removed() && !node.added()).forEach(node -> recordReusedNodeName(node, nodes));
         List<Integer> controller = top.containsKey("controller")
                 ? parseReplicaList(top.get("controller"), "'controller'")
                 : Topology.firstNodes(nodes.size());
@@ -276,7 +276,7 @@ final class TopologyReader {
     }
 
     /**
-     * Records whether a node that was added to the cluster has reused the name of this removed node. The {@code groups}
+     * Records whether a node that was added to the cluster has reused the name of this removed initial node. The {@code groups}
      * section lists each group's original members, so there the name must refer to the removed node. Nodes on loopback
      * addresses are exempt, because their topology file may instead describe the desired state of a running cluster
      * ({@code cluster up --apply}).
@@ -284,7 +284,7 @@ final class TopologyReader {
     private void recordReusedNodeName(Node removed, List<Node> nodes) {
         for (Node node : nodes) {
             boolean reusesName = node.added() && node.name().equals(removed.firstName());
-            if (removed.removed() && !removed.added() && reusesName && !isLoopback(node.host())) {
+            if (reusesName && !isLoopback(node.host())) {
                 reusedNames.put(node.name(), removed.name());
             }
         }
@@ -467,10 +467,13 @@ final class TopologyReader {
         if (mapping == null) {
             return List.of();
         }
-        if (mapping.fields().isEmpty() || mapping.fields().size() > maxEntries) {
+        long removed = mapping.fields().stream().filter(TopologyReader::isRemovedNode).count();
+        long count = mapping.fields().size() - removed;
+        if (mapping.fields().isEmpty() || count > maxEntries) {
             source.reportProblem(
                     field.position(),
-                    "'" + name + "' has " + mapping.fields().size() + " entries; 1 to " + maxEntries + " are allowed.");
+                    "'" + name + "' has " + count + " entries" + (removed == 0 ? "" : " that are not removed")
+                            + "; 1 to " + maxEntries + " are allowed.");
         }
         Collection<Field> fields = indexFieldsByName(mapping).values();
         for (Field each : fields) {
@@ -481,6 +484,19 @@ final class TopologyReader {
             }
         }
         return fields;
+    }
+
+    private static boolean isRemovedNode(Field entry) {
+        try {
+            return entry.value() instanceof Mapping settings
+                    && settings.fields().stream()
+                            .anyMatch(field -> field.name().equals("removed")
+                                    && field.value() instanceof Scalar value
+                                    && value.text() != null
+                                    && TopologyValueCodec.parseBoolean(value.text()));
+        } catch (IllegalArgumentException e) {
+            return false; // The invalid value is reported when the node is parsed.
+        }
     }
 
     /** Returns {@code nodes} or {@code groups} as a mapping by name, or null after reporting a problem. */

@@ -1,7 +1,10 @@
 package kvctl.node.sim;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Test;
 import java.util.List;
 import java.util.stream.IntStream;
 import kvctl.client.KvClient;
@@ -207,5 +210,25 @@ class MembershipChangeScenarioTest {
         cluster.await("map", () -> cluster.server(5).core().shardMap().nodes().size() == NODES, SHORT_TIMEOUT_MS);
         assertThat(cluster.shardMap().nodes().stream().map(ShardMap.Node::nodeId))
                 .containsExactly(1, 3, 4, 5, 6);
+    }
+
+    @Test
+    void M12_controllerAcceptsNoMoreNodesThanTopologyAllowsEvenConcurrently() {
+        SimKvCluster cluster = startCluster(1);
+        for (int id = NODES + 1; id <= Topology.MAX_NODES - 2; id++) {
+            cluster.reconfigure(new Change.AddNode("n" + id, "127.0.0.1", id), LONG_TIMEOUT_MS);
+        }
+        var requests = IntStream.range(200, 206)
+                .mapToObj(id -> cluster.submitConfigChange(new Change.AddNode("n" + id, "127.0.0.1", id)))
+                .toList();
+        cluster.await("responses", () -> requests.stream().allMatch(CompletableFuture::isDone), LONG_TIMEOUT_MS);
+        assertThat(requests).filteredOn(each -> !each.isCompletedExceptionally()).hasSize(2);
+
+        Change next = new Change.AddNode("next", "127.0.0.1", 300);
+        assertThatThrownBy(() -> cluster.reconfigure(next, LONG_TIMEOUT_MS)).hasMessageContaining("at most 128 nodes");
+        cluster.reconfigure(new Change.RemoveNode(NODES + 1), LONG_TIMEOUT_MS);
+        assertThatThrownBy(() -> cluster.reconfigure(new Change.AddNode("N1", "127.0.0.1", 300), LONG_TIMEOUT_MS))
+                .hasMessageContaining("differ only in case");
+        assertThat(cluster.reconfigure(next, LONG_TIMEOUT_MS).why()).isEqualTo("'next' is added as node 129.");
     }
 }
