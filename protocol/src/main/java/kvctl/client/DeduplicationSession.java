@@ -1,6 +1,7 @@
 package kvctl.client;
 
-import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.LinkedList;
 import java.util.random.RandomGenerator;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Request;
@@ -17,7 +18,7 @@ final class DeduplicationSession {
     final long sessionRandom;
 
     /** The writes that are waiting for a free sequence number in the session's window. */
-    final ArrayDeque<Call> waitingWrites = new ArrayDeque<>();
+    final Deque<Call> waitingWrites = new LinkedList<>();
 
     private final boolean[] completed = new boolean[Limits.MAX_SESSION_IN_FLIGHT];
     private long completedBelow = 1;

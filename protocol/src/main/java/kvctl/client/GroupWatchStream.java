@@ -65,6 +65,10 @@ final class GroupWatchStream {
         this.minWaitMs = minWaitMs;
     }
 
+    boolean isEmpty() {
+        return feeds.isEmpty();
+    }
+
     /** Adds a shard. The caller adds the targets of its subscriptions. */
     void addFeed(ShardFeed feed) {
         feed.state = ShardFeed.State.STREAMING;

@@ -39,6 +39,8 @@ public final class KvLock implements AutoCloseable {
     private final LockAcquisition acquisition;
     private final CompletableFuture<Void> acquired;
     private final CompletableFuture<KvException> lost;
+    private final FutureCopies<Void> acquiredCopies;
+    private final FutureCopies<KvException> lostCopies;
     private final CompletableFuture<Void> released = new CompletableFuture<>();
     private volatile LockAcquisition.@Nullable Grant grant;
     private volatile boolean isClosed;
@@ -57,6 +59,9 @@ public final class KvLock implements AutoCloseable {
         this.scheduler = SchedulingTransport.schedulerOf(transport);
         this.acquired = new ClientFuture<>(transport);
         this.lost = new ClientFuture<>(transport);
+        // The copy of a failed future has a CompletionException, which is what callbacks receive.
+        this.acquiredCopies = new FutureCopies<>(transport, acquired.copy());
+        this.lostCopies = new FutureCopies<>(transport, lost);
         this.key = key;
         this.ttlMs = ttlMs;
         this.acquisition = new LockAcquisition(client, scheduler, key, ttlMs, maxWaitMs);
@@ -87,7 +92,7 @@ public final class KvLock implements AutoCloseable {
      * {@link KvClient#lock}. Cancelling the future has no effect: {@link #close} ends the wait.
      */
     public CompletableFuture<Void> acquired() {
-        return acquired.copy();
+        return acquiredCopies.get();
     }
 
     /**
@@ -123,7 +128,7 @@ public final class KvLock implements AutoCloseable {
      * client is closed. The lock is not renewed after that. Closing the lock does not complete the future.
      */
     public CompletableFuture<KvException> lost() {
-        return lost.copy();
+        return lostCopies.get();
     }
 
     /**

@@ -85,6 +85,9 @@ final class LoggingEventListener extends ClientEventListener {
     }
 
     private void reportNodeFailure(NodeLink node, String problem, ConnectionManager connections) {
+        if (limitersByNode.size() > 2 * connections.allLinks().size()) {
+            forgetRemovedNodes(connections);
+        }
         long nowMs = clockMs.getAsLong();
         boolean isWarning = !failedNodes.contains(node.name)
                 && !failedNodes.contains(node.address)
@@ -98,6 +101,16 @@ final class LoggingEventListener extends ClientEventListener {
             String message = "Node " + node.nameAndAddress() + describeLeadership(node, connections) + " " + problem;
             log(isWarning ? Level.WARNING : Level.DEBUG, ClientErrors.stripFinalPeriod(message) + ".", null);
         }
+    }
+
+    private void forgetRemovedNodes(ConnectionManager connections) {
+        Set<String> current = new HashSet<>();
+        for (NodeLink link : connections.allLinks()) {
+            current.add(link.name);
+            current.add(link.address);
+        }
+        limitersByNode.keySet().retainAll(current);
+        failedNodes.retainAll(current);
     }
 
     /** Returns a phrase such as " (leader of g1, g2)", or an empty string if the node leads no group. */

@@ -189,11 +189,10 @@ final class RetryHandler {
 
     /** Immediately resends a group's calls that are backing off, because the group has a new leader. */
     private void retryCallsOnNewLeader(int groupId, long nowMs) {
-        Long lastMs = lastLeaderRetryMs.get(groupId);
-        if (lastMs != null && nowMs < lastMs + MIN_LEADER_RETRY_INTERVAL_MS) {
+        lastLeaderRetryMs.values().removeIf(lastMs -> nowMs >= lastMs + MIN_LEADER_RETRY_INTERVAL_MS);
+        if (lastLeaderRetryMs.putIfAbsent(groupId, nowMs) != null) {
             return;
         }
-        lastLeaderRetryMs.put(groupId, nowMs);
         for (Call call : dispatcher.activeCalls()) {
             if (call.state == Call.State.BACKOFF && call.groupId == groupId) {
                 dispatcher.route(call);

@@ -44,6 +44,8 @@ public final class Watch implements Iterable<KeyEvent>, AutoCloseable {
     /** The positions and the unread events. Its monitor also guards the fields of this class. */
     private final WatchCursor cursor;
 
+    private final FutureCopies<Void> begunCopies;
+
     /** Whether the watch ended because {@link #close} was called, and not because of an earlier failure. */
     private volatile boolean closedNormally;
 
@@ -63,6 +65,7 @@ public final class Watch implements Iterable<KeyEvent>, AutoCloseable {
         this.client = client;
         this.cursor = new WatchCursor(
                 client.calls, new WatchTarget(scope, watched.clone()), position, this::deliverToPendingRead);
+        this.begunCopies = new FutureCopies<>(client.calls.transport, cursor.established);
     }
 
     Watch start() {
@@ -92,16 +95,7 @@ public final class Watch implements Iterable<KeyEvent>, AutoCloseable {
      * future does not affect the watch.
      */
     public CompletableFuture<Void> begun() {
-        // Each caller gets its own future, so that a timeout or cancellation does not affect the watch.
-        CompletableFuture<Void> copy = new ClientFuture<>(client.calls.transport);
-        cursor.established.whenComplete((ignored, failure) -> {
-            if (failure == null) {
-                copy.complete(null);
-            } else {
-                copy.completeExceptionally(failure);
-            }
-        });
-        return copy;
+        return begunCopies.get();
     }
 
     /**

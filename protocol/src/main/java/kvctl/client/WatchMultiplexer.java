@@ -232,6 +232,10 @@ final class WatchMultiplexer {
             locate(feed);
             return;
         }
+        if (!streams.containsKey(groupId)) { // Forget the groups that have left.
+            streams.entrySet()
+                    .removeIf(each -> each.getValue().isEmpty() && dispatcher.shardMap().group(each.getKey()) == null);
+        }
         GroupWatchStream stream =
                 streams.computeIfAbsent(groupId, id -> new GroupWatchStream(this, transport, id, minWaitMs));
         subscriptionsOf(feed).forEach(subscription -> stream.addTarget(subscription.target));

@@ -3,6 +3,7 @@ package kvctl.client;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
+import java.util.stream.Stream;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -63,5 +64,20 @@ class ClientFutureTest {
         String both =
                 net.awaitResult(CompletableFuture.allOf(first, second).thenApply(all -> first.join() + second.join()));
         assertThat(both).isEqualTo("11");
+    }
+
+    @Test
+    void pollingReusesCopiesWithoutAffectingCallbacks() {
+        CompletableFuture<String> source = new CompletableFuture<>();
+        FutureCopies<String> copies = new FutureCopies<>(net, source);
+        CompletableFuture<String> kept = copies.get();
+        assertThat(Stream.generate(copies::get).limit(10_000).distinct().count()).isLessThan(100);
+
+        CompletableFuture<String> callback = copies.get().thenApply(value -> value + "!");
+        copies.get().cancel(false);
+        CompletableFuture<String> later = copies.get();
+        source.complete("lost");
+        assertThat(callback).isCompletedWithValue("lost!");
+        assertThat(List.of(kept, later, copies.get())).allMatch(each -> "lost".equals(each.getNow(null)));
     }
 }

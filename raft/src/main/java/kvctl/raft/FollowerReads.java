@@ -1,7 +1,7 @@
 package kvctl.raft;
 
+import java.util.LinkedList;
 import java.util.ArrayDeque;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.random.RandomGenerator;
 import kvctl.raft.Message.ReadIndex;
@@ -42,13 +42,13 @@ final class FollowerReads {
 
     private final RaftConfig config;
     private final RandomGenerator random;
-    private final List<CompletionCallback> queuedReads = new ArrayList<>();
+    private final List<CompletionCallback> queuedReads = new LinkedList<>();
     private final ArrayDeque<ReadIndexRequest> requests = new ArrayDeque<>();
     /**
      * Reads that failed without obtaining a read index. {@link ReadCoordinator} drains this list and notifies the
      * callbacks.
      */
-    final List<CompletionCallback> failedReads = new ArrayList<>();
+    final List<CompletionCallback> failedReads = new LinkedList<>();
 
     private int inflightReadCount;
     private long term;

@@ -1,5 +1,7 @@
 package kvctl.raft;
 
+import java.util.Deque;
+import java.util.LinkedList;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -54,8 +56,8 @@ final class LeaderState {
     private boolean isVoter;
 
     private final List<FollowerProgress> followers = new ArrayList<>();
-    private final List<CompletionCallback> queuedReads = new ArrayList<>();
-    private final ArrayDeque<PendingRead> inflightReads = new ArrayDeque<>();
+    private final List<CompletionCallback> queuedReads = new LinkedList<>();
+    private final Deque<PendingRead> inflightReads = new LinkedList<>();
     private final List<ReadIndexRequest> queuedReadIndexRequests = new ArrayList<>();
     private final ArrayDeque<ReadIndexRequest> inflightReadIndexRequests = new ArrayDeque<>();
     private long round;

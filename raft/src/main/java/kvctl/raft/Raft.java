@@ -1,5 +1,6 @@
 package kvctl.raft;
 
+import java.util.LinkedList;
 import java.util.ArrayList;
 import java.util.List;
 import kvctl.raft.Message.AppendEntries;
@@ -72,8 +73,8 @@ final class Raft {
 
     // Linearizable reads for ReadCoordinator to complete: those confirmed by a heartbeat round, and those that failed
     // because leadership was lost.
-    final List<LeaderState.PendingRead> confirmedReads = new ArrayList<>();
-    final List<CompletionCallback> failedReads = new ArrayList<>();
+    final List<LeaderState.PendingRead> confirmedReads = new LinkedList<>();
+    final List<CompletionCallback> failedReads = new LinkedList<>();
 
     Raft(
             int groupId,

@@ -200,7 +200,11 @@ final class RaftLog {
         for (Entry entry : dropped) {
             bytes -= entry.sizeBytes();
         }
+        boolean dropsMost = dropped.size() > entries.size() / 2;
         dropped.clear();
+        if (dropsMost) {
+            entries.trimToSize();
+        }
         if (!hasStartEntry) {
             memberHistory.truncateFrom(newStart.index() + 1);
         }

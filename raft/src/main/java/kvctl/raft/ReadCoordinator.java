@@ -1,6 +1,7 @@
 package kvctl.raft;
 
-import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.LinkedList;
 import java.util.List;
 import java.util.random.RandomGenerator;
 import kvctl.raft.Message.ReadIndex;
@@ -23,7 +24,7 @@ final class ReadCoordinator {
     private final StateMachine machine;
     private final int maxPendingReads;
     private final FollowerReads followerReads;
-    private final ArrayDeque<LeaderState.PendingRead> confirmed = new ArrayDeque<>();
+    private final Deque<LeaderState.PendingRead> confirmed = new LinkedList<>();
 
     /**
      * The latest freshness guarantee: a state that has applied {@code asOfIndex} contains every write acknowledged

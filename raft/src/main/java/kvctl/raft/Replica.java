@@ -1,6 +1,7 @@
 package kvctl.raft;
 
-import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.LinkedList;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -23,12 +24,12 @@ final class Replica {
     private final RaftStore store;
     private final RaftConfig config;
     private final LogCompactionPolicy compaction;
-    private final ArrayDeque<PendingProposal> proposals = new ArrayDeque<>();
+    private final Deque<PendingProposal> proposals = new LinkedList<>();
     /**
      * Proposals that need only the leader's acknowledgement, and so complete as soon as their entries are durable
      * locally.
      */
-    private final List<PendingProposal> leaderAckProposals = new ArrayList<>();
+    private final List<PendingProposal> leaderAckProposals = new LinkedList<>();
 
     final ReadCoordinator reads;
     private final TreeMap<Integer, OutgoingSnapshot> outgoingSnapshots = new TreeMap<>();

@@ -112,6 +112,9 @@ final class ExpiryScheduler {
     }
 
     private ExpiryRound expiryRoundOf(int groupId) {
+        if (!rounds.containsKey(groupId)) { // Forget the groups that have left this node.
+            rounds.keySet().retainAll(replicaManager.stateMachinesByGroup().keySet());
+        }
         return rounds.computeIfAbsent(groupId, id -> new ExpiryRound());
     }
 

@@ -62,6 +62,7 @@ final class LeaderTracker {
         List<Integer> leading = raft.groupIds().stream().filter(this::isLeader).toList();
         if (!everLedGroups.containsAll(leading)) {
             Set<Integer> all = new TreeSet<>(everLedGroups);
+            all.removeIf(groupId -> latestMap.get().group(groupId) == null);
             all.addAll(leading);
             everLedGroups = Set.copyOf(all);
         }

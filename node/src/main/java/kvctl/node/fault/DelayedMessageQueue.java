@@ -1,6 +1,7 @@
 package kvctl.node.fault;
 
-import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.LinkedList;
 import java.util.Comparator;
 import java.util.PriorityQueue;
 import java.util.concurrent.atomic.AtomicLong;
@@ -29,7 +30,7 @@ public final class DelayedMessageQueue<T> {
     private record Item<T>(T message, int bytes, long dueMs, long sequence) {}
 
     private final AtomicLong totalBytes;
-    private final ArrayDeque<Item<T>> inOrder = new ArrayDeque<>();
+    private final Deque<Item<T>> inOrder = new LinkedList<>();
     private final PriorityQueue<Item<T>> reordered = new PriorityQueue<>(
             Comparator.comparingLong((Item<T> item) -> item.dueMs).thenComparing(Item::sequence));
     private long bytes;

@@ -1,12 +1,13 @@
 package kvctl.node.net;
 
+import java.util.Deque;
+import java.util.LinkedList;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelOutboundBuffer;
 import io.netty.channel.ChannelOutboundHandlerAdapter;
 import io.netty.channel.ChannelPromise;
 import io.netty.util.ReferenceCountUtil;
-import java.util.ArrayDeque;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -22,7 +23,7 @@ final class ChunkedWriter extends ChannelOutboundHandlerAdapter {
 
     private record PendingWrite(Object message, ChannelPromise promise) {}
 
-    private final ArrayDeque<PendingWrite> queue = new ArrayDeque<>(0);
+    private final Deque<PendingWrite> queue = new LinkedList<>();
     private boolean isWriting;
 
     @Override

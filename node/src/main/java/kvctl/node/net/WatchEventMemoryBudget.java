@@ -1,7 +1,8 @@
 package kvctl.node.net;
 
+import java.util.Deque;
+import java.util.LinkedList;
 import io.netty.channel.Channel;
-import java.util.ArrayDeque;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -27,7 +28,7 @@ public final class WatchEventMemoryBudget {
     private static final int EVENT_OVERHEAD_BYTES = 160;
 
     /** The memory, in bytes, that one client's reference to a shared watch event uses. */
-    private static final int REFERENCE_BYTES = 40;
+    private static final int REFERENCE_BYTES = 56;
 
     private final long maxBytes;
     private final IntConsumer sharedBytesListener;
@@ -132,7 +133,7 @@ public final class WatchEventMemoryBudget {
      */
     public final class ClientMemoryAccount {
         private final Consumer<ClientMemoryAccount> onFurthestBehind;
-        private final ArrayDeque<Reservation> reservations = new ArrayDeque<>(0);
+        private final Deque<Reservation> reservations = new LinkedList<>();
 
         private ClientMemoryAccount(Consumer<ClientMemoryAccount> onFurthestBehind) {
             this.onFurthestBehind = onFurthestBehind;

@@ -72,7 +72,7 @@ final class PubSub {
     /** The subscription state of a connection, from its first {@code SUBSCRIBE} until it is closed. */
     private static final class Subscriber {
         final RespSession session;
-        final Set<Topic> topics = new LinkedHashSet<>();
+        Set<Topic> topics = new LinkedHashSet<>();
         final WatchEventMemoryBudget.ClientMemoryAccount account;
 
         Subscriber(RespSession session, WatchEventMemoryBudget.ClientMemoryAccount account) {
@@ -259,6 +259,9 @@ final class PubSub {
 
     private void removeSubscription(Subscriber subscriber, Topic topic) {
         subscriber.topics.remove(topic);
+        if (subscriber.topics.isEmpty()) {
+            subscriber.topics = new LinkedHashSet<>(); // A hash table never shrinks.
+        }
         memory.add(-topic.memoryBytes());
         Set<Subscriber> others = subscriberMapFor(topic).get(topic);
         others.remove(subscriber);

@@ -67,6 +67,10 @@ public class TCompletableFuture<T> implements TCompletionStage<T> {
         return isDone;
     }
 
+    public int getNumberOfDependents() {
+        return callbacks.size();
+    }
+
     public boolean isCompletedExceptionally() {
         return failure != null;
     }
