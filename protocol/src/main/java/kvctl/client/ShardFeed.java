@@ -47,7 +47,7 @@ final class ShardFeed {
     final Set<WatchSubscription> subscriptions = new LinkedHashSet<>();
 
     /** The watches that wait for the leader to register their target and report the shard's version, oldest first. */
-    final ArrayDeque<WatchCursor> joiners = new ArrayDeque<>(0);
+    ArrayDeque<WatchCursor> joiners = new ArrayDeque<>(0);
 
     /** The number of {@link #joiners} that were already waiting when the request for the next report was created. */
     int confirmableJoinerCount;

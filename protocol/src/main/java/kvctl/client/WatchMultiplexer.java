@@ -1,5 +1,6 @@
 package kvctl.client;
 
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -216,6 +217,9 @@ final class WatchMultiplexer {
             } else {
                 poller.catchUp(cursor, feed); // The node explains why it does not know the watch's position.
             }
+        }
+        if (isReport && feed.joiners.isEmpty()) {
+            feed.joiners = new ArrayDeque<>(0); // Releases the capacity, which every shard would otherwise keep.
         }
     }
 

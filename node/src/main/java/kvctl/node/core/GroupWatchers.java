@@ -99,7 +99,7 @@ final class GroupWatchers {
     }
 
     void removeTarget(Watcher watcher, WatchTarget target) {
-        if (!watcher.targets.remove(target)) {
+        if (!watcher.removeTarget(target)) {
             return;
         }
         memory.add(-Watcher.memoryBytes(target));

@@ -56,7 +56,10 @@ final class Watcher {
     /** The index entry of all targets that only this watcher has, which saves a set for each of them. */
     final Set<Watcher> singleton = Set.of(this);
 
-    final Set<WatchTarget> targets = new HashSet<>(2);
+    Set<WatchTarget> targets = new HashSet<>(2);
+
+    /** The largest size that {@link #targets} has had, for which its hash table still has capacity. */
+    private int peakTargetCount;
 
     /** The positions, ordered by shard id. */
     final List<Cursor> cursors = new ArrayList<>(1);
@@ -123,5 +126,16 @@ final class Watcher {
 
     boolean hasUnreadEvents() {
         return cursors.stream().anyMatch(cursor -> cursor.unreadAfter != Cursor.NO_UNREAD_EVENTS);
+    }
+
+    /** Removes a target, and returns whether the watcher had it. The hash table shrinks, because it is not charged. */
+    boolean removeTarget(WatchTarget target) {
+        peakTargetCount = Math.max(peakTargetCount, targets.size());
+        boolean isRemoved = targets.remove(target);
+        if (targets.size() < peakTargetCount / 8) {
+            targets = new HashSet<>(targets);
+            peakTargetCount = 0;
+        }
+        return isRemoved;
     }
 }
