@@ -186,7 +186,7 @@ public final class UiCommand implements Callable<Integer> {
         if (address == null || address.isUnresolved() || address.getAddress().isAnyLocalAddress()) {
             throw UserException.usage(
                     "--share needs the name or address by which others reach this machine, not '" + share + "'.",
-                    "hostname -I lists its addresses");
+                    LocalAddresses.formatHint());
         }
         return address;
     }

@@ -135,7 +135,7 @@ final class WebUi implements AutoCloseable {
             throw new UserException(
                     ExitCode.CONFIG,
                     "Can't share the web UI at " + hostAndPort + ": " + e.getMessage() + ".",
-                    "use an address of this machine on the local network; hostname -I lists them",
+                    LocalAddresses.formatHint(),
                     e);
         }
     }

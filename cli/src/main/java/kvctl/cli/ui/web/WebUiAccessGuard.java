@@ -1,7 +1,5 @@
 package kvctl.cli.ui.web;
 
-import com.sun.net.httpserver.Headers;
-import com.sun.net.httpserver.HttpExchange;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.security.SecureRandom;
@@ -51,9 +49,8 @@ final class WebUiAccessGuard {
 
     /** Returns the reason to reject the request, or null if the request is allowed. */
     @Nullable
-    String rejectionReason(HttpExchange exchange) {
-        Headers headers = exchange.getRequestHeaders();
-        String host = String.valueOf(headers.getFirst("Host"));
+    String rejectionReason(HttpRequestHead request) {
+        String host = String.valueOf(request.header("Host"));
         String name = host.replaceFirst(":\\d+$", "").toLowerCase(Locale.ROOT);
         boolean isProxied = !isReadOnly
                 && !LOOPBACK_HOST_NAMES.contains(name)
@@ -61,19 +58,19 @@ final class WebUiAccessGuard {
         if (!isReadOnly && !LOOPBACK_HOST_NAMES.contains(name) && !isProxied) {
             return "The address has the wrong host name: use the address that 'kvctl ui' printed, or list the name under 'names' in the topology.";
         }
-        String origin = headers.getFirst("Origin");
-        String site = headers.getFirst("Sec-Fetch-Site");
+        String origin = request.header("Origin");
+        String site = request.header("Sec-Fetch-Site");
         boolean isSameOriginFetch = site == null || site.equals("same-origin") || site.equals("none");
-        boolean isNavigation = exchange.getRequestMethod().equals("GET")
-                && "navigate".equals(headers.getFirst("Sec-Fetch-Mode"))
-                && "document".equals(headers.getFirst("Sec-Fetch-Dest"));
+        boolean isNavigation = request.method().equals("GET")
+                && "navigate".equals(request.header("Sec-Fetch-Mode"))
+                && "document".equals(request.header("Sec-Fetch-Dest"));
         boolean isOriginAllowed = origin == null
                 || origin.equalsIgnoreCase("http://" + host)
                 || isProxied && origin.equalsIgnoreCase("https://" + host);
         if (!isOriginAllowed || !isSameOriginFetch && !isNavigation) {
             return "Requests from other websites are not allowed.";
         }
-        return hasValidSecret(exchange.getRequestURI().getPath())
+        return hasValidSecret(request.path())
                 ? null
                 : "The address is missing its secret token: use the address that 'kvctl ui' printed.";
     }

@@ -2,13 +2,10 @@ package kvctl.cli.ui.web;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.sun.net.httpserver.Headers;
-import com.sun.net.httpserver.HttpExchange;
-import com.sun.net.httpserver.HttpServer;
 import java.io.IOException;
 import java.io.InputStream;
-import java.io.OutputStream;
 import java.net.InetSocketAddress;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -29,8 +26,11 @@ import org.jspecify.annotations.Nullable;
  * POST requests, which are the owner's commands or the spectators' votes.
  */
 final class WebUiServer implements AutoCloseable {
-    private static final int MAX_REQUEST_BODY_BYTES = 64 << 10;
-    private static final int MAX_VOTE_BYTES = 64;
+    private static final HttpListener.Limits OWNER_LIMITS = new HttpListener.Limits(64 << 10, 128, 30_000);
+
+    /** Spectators send only votes, but a whole class may connect at once. */
+    private static final HttpListener.Limits SPECTATOR_LIMITS = new HttpListener.Limits(64, 1024, 30_000);
+
     private static final int MAX_OWNER_STREAMS = 32;
 
     /** Allows for a class of 300, plus second tabs and lost connections that have not been detected yet. */
@@ -91,7 +91,10 @@ final class WebUiServer implements AutoCloseable {
         SPECTATORS
     }
 
-    private final HttpServer server;
+    private final HttpListener listener;
+
+    /** The files that have been requested. All responses share them, because the simulation's page is large. */
+    private final Map<String, byte[]> resources = new HashMap<>();
 
     /**
      * Provides a thread for each open event stream, plus some for files and commands. Requests beyond the pool's limit
@@ -129,13 +132,9 @@ final class WebUiServer implements AutoCloseable {
         host = address.getHostString();
         guard = new WebUiAccessGuard(isReadOnly(), proxyHostNames);
         streamPermits = new Semaphore(isReadOnly() ? MAX_SPECTATOR_STREAMS : MAX_OWNER_STREAMS);
-        // Set TCP_NODELAY, so that the small server-sent events (ten per second) are not delayed.
-        System.setProperty("sun.net.httpserver.nodelay", "true");
-        System.setProperty("sun.net.httpserver.maxReqTime", "30"); // Time limit for receiving a request, in seconds.
-        server = HttpServer.create(address, MAX_SPECTATOR_STREAMS); // A whole class may connect at once.
-        server.setExecutor(executor);
-        server.createContext("/", this::handleRequest);
-        server.start();
+        listener = new HttpListener(
+                address, isReadOnly() ? SPECTATOR_LIMITS : OWNER_LIMITS, executor, this::handleRequest);
+        listener.start();
     }
 
     /**
@@ -162,45 +161,41 @@ final class WebUiServer implements AutoCloseable {
     }
 
     int port() {
-        return server.getAddress().getPort();
+        return listener.port();
     }
 
     private void handleRequest(HttpExchange exchange) throws IOException {
-        try (exchange) {
-            Headers headers = exchange.getResponseHeaders();
-            headers.set("Content-Security-Policy", CONTENT_SECURITY_POLICY);
-            headers.set("X-Content-Type-Options", "nosniff");
-            headers.set("Referrer-Policy", "no-referrer");
-            headers.set("Cache-Control", "no-store");
-            String rejectionReason = guard.rejectionReason(exchange);
-            String fullPath = exchange.getRequestURI().getPath();
-            if (rejectionReason != null) {
-                sendResponse(exchange, 403, "text/plain", rejectionReason.getBytes(UTF_8));
-            } else if (fullPath.length() < guard.secretPathPrefix().length()) {
-                headers.set("Location", guard.secretPathPrefix());
-                sendResponse(exchange, 302, "text/plain", new byte[0]);
-            } else {
-                routeRequest(
-                        exchange, fullPath.substring(guard.secretPathPrefix().length()));
-            }
+        exchange.setResponseHeader("Content-Security-Policy", CONTENT_SECURITY_POLICY);
+        exchange.setResponseHeader("X-Content-Type-Options", "nosniff");
+        exchange.setResponseHeader("Referrer-Policy", "no-referrer");
+        exchange.setResponseHeader("Cache-Control", "no-store");
+        String rejectionReason = guard.rejectionReason(exchange.head());
+        String fullPath = exchange.head().path();
+        if (rejectionReason != null) {
+            exchange.respondWithText(403, rejectionReason);
+        } else if (fullPath.length() < guard.secretPathPrefix().length()) {
+            exchange.setResponseHeader("Location", guard.secretPathPrefix());
+            exchange.respondWithText(302, "");
+        } else {
+            routeRequest(exchange, fullPath.substring(guard.secretPathPrefix().length()));
         }
     }
 
     private void routeRequest(HttpExchange exchange, String path) throws IOException {
-        String method = exchange.getRequestMethod();
+        String method = exchange.head().method();
         StaticAsset file = method.equals("GET") ? findStaticFile(path) : null;
         if (viewers == null) {
             // Only frame-ancestors is set here; raft.html itself declares the rest of the Content-Security-Policy.
-            exchange.getResponseHeaders().set("Content-Security-Policy", "frame-ancestors 'none'");
-            sendResponse(exchange, 200, "text/html", readResource("raft.html"));
+            exchange.setResponseHeader("Content-Security-Policy", "frame-ancestors 'none'");
+            exchange.respond(200, "text/html", readResource("raft.html"));
         } else if (path.equals("events") && method.equals("GET")) {
             streamEvents(exchange);
         } else if (postHandlers.containsKey(path) && method.equals("POST")) {
             handlePost(exchange, postHandlers.get(path));
         } else if (file != null) {
-            sendResponse(exchange, 200, file.contentType(), file.bytes());
+            exchange.respond(200, file.contentType(), file.bytes());
         } else {
-            sendResponse(exchange, 404, "text/plain", "Not found.".getBytes(UTF_8));
+            exchange.respondWithText(404, "Not found.");
         }
     }
 
@@ -217,33 +212,25 @@ final class WebUiServer implements AutoCloseable {
         return new StaticAsset(type, readResource(name));
     }
 
-    private static byte[] readResource(String name) throws IOException {
-        try (InputStream in = WebUiServer.class.getResourceAsStream(name)) {
-            return in.readAllBytes();
+    private synchronized byte[] readResource(String name) throws IOException {
+        if (!resources.containsKey(name)) {
+            try (InputStream in = WebUiServer.class.getResourceAsStream(name)) {
+                resources.put(name, in.readAllBytes());
+            }
         }
-    }
-
-    private static void sendResponse(HttpExchange exchange, int code, String type, byte[] body) throws IOException {
-        exchange.getResponseHeaders().set("Content-Type", type + "; charset=utf-8");
-        exchange.sendResponseHeaders(code, body.length == 0 ? -1 : body.length);
-        exchange.getResponseBody().write(body);
+        return resources.get(name);
     }
 
     private void handlePost(HttpExchange exchange, UnaryOperator<String> handler) throws IOException {
-        int maxBytes = isReadOnly() ? MAX_VOTE_BYTES : MAX_REQUEST_BODY_BYTES;
-        byte[] line = exchange.getRequestBody().readNBytes(maxBytes + 1);
-        if (line.length > maxBytes) {
+        if (exchange.body().length < exchange.head().contentLength()) {
             String reason = isReadOnly()
                     ? "This is too long for a vote."
                     : "A command line in the web UI is limited to 64 KiB.";
-            sendResponse(exchange, 413, "text/plain", reason.getBytes(UTF_8));
+            exchange.respondWithText(413, reason);
             return;
         }
-        sendResponse(
-                exchange,
-                200,
-                "application/json",
-                handler.apply(new String(line, UTF_8)).getBytes(UTF_8));
+        String response = handler.apply(new String(exchange.body(), UTF_8));
+        exchange.respond(200, "application/json", response.getBytes(UTF_8));
     }
 
     /**
@@ -252,7 +239,7 @@ final class WebUiServer implements AutoCloseable {
      */
     private void streamEvents(HttpExchange exchange) throws IOException {
         if (!streamPermits.tryAcquire()) {
-            sendResponse(exchange, 503, "text/plain", "The web UI is open in too many browser tabs.".getBytes(UTF_8));
+            exchange.respondWithText(503, "The web UI is open in too many browser tabs.");
             return;
         }
         WebUiBroadcaster.Subscriber viewer = viewers.subscribe(
@@ -260,15 +247,12 @@ final class WebUiServer implements AutoCloseable {
                 isReadOnly(),
                 Thread.currentThread()::interrupt);
         try {
-            exchange.getResponseHeaders().set("Content-Type", "text/event-stream; charset=utf-8");
-            exchange.sendResponseHeaders(200, 0);
-            OutputStream out = exchange.getResponseBody();
+            exchange.beginResponse(200, "text/event-stream");
             while (!viewer.hasOverflowed()) {
                 List<byte[]> events = viewer.takeEvents(KEEPALIVE_INTERVAL_MS);
                 for (byte[] event : events.isEmpty() ? List.of(":\n\n".getBytes(UTF_8)) : events) {
-                    out.write(event);
+                    exchange.write(event);
                 }
-                out.flush();
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -280,7 +264,7 @@ final class WebUiServer implements AutoCloseable {
 
     @Override
     public void close() {
-        server.stop(0);
+        listener.close();
         executor.shutdownNow();
     }
 }

@@ -250,4 +250,15 @@ class WebUiServerTest {
         }
         return lines.readLine();
     }
+
+    @Test
+    void oversizedHeadersAreRejectedByBothServers() throws IOException {
+        for (String url : List.of(address.toString(), server.shareReadOnly(new InetSocketAddress("127.0.0.1", 0)))) {
+            address = URI.create(url);
+            assertThat(fetchResponse("GET", address.getPath(), "", "Cookie: " + "c".repeat(12_000)))
+                    .startsWith("HTTP/1.1 200");
+            assertThat(fetchResponse("GET", address.getPath(), "", "Cookie: " + "c".repeat(100_000)))
+                    .startsWith("HTTP/1.1 431");
+        }
+    }
 }
