@@ -13,7 +13,7 @@ import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.WriteRequest;
 import kvctl.cli.core.syntax.Tokenizer;
-import kvctl.net.HostResolver;
+import kvctl.net.JvmDnsCache;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
@@ -28,6 +28,7 @@ public final class Main {
             System.err.println("kvctl runs on Linux and macOS; on Windows run it in WSL 2.");
             Runtime.getRuntime().halt(ExitCode.CONFIG.code());
         }
+        JvmDnsCache.shortenBeforeFirstLookup();
         int code = run(Console.forStandardStreams(), RawArgumentReader.recoverOriginalArguments(args));
         // Halt the JVM without waiting for background threads: everything that needs an orderly shutdown is already
         // closed.
@@ -74,7 +75,7 @@ public final class Main {
                 isNodeRun ? NodeRunCommand.tryParseWithoutPicocli(shell, args) : parseFastPath(shell, args);
         if (fastPath == null) {
             if (console.ownsProcessStreams()) {
-                HostResolver.shortenJvmCache(); // The command may run for a long time, as watch does.
+                JvmDnsCache.shorten(); // Some of these commands look up names without the HostResolver.
             }
             return new CommandDispatcher(shell).runFromSystemShell(args);
         }

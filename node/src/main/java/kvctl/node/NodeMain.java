@@ -4,7 +4,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
-import kvctl.net.HostResolver;
+import kvctl.net.JvmDnsCache;
 import kvctl.node.auth.BindSafetyCheck;
 import kvctl.node.topology.Topology;
 import kvctl.node.topology.TopologyException;
@@ -46,7 +46,7 @@ public final class NodeMain {
     public static int run(NodeArguments args) {
         speedUpNettyStartup();
         // Cache DNS results only briefly, because a restarted container keeps its host name but gets a new address.
-        HostResolver.shortenJvmCache();
+        JvmDnsCache.shorten();
         Node node;
         SystemdNotifier notifier;
         try {

@@ -2,7 +2,6 @@ package kvctl.net;
 
 import java.net.InetAddress;
 import java.net.UnknownHostException;
-import java.security.Security;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.Iterator;
@@ -16,13 +15,15 @@ import java.util.function.LongSupplier;
  * Resolves host names asynchronously, because the JDK's lookup blocks and can be neither interrupted nor given a
  * timeout. Each lookup has its own daemon thread, so one that hangs delays neither other hosts nor the JVM's exit.
  * Concurrent requests for a host share one lookup, so there is at most one thread per host name, however often clients
- * reconnect or are replaced. {@link HostNameVariants} keeps the JDK's cache from hiding a new address. This class is
- * thread-safe.
+ * reconnect or are replaced. This class is thread-safe.
  */
 public final class HostResolver {
     /** The resolver that all connections of the process share. */
     public static final HostResolver SYSTEM =
-            new HostResolver(host -> List.of(InetAddress.getAllByName(host)), () -> System.nanoTime() / 1_000_000);
+            new HostResolver(HostResolver::lookUpWithJdk, () -> System.nanoTime() / 1_000_000);
+
+    /** How long after its last lookup the failed addresses of a host are remembered. */
+    private static final long HOST_RETENTION_MS = 30_000;
 
     /** A blocking lookup of all addresses of a host name. */
     public interface Lookup {
@@ -37,7 +38,6 @@ public final class HostResolver {
 
     /** The state of a host that has recently been looked up. */
     private static final class HostState {
-        final HostNameVariants variants;
         final Set<Callback> callbacks = new LinkedHashSet<>();
 
         /** The addresses to try last, ending with the one that failed most recently. */
@@ -46,9 +46,7 @@ public final class HostResolver {
         /** True until the lookup ends, even if all of its callbacks have been cancelled. */
         boolean isLookupRunning;
 
-        HostState(String host) {
-            variants = new HostNameVariants(host);
-        }
+        long lastLookupMs;
     }
 
     private final Lookup lookup;
@@ -65,13 +63,9 @@ public final class HostResolver {
         this.clockMs = clockMs;
     }
 
-    /**
-     * Makes the JVM cache the results of lookups only briefly. Only kvctl's own processes may call this, and they must
-     * do so before their first lookup.
-     */
-    public static void shortenJvmCache() {
-        Security.setProperty("networkaddress.cache.ttl", "2");
-        Security.setProperty("networkaddress.cache.negative.ttl", "1");
+    private static List<InetAddress> lookUpWithJdk(String host) throws UnknownHostException {
+        JvmDnsCache.applyDeferredSettings();
+        return List.of(InetAddress.getAllByName(host));
     }
 
     /**
@@ -83,14 +77,14 @@ public final class HostResolver {
         long nowMs = clockMs.getAsLong();
         for (Iterator<HostState> all = hosts.values().iterator(); all.hasNext(); ) {
             HostState each = all.next();
-            if (!each.isLookupRunning && each.variants.hasExpired(nowMs)) {
+            if (!each.isLookupRunning && nowMs - each.lastLookupMs > HOST_RETENTION_MS) {
                 all.remove();
             }
         }
-        HostState state = hosts.computeIfAbsent(host, HostState::new);
+        HostState state = hosts.computeIfAbsent(host, name -> new HostState());
         if (!state.isLookupRunning) {
-            String variant = state.variants.choose(nowMs);
-            Thread thread = new Thread(() -> runLookup(host, variant, state), "kvctl-resolver-" + host);
+            state.lastLookupMs = nowMs;
+            Thread thread = new Thread(() -> runLookup(host, state), "kvctl-resolver-" + host);
             thread.setDaemon(true);
             thread.start();
             state.isLookupRunning = true;
@@ -112,13 +106,10 @@ public final class HostResolver {
         state.callbacks.remove(callback);
     }
 
-    private void runLookup(String host, String variant, HostState state) {
+    private void runLookup(String host, HostState state) {
         List<InetAddress> addresses = List.of();
         try {
-            addresses = lookUpOrEmpty(variant);
-            if (addresses.isEmpty() && !variant.equals(host)) {
-                addresses = lookUpOrEmpty(host); // Some resolvers are case-sensitive, such as jdk.net.hosts.file.
-            }
+            addresses = lookUpOrEmpty(host);
         } finally {
             List<InetAddress> ordered = moveFailedAddressesLast(state, addresses);
             for (Callback callback : finishLookup(state)) {
