@@ -75,12 +75,16 @@ jdk_version() {
 find_jdk() {
   on_path=$(command -v javac || true)
   if [ -n "$on_path" ]; then on_path=$(readlink -f "$on_path" 2>/dev/null || printf '%s' "$on_path"); fi
+  # The launcher has the list of standard locations, so that it finds every JDK that is found here.
+  standard_javas=
+  eval "$(grep '^standard_javas=' cli/src/main/launcher/kvctl.sh)"
+  IFS=:
+  # shellcheck disable=SC2086 # The list must be split, and its patterns expanded.
+  set -- $standard_javas
+  unset IFS
   selected=
-  for home in "${JAVA_HOME:-}" "${on_path%/bin/javac}" \
-    /usr/lib/jvm/* /opt/java/* "${HOME:-/root}"/.sdkman/candidates/java/current \
-    /Library/Java/JavaVirtualMachines/*/Contents/Home \
-    "${HOME:-/root}"/Library/Java/JavaVirtualMachines/*/Contents/Home \
-    /opt/homebrew/opt/openjdk* /usr/local/opt/openjdk*; do
+  for home in "${JAVA_HOME:-}" "${on_path%/bin/javac}" "$@"; do
+    home=${home%/bin/java}
     [ -n "$home" ] || continue
     # On macOS, /usr/bin/javac is a stub that runs the compiler in JAVA_HOME. With JAVA_HOME=/usr it would run itself
     # forever.

@@ -5,6 +5,12 @@
 # JAVA_TOOL_OPTIONS, JDK_JAVA_OPTIONS and _JAVA_OPTIONS also apply, except for conflicting heap and collector options.
 min_java=17
 
+# The standard locations, as patterns separated by colons. install.sh evaluates the lines that assign this variable.
+standard_javas="/usr/lib/jvm/*/bin/java:/opt/java/*/bin/java:${HOME:-/root}/.sdkman/candidates/java/current/bin/java"
+standard_javas="$standard_javas:/Library/Java/JavaVirtualMachines/*/Contents/Home/bin/java"
+standard_javas="$standard_javas:${HOME:-/root}/Library/Java/JavaVirtualMachines/*/Contents/Home/bin/java"
+standard_javas="$standard_javas:/opt/homebrew/opt/openjdk*/bin/java:/usr/local/opt/openjdk*/bin/java"
+
 fail() {
   printf 'kvctl: %s\n' "$1" >&2
   exit 127
@@ -89,21 +95,18 @@ else
   for each in $PATH; do # Capturing the output of "command -v" would fork a subshell.
     if [ -f "$each/java" ] && [ -x "$each/java" ]; then on_path=$each/java; break; fi
   done
-  unset IFS
   # A java without a "release" file is usually a wrapper for another one, such as /usr/bin/java on macOS or a shim. Run
   # such commands only in a second pass.
   for method in read run; do
     too_old=""
-    for each in "${JAVA_HOME:+$JAVA_HOME/bin/java}" "$on_path" /usr/lib/jvm/*/bin/java \
-      /Library/Java/JavaVirtualMachines/*/Contents/Home/bin/java \
-      "${HOME:-}"/Library/Java/JavaVirtualMachines/*/Contents/Home/bin/java \
-      /opt/homebrew/opt/openjdk*/bin/java; do
+    for each in "${JAVA_HOME:+$JAVA_HOME/bin/java}" "$on_path" $standard_javas; do
       detect_release "$each" $method
       [ -n "$release" ] || continue
       if [ "$release" -ge "$min_java" ]; then java=$each; break 2; fi
       too_old="$too_old $release"
     done
   done
+  unset IFS
   [ -n "$java" ] || fail "needs Java $min_java or newer, found ${too_old:+only Java$too_old}${too_old:-none}; \
 install one (Debian, Ubuntu: sudo apt install openjdk-17-jre-headless) or set KVCTL_JAVA"
 fi

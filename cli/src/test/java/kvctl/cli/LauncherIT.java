@@ -7,14 +7,20 @@ import static kvctl.cli.BuildArtifacts.JAR;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.FutureTask;
 import java.util.jar.Attributes;
 import java.util.jar.JarFile;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
@@ -406,6 +412,7 @@ final class LauncherIT {
         writeExecutableScript(bin.resolve("mvn"), printJavaHome);
         // The script writes its log in its own directory, so the original would overwrite the log of this build.
         Path script = Files.copy(Path.of("../install.sh"), home.resolve("install.sh"));
+        copyLauncherForInstallScript("/opt/homebrew", "/opt/homebrew");
         Path newest = createFakeJdkWithCompiler("26.0.1");
         Path expected = createFakeJdkWithCompiler("21.0.2");
         String path = bin + ":" + expected.resolve("bin") + ":/usr/bin:/bin";
@@ -414,6 +421,64 @@ final class LauncherIT {
             assertThat(home.resolve("target/test.log")).as(result.err).hasContent(expected.toString());
             assertThat(result.err).startsWith(expected.toString()).contains("the build failed");
         }
+    }
+
+    @Test
+    @EnabledOnOs(value = OS.LINUX, disabledReason = "needs a second loopback address")
+    void oneShotCommandSeesAChangedAddress() throws Exception {
+        Path hosts = Files.writeString(home.resolve("hosts"), "127.0.0.2 db.test\n");
+        try (FakeNode node = new FakeNode()) {
+            int port = Integer.parseInt(node.address().replaceFirst(".*:", ""));
+            try (ServerSocket silent = new ServerSocket(port, 1, InetAddress.getByName("127.0.0.2"))) {
+                FutureTask<Socket> move = new FutureTask<>(() -> {
+                    Socket accepted = silent.accept();
+                    Files.writeString(hosts, "127.0.0.1 db.test\n");
+                    return accepted;
+                });
+                new Thread(move).start();
+                // The timeout is shorter than the JVM's default of 30 s for cached addresses.
+                Map<String, String> env = Map.of(
+                        "KVCTL_JAVA_OPTS", "-Djdk.net.hosts.file=" + hosts,
+                        "KVCTL_CLUSTER", "db.test:" + port,
+                        "KVCTL_TIMEOUT", "25s");
+                ProcessResult result = run(env, COMMAND.toString(), "put", "a", "1");
+                assertThat(result.code).as(result.err).isZero();
+                move.get().close();
+            }
+        }
+    }
+
+    @Test
+    void installScriptAndLauncherFindTheSameJdk() throws Exception {
+        Path bin = Files.createDirectories(home.resolve("bin"));
+        writeExecutableScript(bin.resolve("mvn"), "printf '%s' \"$JAVA_HOME\"; exit 7");
+        Path script = Files.copy(Path.of("../install.sh"), home.resolve("install.sh"));
+        Path root = home.resolve("my root");
+        Path launcher = copyLauncherForInstallScript("/usr/lib/jvm|/usr/local/opt|/opt/|/Library", root + "$0");
+        String path = bin + ":" + createFakeJdkWithCompiler("11.0.2").resolve("bin") + ":/usr/bin:/bin";
+        Map<String, String> env = Map.of("PATH", path, "HOME", root.toString());
+        for (String location :
+                List.of("usr/local/opt/openjdk@21", ".sdkman/candidates/java/current", "opt/java/openjdk")) {
+            Path jdk = root.resolve(location);
+            Files.createDirectories(jdk.getParent());
+            Files.move(createFakeJdkWithCompiler("21.0.2"), jdk);
+            writeExecutableScript(jdk.resolve("bin/java"), "printf '%s' \"$0\"");
+            run(env, "sh", script.toString(), "--test");
+            assertThat(home.resolve("target/test.log")).hasContent(jdk.toString());
+            assertThat(run(env, "sh", launcher.toString(), "version").out).isEqualTo(jdk + "/bin/java");
+        }
+    }
+
+    /** Copies the launcher script to where a copy of {@code install.sh} expects it, and rewrites its list of JDKs. */
+    private Path copyLauncherForInstallScript(String regex, String replacement) throws IOException {
+        Path source = Path.of("src/main/launcher/kvctl.sh");
+        Path copy = home.resolve("cli").resolve(source);
+        Files.createDirectories(copy.getParent());
+        return Files.write(
+                copy,
+                Files.readAllLines(source).stream()
+                        .map(line -> line.startsWith("standard_javas=") ? line.replaceAll(regex, replacement) : line)
+                        .toList());
     }
 
     private Path createFakeJdkWithCompiler(String version) throws IOException {
