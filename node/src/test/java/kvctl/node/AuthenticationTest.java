@@ -14,6 +14,7 @@ import java.io.OutputStream;
 import java.net.Inet4Address;
 import java.net.InetAddress;
 import java.net.NetworkInterface;
+import java.net.Socket;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -23,6 +24,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.security.KeyStore;
 import java.security.cert.CertificateFactory;
+import java.security.cert.X509Certificate;
 import java.time.Duration;
 import java.time.LocalDateTime;
 import java.util.ArrayList;
@@ -31,7 +33,10 @@ import java.util.Map;
 import java.util.Random;
 import java.util.TreeMap;
 import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLEngine;
+import javax.net.ssl.TrustManager;
 import javax.net.ssl.TrustManagerFactory;
+import javax.net.ssl.X509ExtendedTrustManager;
 import kvctl.client.Credentials;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
@@ -181,6 +186,39 @@ class AuthenticationTest {
                     .endpoints(other.node(1).address())
                     .sslContext(createContextTrusting(certs.resolve("ca.pem")));
             assertThat(assertForbidden(builder)).hasMessageContaining("has a certificate for other host names");
+
+            SSLContext lenient = SSLContext.getInstance("TLS");
+            lenient.init(null, new TrustManager[] {new TrustAllManager()}, null);
+            for (String host : LOCAL_HOSTS) {
+                builder.sslContext(lenient).endpoints(host + ":" + other.node(1).port());
+                assertThat(assertForbidden(builder)).hasMessageContaining("has a certificate for other host names");
+            }
+        }
+    }
+
+    /** A trust manager that accepts every certificate, and to which the JDK adds no check of the host name. */
+    private static final class TrustAllManager extends X509ExtendedTrustManager {
+        @Override
+        public void checkClientTrusted(X509Certificate[] chain, String authType) {}
+
+        @Override
+        public void checkClientTrusted(X509Certificate[] chain, String authType, Socket socket) {}
+
+        @Override
+        public void checkClientTrusted(X509Certificate[] chain, String authType, SSLEngine engine) {}
+
+        @Override
+        public void checkServerTrusted(X509Certificate[] chain, String authType) {}
+
+        @Override
+        public void checkServerTrusted(X509Certificate[] chain, String authType, Socket socket) {}
+
+        @Override
+        public void checkServerTrusted(X509Certificate[] chain, String authType, SSLEngine engine) {}
+
+        @Override
+        public X509Certificate[] getAcceptedIssuers() {
+            return new X509Certificate[0];
         }
     }
 

@@ -11,7 +11,8 @@ import javax.net.ssl.SSLException;
 
 /**
  * A TLS layer over a non-blocking socket channel. Every read or write advances the handshake, and writes accept no data
- * until the handshake is complete. This class is not thread-safe.
+ * until the handshake is complete. A client exchanges no data unless the server's certificate names its host. This
+ * class is not thread-safe.
  */
 final class TlsChannel implements ByteChannel {
     private static final int BUFFERED_PACKETS = 4;
@@ -27,6 +28,7 @@ final class TlsChannel implements ByteChannel {
     private final ByteBuffer encryptedOut;
 
     private boolean writeFailed;
+    private boolean isHostVerified;
 
     TlsChannel(SocketChannel socket, SSLEngine engine) throws SSLException {
         this.socket = socket;
@@ -56,6 +58,7 @@ final class TlsChannel implements ByteChannel {
                 && result.bytesConsumed() + result.bytesProduced() > 0);
         encryptedIn.compact();
         if (plain.position() > before) {
+            verifyHost();
             return plain.position() - before;
         }
         boolean closed = endOfStream || result.getStatus() == SSLEngineResult.Status.CLOSED;
@@ -81,6 +84,7 @@ final class TlsChannel implements ByteChannel {
         advanceHandshake();
         boolean encrypted = true;
         while (flush() && encrypted && plain.hasRemaining() && isHandshakeComplete()) {
+            verifyHost();
             encrypted = encrypt(plain);
         }
         return plain.position() - before;
@@ -92,6 +96,13 @@ final class TlsChannel implements ByteChannel {
      */
     boolean isWriteBlocked() {
         return encryptedOut.hasRemaining();
+    }
+
+    private void verifyHost() throws SSLException {
+        if (!isHostVerified && engine.getUseClientMode()) {
+            HostNameCheck.verify(engine.getPeerHost(), engine.getSession());
+        }
+        isHostVerified = true;
     }
 
     private boolean isHandshakeComplete() {
