@@ -262,14 +262,11 @@ public final class Node {
                 .orElse(null);
     }
 
-    private static void logCertificateExpiry(Tls.Ends expiry) {
-        String line = "the certificate is valid until " + Tls.Ends.day(expiry.certificateMs())
-                + ", its authority until " + Tls.Ends.day(expiry.authorityMs());
-        if (expiry.isSoon(System.currentTimeMillis())) {
-            LOG.warn("{}: 'kvctl help cluster certs' explains how to renew them", line);
-        } else {
-            LOG.info("{}", line);
+    private void logCertificateExpiry(Tls.Ends expiry) {
+        if (!expiry.isSoon(System.currentTimeMillis())) {
+            LOG.info("{}", CertificateExpiryWarning.describe(expiry));
         }
+        CertificateExpiryWarning.start(expiry, networkThreads.peers(), System::currentTimeMillis, LOG::warn);
     }
 
     /** Applies changes in the injected network faults to the messages in flight to and from other nodes. */
@@ -321,7 +318,8 @@ public final class Node {
         try {
             return directory.isEmpty() ? AccessPolicy.OPEN : AccessPolicy.readTokenFiles(Path.of(directory));
         } catch (NoSuchFileException e) {
-            throw new NodeException(node.name() + " has no admin token: " + e.getFile() + " is missing.");
+            String role = e.getFile().endsWith(AccessPolicy.DATA_TOKEN_FILE) ? "data" : "admin";
+            throw new NodeException(node.name() + " has no " + role + " token: " + e.getFile() + " is missing.");
         } catch (IOException e) {
             throw new NodeException(node.name() + " can't read its tokens: " + e.getMessage() + ".");
         }

@@ -1,5 +1,10 @@
 package kvctl.node;
 
+import static java.nio.file.StandardOpenOption.CREATE;
+import static java.nio.file.StandardOpenOption.READ;
+import static java.nio.file.StandardOpenOption.TRUNCATE_EXISTING;
+import static java.nio.file.StandardOpenOption.WRITE;
+
 import ch.qos.logback.classic.AsyncAppender;
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
@@ -14,6 +19,8 @@ import ch.qos.logback.core.rolling.FixedWindowRollingPolicy;
 import ch.qos.logback.core.rolling.RollingFileAppender;
 import ch.qos.logback.core.rolling.SizeBasedTriggeringPolicy;
 import ch.qos.logback.core.util.FileSize;
+import java.io.IOException;
+import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.Map;
@@ -26,6 +33,8 @@ import org.slf4j.LoggerFactory;
  * it falls behind, lines are dropped so that callers never block (HAZARDS C12).
  */
 final class NodeLogging {
+    static final int MAX_JVM_OUTPUT_BYTES = 10 << 20;
+
     private static final int MAX_QUEUED_LINES = 1024;
 
     private NodeLogging() {}
@@ -115,6 +124,28 @@ final class NodeLogging {
         appender.setTriggeringPolicy(triggeringPolicy);
         appender.start();
         return appender;
+    }
+
+    /**
+     * Rotates {@code node.out}, to which the launcher of a local cluster redirects the JVM's own output, if the file
+     * exceeds its limit. The JVM cannot reopen its output, so the end of the file is copied to {@code node.1.out}, and
+     * the file is truncated. Output that is written between those two steps is lost.
+     */
+    static void rotateJvmOutput(Path directory) {
+        Path file = directory.resolve("node.out");
+        if (file.toFile().length() <= MAX_JVM_OUTPUT_BYTES) {
+            return;
+        }
+        try (FileChannel current = FileChannel.open(file, READ, WRITE)) {
+            try (FileChannel previous =
+                    FileChannel.open(directory.resolve("node.1.out"), CREATE, WRITE, TRUNCATE_EXISTING)) {
+                current.transferTo(Math.max(0, current.size() - MAX_JVM_OUTPUT_BYTES), MAX_JVM_OUTPUT_BYTES, previous);
+            } finally {
+                current.truncate(0); // This also frees the space if the disk is too full for the copy.
+            }
+        } catch (IOException e) {
+            // The node works without the rotation, and a warning would be repeated on every call.
+        }
     }
 
     /** Flushes the queued log lines, waiting at most one second, and closes the log. */

@@ -63,7 +63,7 @@ public final class NodeMain {
         }
         Runtime.getRuntime().addShutdownHook(new Thread(() -> shutDownGracefully(node), "node-exit"));
         notifier.notifyReady(args.node() + " is listening");
-        awaitLauncherExit(args.launcher(), args.data());
+        awaitLauncherExit(args.launcher(), args.data(), args.log());
         node.stop();
         return EXIT_OK;
     }
@@ -128,13 +128,16 @@ public final class NodeMain {
     /**
      * Blocks until the launcher process exits. Without a launcher, the process ends only through the SIGTERM shutdown
      * hook or a fatal error. Halts the process if its data files disappear, because the operating system would let it
-     * keep writing to files that can never be found again.
+     * keep writing to files that can never be found again. Also keeps the JVM's output file within its limit.
      */
-    private static void awaitLauncherExit(@Nullable String launcher, Path dataDirectory) {
+    private static void awaitLauncherExit(@Nullable String launcher, Path dataDirectory, @Nullable Path logDirectory) {
         Optional<ProcessHandle> process = launcher == null ? Optional.empty() : findLiveProcess(launcher);
         try {
             do {
                 Thread.sleep(POLL_INTERVAL_MS);
+                if (logDirectory != null) {
+                    NodeLogging.rotateJvmOutput(logDirectory);
+                }
                 if (BootstrapRecord.isDataMissing(dataDirectory)) {
                     haltOnFatalError(new NodeException(
                             "the files in " + dataDirectory + " were deleted or moved while the node was running"));

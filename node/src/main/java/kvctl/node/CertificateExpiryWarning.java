@@ -1,0 +1,45 @@
+package kvctl.node;
+
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.function.LongSupplier;
+import kvctl.protocol.Tls;
+
+/** A periodic task that warns once a day if a node's certificate or its CA expires soon or has expired. */
+final class CertificateExpiryWarning implements Runnable {
+    private final Tls.Ends expiry;
+    private final LongSupplier wallClockMs;
+    private final Consumer<String> log;
+    private String lastWarningDay = "";
+
+    private CertificateExpiryWarning(Tls.Ends expiry, LongSupplier wallClockMs, Consumer<String> log) {
+        this.expiry = expiry;
+        this.wallClockMs = wallClockMs;
+        this.log = log;
+    }
+
+    /** Checks the expiry now, and then every hour until the executor stops, because the wall clock may jump. */
+    static void start(
+            Tls.Ends expiry, ScheduledExecutorService executor, LongSupplier wallClockMs, Consumer<String> log) {
+        CertificateExpiryWarning task = new CertificateExpiryWarning(expiry, wallClockMs, log);
+        task.run();
+        var unused = executor.scheduleWithFixedDelay(task, 1, 1, TimeUnit.HOURS);
+    }
+
+    static String describe(Tls.Ends expiry) {
+        return "the certificate is valid until " + Tls.Ends.day(expiry.certificateMs()) + ", its authority until "
+                + Tls.Ends.day(expiry.authorityMs());
+    }
+
+    @Override
+    public void run() {
+        long nowMs = wallClockMs.getAsLong();
+        String today = Tls.Ends.day(nowMs);
+        if (expiry.isSoon(nowMs) && !today.equals(lastWarningDay)) {
+            lastWarningDay = today;
+            log.accept(describe(expiry) + (nowMs > expiry.firstMs() ? ", so new connections fail" : "")
+                    + ": 'kvctl help cluster certs' explains how to renew them");
+        }
+    }
+}
