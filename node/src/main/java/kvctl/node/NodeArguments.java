@@ -1,5 +1,6 @@
 package kvctl.node;
 
+import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import kvctl.node.auth.AccessPolicy;
@@ -104,10 +105,18 @@ public record NodeArguments(
      */
     Node.StartupConfig toStartupConfig(Topology loaded) {
         Topology.Node self = loaded.node(node);
-        AccessPolicy access = AccessTokenParser.parseAllTokens(secrets.admin()).isEmpty()
-                ? Node.loadAccessPolicy(loaded, self)
-                : AccessPolicy.fromTokens(secrets.admin(), secrets.data());
+        AccessPolicy access = secrets.admin().isBlank() ? Node.loadAccessPolicy(loaded, self) : parseTokenVariables();
         return new Node.StartupConfig(loaded, self, listen == null ? self : withAddress(self, listen), access);
+    }
+
+    private AccessPolicy parseTokenVariables() {
+        try {
+            return AccessPolicy.fromTokens(
+                    AccessTokenParser.requireToken("KVCTL_ADMIN_TOKEN", secrets.admin()),
+                    secrets.data().isBlank() ? "" : AccessTokenParser.requireToken("KVCTL_DATA_TOKEN", secrets.data()));
+        } catch (IOException e) {
+            throw new NodeException(node + " can't read its tokens: " + e.getMessage() + ".");
+        }
     }
 
     private static Topology.Node withAddress(Topology.Node node, String address) {

@@ -119,6 +119,7 @@ public final class CertificateGenerator {
 
     /** Creates certificates like {@link #createMissingCertificates}, but also replaces those that already exist. */
     public List<String> renewCertificates(Map<String, List<String>> hostsByName) throws IOException {
+        requireValidHosts(hostsByName);
         Files.createDirectories(directory);
         List<String> created = new ArrayList<>();
         return withTempKeyStore(store -> {
@@ -200,6 +201,18 @@ public final class CertificateGenerator {
                 : host.matches("([A-Za-z0-9][A-Za-z0-9-]*(\\.(?!$)|$))+");
     }
 
+    private static void requireValidHosts(Map<String, List<String>> hostsByName) throws IOException {
+        for (Map.Entry<String, List<String>> each : hostsByName.entrySet()) {
+            for (String host : each.getValue()) {
+                if (!host.contains(":") && !isValidHost(host)) {
+                    throw new IOException("'" + host + "', the host of " + each.getKey()
+                            + ", is not valid in a certificate: use an IP address, or a name without underscores and"
+                            + " without a final dot");
+                }
+            }
+        }
+    }
+
     private static String subject(String name) {
         return "CN=" + name + ", O=kvctl";
     }
@@ -233,6 +246,7 @@ public final class CertificateGenerator {
      * was interrupted.
      */
     public void activatePendingCa(Map<String, List<String>> hostsByName) throws IOException {
+        requireValidHosts(hostsByName);
         KeyAndCertificate pending = Objects.requireNonNull(readPendingCa());
         withTempKeyStore(store -> issueCertificates(store, pending, hostsByName));
         Set<X509Certificate> all = new LinkedHashSet<>(List.of(pending.certificate()));

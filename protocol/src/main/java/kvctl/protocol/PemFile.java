@@ -3,7 +3,6 @@ package kvctl.protocol;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.cert.Certificate;
 import java.security.cert.CertificateException;
@@ -21,6 +20,9 @@ import java.util.regex.Pattern;
  * holds for a file that was concatenated from files in different encodings. Immutable.
  */
 final class PemFile {
+    /** Allows for a bundle of all public CAs, even in UTF-16. */
+    private static final int MAX_FILE_BYTES = 4 << 20;
+
     /** Matches the first line of a block that has not been commented out. */
     private static final Pattern BEGIN_LINE = Pattern.compile("(?<!#|# )-----BEGIN ([A-Z0-9 #]+)-----");
 
@@ -62,7 +64,7 @@ final class PemFile {
      * @throws IOException if the file is unreadable, or if one of its blocks has no last line
      */
     static PemFile read(Path path) throws IOException {
-        PemFile file = new PemFile(path, Files.readAllBytes(path));
+        PemFile file = new PemFile(path, SmallFiles.read(path, MAX_FILE_BYTES));
         String text = file.text();
         Matcher begin = BEGIN_LINE.matcher(text);
         while (begin.find()) {

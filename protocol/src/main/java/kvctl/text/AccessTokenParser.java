@@ -8,19 +8,22 @@ import java.util.List;
 /**
  * Parses an access token file, which has one token per line. A client or node presents the first token when it
  * connects, and all tokens are accepted, so a cluster can rotate its tokens one node at a time. A line that starts with
- * {@code #} is a comment, unless it is the only line, because a token may start with that character.
+ * {@code #} is a comment.
  */
 public final class AccessTokenParser {
+    /** Ensures that every token fits into a hello frame. */
+    private static final int MAX_FILE_BYTES = 32 << 10;
+
     private AccessTokenParser() {}
 
     /**
      * Returns the text of a token file, which may be in UTF-8 or UTF-16.
      *
-     * @throws IOException if the file is unreadable or is not text; the message names the file
+     * @throws IOException if the file is unreadable, too large or not text; the message names the file
      */
     public static String readFile(Path file) throws IOException {
         try {
-            return TextDecoder.readFile(file);
+            return TextDecoder.readFile(file, MAX_FILE_BYTES);
         } catch (TextDecoder.UnreadableTextException e) {
             throw new IOException(file + ", line " + e.line() + ": " + e.getMessage(), e);
         }
@@ -45,15 +48,27 @@ public final class AccessTokenParser {
         List<String> tokens = new ArrayList<>();
         for (String line : lines) {
             String token = line.strip();
-            if (!token.isEmpty() && (lines.length == 1 || !looksLikeComment(token))) {
+            if (!token.isEmpty() && !token.startsWith("#")) {
                 tokens.add(token);
             }
         }
         return List.copyOf(tokens);
     }
 
-    /** Returns whether the token would be treated as a comment in a token file with several lines. */
-    public static boolean looksLikeComment(String token) {
-        return token.startsWith("#");
+    /**
+     * Checks that a text contains a token. A file or variable whose tokens have all been removed must not be mistaken
+     * for a setup that requires none.
+     *
+     * @param source the name of the file or environment variable
+     * @return the text
+     */
+    public static String requireToken(String source, String text) throws IOException {
+        if (parseAllTokens(text).isEmpty()) {
+            throw new IOException(source
+                    + (text.contains("#")
+                            ? " contains only comments: add a token that does not start with #"
+                            : " is empty: add a token"));
+        }
+        return text;
     }
 }

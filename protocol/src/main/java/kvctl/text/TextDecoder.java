@@ -1,5 +1,6 @@
 package kvctl.text;
 
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.Reader;
@@ -9,9 +10,9 @@ import java.nio.CharBuffer;
 import java.nio.charset.CharsetDecoder;
 import java.nio.charset.CoderResult;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Locale;
+import kvctl.protocol.SmallFiles;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -65,9 +66,9 @@ public final class TextDecoder extends Reader {
         this.in = in;
     }
 
-    /** Reads and decodes an entire file. */
-    public static String readFile(Path file) throws IOException {
-        try (Reader reader = new TextDecoder(Files.newInputStream(file))) {
+    /** Reads and decodes an entire file, which must not be larger than {@code maxBytes}. */
+    public static String readFile(Path file, int maxBytes) throws IOException {
+        try (Reader reader = new TextDecoder(new ByteArrayInputStream(SmallFiles.read(file, maxBytes)))) {
             StringWriter text = new StringWriter();
             reader.transferTo(text);
             return text.toString();

@@ -35,4 +35,11 @@ class AccessTokenParserTest {
         Path file = Files.writeString(dir.resolve("data.token"), "a\n# B\u00fcro\n", StandardCharsets.ISO_8859_1);
         assertThatThrownBy(() -> AccessTokenParser.readFile(file)).hasMessageStartingWith(file + ", line 2: ");
     }
+
+    @Test
+    void oversizedTokenFileIsNamedInTheError() throws IOException {
+        Path file = Files.writeString(dir.resolve("data.token"), "token\n".repeat(6000));
+        assertThatThrownBy(() -> AccessTokenParser.readFile(file))
+                .hasMessageContainingAll(file.toString(), "larger than 32 KiB");
+    }
 }

@@ -24,7 +24,6 @@ import kvctl.node.auth.AccessPolicy;
 import kvctl.text.AccessTokenParser;
 import kvctl.text.AtomicFile;
 import kvctl.text.ExitCode;
-import kvctl.text.TextDecoder;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
 
@@ -471,7 +470,7 @@ public record ClusterDir(Path root) {
             Path file = directory.resolve(name);
             try {
                 if (file.toFile().exists()) {
-                    return AccessTokenParser.parseFirstToken(TextDecoder.readFile(file));
+                    return AccessTokenParser.parseFirstToken(AccessTokenParser.readFile(file));
                 }
             } catch (IOException e) {
                 continue;

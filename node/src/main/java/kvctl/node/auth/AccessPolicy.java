@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.security.MessageDigest;
 import java.util.List;
@@ -48,17 +49,17 @@ public final class AccessPolicy {
     /**
      * Reads the token files in a directory. If there is no data token file, clients get the data role without a token.
      *
-     * @throws IOException if there is no admin token
+     * @throws IOException if the admin token file is missing, or if one of the files contains no token
      */
     public static AccessPolicy readTokenFiles(Path directory) throws IOException {
         Path dataFile = directory.resolve(DATA_TOKEN_FILE);
-        AccessPolicy access = new AccessPolicy(
-                AccessTokenParser.readFile(directory.resolve(ADMIN_TOKEN_FILE)),
-                Files.exists(dataFile) ? AccessTokenParser.readFile(dataFile) : "");
-        if (access.adminTokens.isEmpty()) {
-            throw new IOException(directory.resolve(ADMIN_TOKEN_FILE) + " is empty");
-        }
-        return access;
+        return new AccessPolicy(
+                readTokens(directory.resolve(ADMIN_TOKEN_FILE)),
+                Files.notExists(dataFile, LinkOption.NOFOLLOW_LINKS) ? "" : readTokens(dataFile));
+    }
+
+    private static String readTokens(Path file) throws IOException {
+        return AccessTokenParser.requireToken(file.toString(), AccessTokenParser.readFile(file));
     }
 
     /** Creates a policy from the contents of the two token files. An empty string means that the role has no token. */

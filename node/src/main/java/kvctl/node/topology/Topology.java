@@ -335,8 +335,9 @@ public record Topology(
             if (Files.size(file) > MAX_FILE_BYTES) {
                 throw TopologyException.withSingleProblem(file + " is larger than 1 MiB, so it can't be a topology.");
             }
-            Topology read =
-                    new TopologyReader(file.getFileName().toString(), TextDecoder.readFile(file), isHandwritten).read();
+            Topology read = new TopologyReader(
+                            file.getFileName().toString(), TextDecoder.readFile(file, MAX_FILE_BYTES), isHandwritten)
+                    .read();
             return read.withServiceSettings(
                     read.service.withResolvedDirectories(file.toAbsolutePath().getParent()));
         } catch (TextDecoder.UnreadableTextException e) {

@@ -9,6 +9,8 @@ import java.nio.file.Path;
 import kvctl.text.AccessTokenParser;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests how token files are parsed and which of their tokens are sent and accepted. */
 final class AccessTokenFileTest {
@@ -35,10 +37,7 @@ final class AccessTokenFileTest {
                 .isEqualTo("new");
         assertThat(access.roleOf("# since May")).isEqualTo(AccessPolicy.Role.NOBODY);
         assertThat(access.roleOf("#old")).isEqualTo(AccessPolicy.Role.NOBODY);
-        assertThat(AccessPolicy.fromTokens("#alone\n", "").peerToken())
-                .as("the only line")
-                .isEqualTo(AccessTokenParser.parseFirstToken("#alone\n"))
-                .isEqualTo("#alone");
+        assertThat(AccessTokenParser.parseAllTokens("#alone\n")).isEmpty();
     }
 
     @Test
@@ -48,7 +47,7 @@ final class AccessTokenFileTest {
         Files.writeString(admin, "# the token\n# goes here\n");
         assertThatIOException()
                 .isThrownBy(() -> AccessPolicy.readTokenFiles(directory))
-                .withMessageEndingWith("admin.token is empty");
+                .withMessageContaining("admin.token contains only comments");
     }
 
     @Test
@@ -56,5 +55,24 @@ final class AccessTokenFileTest {
         AccessPolicy access = AccessPolicy.fromTokens("a\n\nb\n", "c\n \nd\n");
         assertThat(access.roleOf("")).isEqualTo(AccessPolicy.Role.NOBODY);
         assertThat(access.roleOf("a\n\nb")).isEqualTo(AccessPolicy.Role.NOBODY);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"#c0ffee\n", "\ufeff # left in June\r\n\r\n#c0ffee", "", " \n"})
+    void dataTokenFileWithoutTokenIsRejected(String text, @TempDir Path directory) throws IOException {
+        Files.writeString(directory.resolve(AccessPolicy.ADMIN_TOKEN_FILE), "secret");
+        Files.writeString(directory.resolve(AccessPolicy.DATA_TOKEN_FILE), text);
+        assertThatIOException()
+                .isThrownBy(() -> AccessPolicy.readTokenFiles(directory))
+                .withMessageContaining("data.token");
+    }
+
+    @Test
+    void brokenLinkToDataTokenIsRejected(@TempDir Path directory) throws IOException {
+        Files.writeString(directory.resolve(AccessPolicy.ADMIN_TOKEN_FILE), "secret");
+        Files.createSymbolicLink(directory.resolve(AccessPolicy.DATA_TOKEN_FILE), directory.resolve("unmounted"));
+        assertThatIOException()
+                .isThrownBy(() -> AccessPolicy.readTokenFiles(directory))
+                .withMessageContaining("data.token");
     }
 }

@@ -321,14 +321,16 @@ final class CertsCommand implements Callable<Integer> {
     private boolean rotateToken(RotationStep step, String name) throws IOException {
         Path tokens = tokensDir.resolve(name);
         Path markerFile = tokensDir.resolve("." + name + ".next");
-        List<String> old =
-                Files.exists(tokens) ? AccessTokenParser.parseAllTokens(AccessTokenParser.readFile(tokens)) : List.of();
-        if (old.isEmpty() && name.equals(AccessPolicy.DATA_TOKEN_FILE)) {
+        if (Files.notExists(tokens) && name.equals(AccessPolicy.DATA_TOKEN_FILE)) {
             return false; // The cluster has no data token to rotate, and adding one would lock clients out.
-        } else if (old.isEmpty()) {
+        } else if (Files.notExists(tokens)) {
             throw nothingToRotateError(name);
         }
-        String added = Files.exists(markerFile) ? AccessTokenParser.parseFirstToken(Files.readString(markerFile)) : "";
+        List<String> old = AccessTokenParser.parseAllTokens(
+                AccessTokenParser.requireToken(name, AccessTokenParser.readFile(tokens)));
+        String added = Files.exists(markerFile)
+                ? AccessTokenParser.parseFirstToken(AccessTokenParser.readFile(markerFile))
+                : "";
         checkTokenCanRotate(step, name, old, added);
         boolean hasNext = !added.isEmpty() && !added.equals(old.get(0));
         if (!isRotationStepPending("--new-tokens", step, hasNext, old.size())) {
@@ -358,13 +360,6 @@ final class CertsCommand implements Callable<Integer> {
                     "Can't tell which token in " + name + " is the new one: it was not added in this directory.",
                     "reorder and delete its lines by hand, or start over with "
                             + formatRotationCommand("--new-tokens", RotationStep.ADD));
-        }
-        if (AccessTokenParser.looksLikeComment(old.get(0))) {
-            throw new UserException(
-                    ExitCode.CONFLICT,
-                    "The token in " + name
-                            + " starts with #, so it would be read as a comment once the file has a second token.",
-                    "replace it by hand, then run kvctl restart all --at-once");
         }
     }
 

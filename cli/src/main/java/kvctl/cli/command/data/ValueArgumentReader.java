@@ -8,6 +8,7 @@ import kvctl.cli.core.options.ValueArgument;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.InvisibleCharacters;
 import kvctl.protocol.Limits;
+import kvctl.protocol.SmallFiles;
 import kvctl.text.FileErrorMessages;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
@@ -74,7 +75,7 @@ final class ValueArgumentReader {
     private static byte[] readFile(Path file) {
         try {
             checkSizeLimit(Files.size(file));
-            return Files.readAllBytes(file);
+            return SmallFiles.read(file, Limits.MAX_VALUE_BYTES);
         } catch (NoSuchFileException e) {
             throw UserException.usage("There is no file " + file + ".", null);
         } catch (IOException e) {

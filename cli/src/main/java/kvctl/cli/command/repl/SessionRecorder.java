@@ -42,6 +42,8 @@ import org.jspecify.annotations.Nullable;
  * therefore inspects the cluster's state when the next command starts, and inserts matching {@code wait} commands.
  */
 final class SessionRecorder implements ReplListener {
+    private static final int MAX_SCRIPT_BYTES = 16 << 20;
+
     private static final Set<String> EXIT_COMMANDS = Set.of("exit", "quit", "\\q");
 
     /**
@@ -229,7 +231,7 @@ final class SessionRecorder implements ReplListener {
 
     private void copyScriptIntoRecording(Path script) {
         try {
-            writeLine(TextDecoder.readFile(script).stripTrailing());
+            writeLine(TextDecoder.readFile(script, MAX_SCRIPT_BYTES).stripTrailing());
             lineCount++;
             pendingChange = ClusterEffect.CHANGES;
             lastChangeNs = System.nanoTime();

@@ -16,7 +16,6 @@ import kvctl.cluster.local.KvctlHome;
 import kvctl.text.AccessTokenParser;
 import kvctl.text.ExitCode;
 import kvctl.text.FileErrorMessages;
-import kvctl.text.TextDecoder;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
 
@@ -87,16 +86,19 @@ public record Target(
         String file = settings.auth().tokenFile();
         try {
             return new Credentials(
-                    file == null
-                            ? found.token()
-                            : AccessTokenParser.parseFirstToken(AccessTokenParser.readFile(Path.of(file))),
+                    file == null ? found.token() : readToken(file),
                     settings.auth().tls() == null
                             ? found.folder()
                             : Path.of(settings.auth().tls()));
         } catch (IOException | InvalidPathException e) {
-            String hint = e.getCause() instanceof TextDecoder.UnreadableTextException ? e.getMessage() : null;
+            String hint = e instanceof IOException cause ? FileErrorMessages.reason(cause) : null;
             throw new UserException(ExitCode.CONFIG, "Can't read the token in " + file + ".", hint, e);
         }
+    }
+
+    private static String readToken(String file) throws IOException {
+        String text = AccessTokenParser.readFile(Path.of(file));
+        return text.isBlank() ? "" : AccessTokenParser.parseFirstToken(AccessTokenParser.requireToken(file, text));
     }
 
     /**

@@ -17,6 +17,7 @@ import kvctl.protocol.NodeSight.Replica;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Voice;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Checks an assertion in a lesson against the state that the nodes report, so that a lesson never describes something
@@ -122,6 +123,35 @@ final class LessonAssertion {
 
     static boolean isKnown(String sentence) {
         return CHECKS_BY_PATTERN.keySet().stream().anyMatch(sentence::matches);
+    }
+
+    /**
+     * Returns an error message if an assertion of either kind has a number that is too large to evaluate, or null if it
+     * has none. A key or value may have any number of digits.
+     */
+    static @Nullable String findNumberProblem(String sentence) {
+        boolean isAboutShards = ShardAssertion.isKnown(sentence);
+        long max = isAboutShards ? Integer.MAX_VALUE : Long.MAX_VALUE;
+        String[] words = sentence.split(" ");
+        for (int i = 0; i < words.length; i++) {
+            String word = words[i];
+            if (word.matches("\\d+") && exceeds(word, max)) {
+                words[i] = "text";
+                String withText = String.join(" ", words);
+                if (!(isAboutShards ? ShardAssertion.isKnown(withText) : isKnown(withText))) {
+                    return "The number " + word + " is too large: this assertion allows at most " + max + ".";
+                }
+            }
+        }
+        return null;
+    }
+
+    private static boolean exceeds(String digits, long max) {
+        try {
+            return Long.parseLong(digits) > max;
+        } catch (NumberFormatException e) {
+            return true;
+        }
     }
 
     /**

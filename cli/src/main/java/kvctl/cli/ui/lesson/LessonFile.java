@@ -73,7 +73,7 @@ final class LessonFile {
             if (!Files.isRegularFile(path) && Files.exists(path) || Files.size(path) > MAX_BYTES) {
                 throw UserException.usage(fileName + " is not a lesson file, which is text of at most 1 MiB.", null);
             }
-            return parse(fileName, TextDecoder.readFile(path), checker::findProblem);
+            return parse(fileName, TextDecoder.readFile(path, MAX_BYTES), checker::findProblem);
         } catch (TextDecoder.UnreadableTextException e) {
             throw UserException.usage(fileName + ":" + e.line() + ": " + e.getMessage() + ".", null);
         } catch (IOException e) {
@@ -184,7 +184,7 @@ final class LessonFile {
             }
             case '!' -> {
                 boolean isKnown = LessonAssertion.isKnown(sample) || ShardAssertion.isKnown(sample);
-                return isKnown ? null : "There is no assertion '" + text + "'.";
+                return isKnown ? LessonAssertion.findNumberProblem(sample) : "There is no assertion '" + text + "'.";
             }
             case '*' -> {
                 if (text.startsWith("ring ")) {

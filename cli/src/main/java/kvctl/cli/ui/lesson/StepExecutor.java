@@ -88,6 +88,10 @@ final class StepExecutor {
         if (!hasSameWordCount || shardAssertion == null && !LessonAssertion.isKnown(assertion)) {
             throw unexpectedBehaviorError("'" + assertion + "' is not an assertion.");
         }
+        String numberProblem = LessonAssertion.findNumberProblem(assertion);
+        if (numberProblem != null) {
+            throw new UserException(ExitCode.EXPECTATION, numberProblem, null);
+        }
         BooleanSupplier holds = shardAssertion != null
                 ? shardAssertion
                 : () -> LessonAssertion.evaluate(assertion, cluster.captureState(), variables.groupId());

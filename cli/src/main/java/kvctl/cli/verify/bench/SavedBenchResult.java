@@ -21,6 +21,8 @@ import org.jspecify.annotations.Nullable;
  *     or null
  */
 record SavedBenchResult(String file, Map<String, @Nullable Object> fields) {
+    private static final int MAX_FILE_BYTES = 64 << 20;
+
     private static final String SCHEMA = "kvctl/bench/1";
     private static final String SAVE_HINT = "kvctl bench -o json > FILE saves a result";
     private static final JsonFactory JSON = JsonFactory.builder()
@@ -74,7 +76,7 @@ record SavedBenchResult(String file, Map<String, @Nullable Object> fields) {
 
     private static String readFile(Path file) {
         try {
-            return TextDecoder.readFile(file);
+            return TextDecoder.readFile(file, MAX_FILE_BYTES);
         } catch (NoSuchFileException e) {
             throw UserException.usage("There is no file " + file + ".", null);
         } catch (IOException e) {

@@ -91,7 +91,8 @@ final class CertsCommandTest {
         assertThat(readLines("admin.token")).containsExactly("leaked", "by hand");
 
         Files.writeString(certsDir.resolve("admin.token"), "#alone\n");
-        runCerts(7, "--new-tokens", "add");
+        runCerts(8, "--new-tokens", "add");
+        assertThat(kv.err()).contains("admin.token contains only comments");
         assertThat(readLines("admin.token")).containsExactly("#alone");
     }
 
@@ -208,5 +209,15 @@ final class CertsCommandTest {
         Files.delete(certsDir.resolve("n9.pem"));
         runCerts(0, "--new-authority", "drop");
         assertThat(readLines("ca.pem")).isEqualTo(both.subList(old.size(), both.size()));
+    }
+
+    @Test
+    void hostThatNoCertificateCanContainIsRejectedByName() throws IOException {
+        CertificateGenerator generator = new CertificateGenerator(certsDir, LocalDateTime.now(), 5);
+        for (String host : List.of("my_db", "db.example.org.", "-db", "db..org", "10.0.0.256")) {
+            assertThatThrownBy(() -> generator.renewCertificates(Map.of("n1", List.of("localhost", host))))
+                    .hasMessageStartingWith("'" + host + "', the host of n1, is not valid in a certificate");
+        }
+        assertThat(certsDir.resolve("ca.pem")).doesNotExist();
     }
 }

@@ -45,6 +45,13 @@ final class LessonFileTest {
     }
 
     @Test
+    void longNumberMayBeAKeyOrAValue() {
+        String digits = "8".repeat(30);
+        String text = "== a: A\n! N is in shard 3\n! {key} is N\n! 9223372036854775807 is more than 0";
+        assertThat(parse("mine", text.replace("N", digits))).hasSize(1);
+    }
+
+    @Test
     void manualShowsTheExampleAndListsEveryVariable() throws IOException {
         String manual = Files.readString(Path.of("docs/lesson-files.md"));
         assertThat(manual).contains(Files.readString(EXAMPLE).split("\n", 3)[2]);
@@ -78,6 +85,13 @@ final class LessonFileTest {
                     == a: A;$ get a => save v=value;Is {v} | 3 | no variable {v}
                     == a: A;$ get a => save v             | 2 | pairs such as
                     == a: A;! everything is quite fine    | 2 | no assertion
+                    == a: A;! 4 is more than 9223372036854775808 | 2 | 9223372036854775808 is too large
+                    == a: A;! n1 will lose 77777777777777777777 entries | 2 | is too large
+                    == a: A;! n1 can't commit 77777777777777777777 entries | 2 | is too large
+                    == a: A;! a is in shard 2147483648    | 2 | 2147483648 is too large
+                    == a: A;! g1 serves shard 4000000000  | 2 | is too large
+                    == a: A;! shard 1 has at least 4000000000 keys | 2 | is too large
+                    == a: A;! shard 4000000000 is in the phase copy | 2 | is too large
                     == a: A;* ring everything             | 2 | no directive
                     == a: A;$ put a 'b                    | 2 | not complete
                     == a: A;$ export --out all.tsv        | 2 | 'export' is not one of them
