@@ -3,7 +3,6 @@ package kvctl.node.kv;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.Iterator;
 import java.util.List;
 import java.util.function.BiPredicate;
 import kvctl.protocol.KeyEvent;
@@ -31,11 +30,14 @@ public final class WatchEventBuffer {
     /** A larger event is not copied to a chunk, but shares the arrays that the write has already allocated. */
     private static final int MAX_COPIED_BYTES = 4 << 10;
 
-    private final ArrayDeque<BufferedEvent> allEvents = new ArrayDeque<>();
     private final long baseCapacityBytes;
     private boolean isWatched;
     private long bytes;
     private long totalAddedBytes;
+
+    // The events are linked to each other, because an array for each shard would keep its largest size (HAZARDS A1).
+    private @Nullable BufferedEvent oldestEvent;
+    private @Nullable BufferedEvent newestEvent;
 
     // Events and chunks are reused. Otherwise every young garbage collection would have to copy the whole buffer.
     private final ArrayDeque<BufferedEvent> unusedEvents = new ArrayDeque<>();
@@ -55,6 +57,15 @@ public final class WatchEventBuffer {
 
     /** A buffered event, whose key and value are ranges of arrays. The key excludes the shard prefix. */
     private static final class BufferedEvent {
+        @Nullable
+        BufferedEvent nextOnNode;
+
+        @Nullable
+        BufferedEvent previousInShard;
+
+        @Nullable
+        BufferedEvent nextInShard;
+
         ShardEventBuffer shard;
         KeyEvent.Kind kind;
         long version;
@@ -134,15 +145,19 @@ public final class WatchEventBuffer {
         if (rowKey.length + row.length <= MAX_COPIED_BYTES) {
             moveToChunk(buffered);
         }
-        shard.local.events.buffered.add(buffered);
-        shard.local.events.lastVersion = version;
-        allEvents.add(buffered);
+        buffered.shard.addNewest(buffered);
+        if (newestEvent == null) {
+            oldestEvent = buffered;
+        } else {
+            newestEvent.nextOnNode = buffered;
+        }
+        newestEvent = buffered;
         bytes += buffered.sizeBytes;
         totalAddedBytes += buffered.sizeBytes;
         if (buffered.shard.listener != null) {
             buffered.shard.listener.onEvent(kind, buffered.key(), version);
         }
-        while (bytes > (isWatched ? WATCHED_CAPACITY_FACTOR : 1) * baseCapacityBytes && allEvents.size() > 1) {
+        while (bytes > (isWatched ? WATCHED_CAPACITY_FACTOR : 1) * baseCapacityBytes && oldestEvent != newestEvent) {
             evictOldest();
         }
     }
@@ -170,9 +185,11 @@ public final class WatchEventBuffer {
     }
 
     private void evictOldest() {
-        BufferedEvent oldest = allEvents.remove();
+        BufferedEvent oldest = oldestEvent;
+        oldestEvent = oldest.nextOnNode;
+        oldest.nextOnNode = null;
         bytes -= oldest.sizeBytes;
-        oldest.shard.completeAfter = oldest.shard.buffered.remove().version;
+        oldest.shard.removeOldest(oldest);
         Chunk chunk = oldest.chunk;
         if (chunk == null) {
             return; // Reusing this event would keep its large arrays in memory.
@@ -204,7 +221,7 @@ public final class WatchEventBuffer {
          */
         public record Page(List<KeyEvent> events, long upToVersion, long sizeBytes) {}
 
-        private final ArrayDeque<BufferedEvent> buffered = new ArrayDeque<>(0);
+        private @Nullable BufferedEvent newest;
 
         /** All events with a version higher than this one are buffered. */
         private long completeAfter;
@@ -219,6 +236,25 @@ public final class WatchEventBuffer {
         ShardEventBuffer(long version) {
             completeAfter = version;
             lastVersion = version;
+        }
+
+        private void addNewest(BufferedEvent event) {
+            event.previousInShard = newest;
+            if (newest != null) {
+                newest.nextInShard = event;
+            }
+            newest = event;
+            lastVersion = event.version;
+        }
+
+        private void removeOldest(BufferedEvent event) {
+            if (event.nextInShard == null) {
+                newest = null;
+            } else {
+                event.nextInShard.previousInShard = null;
+                event.nextInShard = null;
+            }
+            completeAfter = event.version;
         }
 
         long historyStartVersion() {
@@ -295,7 +331,7 @@ public final class WatchEventBuffer {
             ArrayDeque<BufferedEvent> tail = newestEvents(completeAfter, maxBytes);
             // If older events were cut off to fit the size limit, some events of the oldest remaining version may be
             // missing, so that version is left out.
-            boolean isComplete = tail.size() == buffered.size();
+            boolean isComplete = (tail.isEmpty() ? newest : tail.element().previousInShard) == null;
             long after = isComplete ? completeAfter : tail.isEmpty() ? lastVersion : tail.element().version;
             return new RecentEventBatch(
                     tail.stream()
@@ -306,17 +342,16 @@ public final class WatchEventBuffer {
         }
 
         private ArrayDeque<BufferedEvent> newestEvents(long afterVersion, long maxBytes) {
-            ArrayDeque<BufferedEvent> newest = new ArrayDeque<>();
+            ArrayDeque<BufferedEvent> events = new ArrayDeque<>();
             long remainingBytes = maxBytes;
-            for (Iterator<BufferedEvent> iterator = buffered.descendingIterator(); iterator.hasNext(); ) {
-                BufferedEvent each = iterator.next();
+            for (BufferedEvent each = newest; each != null; each = each.previousInShard) {
                 remainingBytes -= each.sizeBytes;
                 if (each.version <= afterVersion || remainingBytes < 0) {
                     break;
                 }
-                newest.addFirst(each);
+                events.addFirst(each);
             }
-            return newest;
+            return events;
         }
     }
 }

@@ -2,6 +2,8 @@ package kvctl.node.kv;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.lang.management.ManagementFactory;
+import java.lang.management.MemoryMXBean;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
@@ -9,6 +11,31 @@ import kvctl.protocol.KeyEvent;
 import org.junit.jupiter.api.Test;
 
 class WatchEventBufferTest {
+    @Test
+    void A1_shardsThatWereBusyKeepNoMemory() {
+        int eventsPerShard = 10_000;
+        WatchEventBuffer buffer = new WatchEventBuffer(1 << 20);
+        List<ShardMetadata> shards = new ArrayList<>();
+        long heapBytesAfterFirstShard = 0;
+        for (int id = 0; id <= 100; id++) {
+            shards.add(new ShardMetadata(id));
+            byte[] key = ShardMetadata.rowKey(id, new byte[1]);
+            for (int version = 1; version <= eventsPerShard; version++) {
+                buffer.add(shards.get(id), KeyEvent.Kind.PUT, key, key, 0, version);
+            }
+            heapBytesAfterFirstShard = id == 0 ? liveHeapBytes() : heapBytesAfterFirstShard;
+        }
+        assertThat(liveHeapBytes() - heapBytesAfterFirstShard).isLessThan(2 << 20);
+        assertThat(shards.get(0).local.events.historyStartVersion()).isEqualTo(eventsPerShard);
+        assertThat(buffer.sizeBytes()).isBetween(1L << 19, 1L << 20);
+    }
+
+    private static long liveHeapBytes() {
+        MemoryMXBean memory = ManagementFactory.getMemoryMXBean();
+        memory.gc();
+        return memory.getHeapMemoryUsage().getUsed();
+    }
+
     @Test
     void T5_retainedEventsAreIntactWhileTheirMemoryIsReused() {
         Random random = new Random(1);
