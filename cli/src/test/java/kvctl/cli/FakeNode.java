@@ -22,6 +22,7 @@ import kvctl.node.kv.KvStateMachine;
 import kvctl.node.kv.WatchEventBuffer;
 import kvctl.node.kv.command.TxnCommand;
 import kvctl.node.kv.command.WriteCommand;
+import kvctl.node.memory.CoreLimits;
 import kvctl.protocol.Ack;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Frame;
@@ -93,7 +94,8 @@ public final class FakeNode implements AutoCloseable {
                 storage.groupTables(GROUP),
                 new TreeSet<>(List.of(0, 1, 2, 3)),
                 new WatchEventBuffer(1 << 16),
-                () -> nowMs);
+                () -> nowMs,
+                CoreLimits.MAX_SESSIONS_PER_SHARD);
         acceptor = startDaemonThread(this::acceptConnections);
     }
 

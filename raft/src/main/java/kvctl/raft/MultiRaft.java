@@ -510,6 +510,14 @@ public final class MultiRaft {
         return replica != null && replica.isLeaderWithNoopApplied();
     }
 
+    /**
+     * Returns the commands that the group's local leader has proposed and not applied. Once it has {@linkplain
+     * #isLeaderWithNoopApplied applied its no-op entry}, no others precede its next proposal.
+     */
+    public UnappliedProposals unappliedProposals(int groupId) {
+        return replicas.get(groupId).unappliedProposals();
+    }
+
     /** Returns the last {@code maxCount} runs of consecutive same-term entries in the group's log, oldest first. */
     public List<RaftStatus.TermRun> lastLogTermRanges(int groupId, int maxCount) {
         return replicas.get(groupId).raft.log.lastTermRuns(maxCount);

@@ -39,6 +39,12 @@ final class Replica {
 
     private boolean stopped;
 
+    /** The last term in which this replica has proposed a command, and the totals of that term's unapplied commands. */
+    private long proposalTerm;
+
+    private long unappliedCommands;
+    private long unappliedBytes;
+
     /**
      * True if the recovering replica has caught up and will count toward quorums again once the next save has persisted
      * that fact (HAZARDS D4).
@@ -106,7 +112,24 @@ final class Replica {
             callback.onFailure(rejection);
         } else {
             queue.add(new PendingProposal(raft.propose(command), raft.currentTerm(), callback));
+            if (proposalTerm != raft.currentTerm()) {
+                proposalTerm = raft.currentTerm();
+                unappliedCommands = 0;
+                unappliedBytes = 0;
+            }
+            countUnapplied(command, 1);
         }
+    }
+
+    private void countUnapplied(byte[] command, int sign) {
+        unappliedCommands += (long) sign * machine.countCommands(command);
+        unappliedBytes += (long) sign * command.length;
+    }
+
+    UnappliedProposals unappliedProposals() {
+        return proposalTerm == raft.currentTerm()
+                ? new UnappliedProposals(unappliedCommands, unappliedBytes)
+                : UnappliedProposals.NONE;
     }
 
     /** Proposes a membership change. See {@link MultiRaft#changeMembers}. */
@@ -168,6 +191,9 @@ final class Replica {
         List<Runnable> completions = new ArrayList<>();
         for (int i = 0; i < replies.size(); i++) {
             Entry entry = entries.get(i);
+            if (entry.term() == proposalTerm && entry.kind() == Entry.EntryKind.COMMAND) {
+                countUnapplied(entry.command(), -1);
+            }
             PendingProposal pending = proposals.peek();
             boolean skipped = pending != null && pending.index() < entry.index();
             Invariant.check(!skipped || !raft.isLeader(), "a leader completes all proposals in log order");

@@ -4,7 +4,6 @@ import kvctl.node.kv.KvStateMachine;
 import kvctl.protocol.Ack;
 import kvctl.protocol.Freshness;
 import kvctl.protocol.Freshness.Level;
-import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.Response.Code;
 import kvctl.protocol.Response.Refused;
@@ -57,14 +56,6 @@ final class ConsistencyLevelHandler {
         return isKeyOperation
                 && (effectiveReadConsistency(pending).here()
                         || effectiveReadConsistency(pending).level() == Level.STALE);
-    }
-
-    /**
-     * Returns whether the write is acknowledged as soon as it is on the leader's disk. That requires
-     * {@link Ack#LEADER}, and the write must be certain to take effect.
-     */
-    boolean canAckWithoutQuorum(PendingRequest pending, Request.Write write, KvStateMachine machine, int shardId) {
-        return effectiveAck(pending) == Ack.LEADER && machine.writes().isWriteCertainToSucceed(write, shardId);
     }
 
     /** Returns the acknowledgement level that the request specifies, or else the topology's default. */

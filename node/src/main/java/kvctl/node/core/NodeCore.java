@@ -58,6 +58,7 @@ public final class NodeCore {
     private boolean wasControllerLeader;
 
     private long broadcastRevision = -1;
+    private long sessionCount;
 
     /** The last time at which the node could accept entries. */
     private long lastCanAcceptMs;
@@ -334,7 +335,7 @@ public final class NodeCore {
         syncMapFromController(nowMs);
         broadcastMapIfLeader();
         mapCache.pollIfDue(nowMs);
-        router.processWatchesAndKeyExpiry();
+        router.finishIteration();
         migrator.tick(nowMs);
         membership.tick(nowMs);
         recordMemoryUse();
@@ -407,6 +408,9 @@ public final class NodeCore {
             // remaining chunks.
             raft.abortIncomingSnapshots();
         }
+        sessionCount = replicaManager.stateMachinesByGroup().values().stream()
+                .mapToLong(KvStateMachine::sessionCount)
+                .sum();
         views.closeIdleSnapshots(nowMs);
         views.closeSnapshotsThatFillDisk(storage.freeBytes() - watermarks.lowWatermarkBytes());
         storage.runMaintenance(nowMs);
@@ -503,6 +507,11 @@ public final class NodeCore {
     /** Returns the state machine of the local controller replica, or null if there is none. */
     public @Nullable Controller controllerStateMachine() {
         return replicaManager.controllerStateMachine();
+    }
+
+    /** Returns the number of client sessions in the local replicas, as of the last {@link #runMaintenance}. */
+    public long sessionCount() {
+        return sessionCount;
     }
 
     /** Returns the free-space level of this node's disk. */

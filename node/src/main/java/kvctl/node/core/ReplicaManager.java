@@ -49,6 +49,9 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
      */
     private static final String BOOTSTRAPPED_KEY = "founded";
 
+    /** The sessions of all groups may take one of this many parts of the storage. */
+    private static final int SESSION_SPACE_DIVISOR = 8;
+
     private final Topology topology;
     private final Topology.Node self;
     private final ShardMap initialMap;
@@ -83,7 +86,7 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
         this.self = self;
         this.initialMap = topology.shardMap();
         this.limits = dependencies.limits();
-        this.events = WatchEventBuffer.withMaxCapacity(dependencies.memory().limitBytes(Share.WATCH_HISTORY));
+        this.events = WatchEventBuffer.withMaxCapacity(limits.watchHistoryBytes());
         this.watchMemory = dependencies.memory().share(Share.WATCHES);
         this.raft = raft;
         this.storage = dependencies.storage();
@@ -148,6 +151,17 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
             bytes += machine.cachedSessionBytes();
         }
         return bytes;
+    }
+
+    /**
+     * Returns the space that the sessions of each local group may take. A disk that is small or nearly full counts as
+     * at least the size that {@code storage: memory} would have.
+     */
+    long sessionBytesPerGroup() {
+        long diskShareBytes =
+                storage.diskUsage().bytes() / SESSION_SPACE_DIVISOR + watermarks.freeBytes() / SESSION_SPACE_DIVISOR;
+        long shareBytes = Math.max(diskShareBytes, self.settings().memoryBytes() / SESSION_SPACE_DIVISOR);
+        return Math.min(limits.maxSessionBytes(), shareBytes) / machines.size();
     }
 
     Topology.Service clusterServiceSettings() {
@@ -231,7 +245,12 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
             machine = controller;
         } else {
             KvStateMachine kv = new KvStateMachine(
-                    groupId, storage.groupTables(groupId), initialShards(groupId), events, this::nowMs);
+                    groupId,
+                    storage.groupTables(groupId),
+                    initialShards(groupId),
+                    events,
+                    this::nowMs,
+                    limits.sessionsPerShard());
             machines.put(groupId, kv);
             machine = kv;
         }

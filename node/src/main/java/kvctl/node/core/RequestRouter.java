@@ -124,10 +124,11 @@ final class RequestRouter {
         writes.proposeQueuedPuts();
     }
 
-    /** Responds to the watches that are ready and schedules key expiry. Called at the end of each iteration. */
-    void processWatchesAndKeyExpiry() {
+    /** Responds to the watches that are ready, and has keys expired and sessions evicted where that is due. */
+    void finishIteration() {
         watches.respondToReadyWatches(nowMs);
         expiryScheduler.proposeDueClockTicks(nowMs);
+        writes.sessionEvictions().proposeDueEvictions();
     }
 
     /** Returns the time at which the next pending watch times out. This timer may fire slightly late. */

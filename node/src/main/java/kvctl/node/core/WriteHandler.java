@@ -35,6 +35,7 @@ final class WriteHandler implements RequestCallback.Handler {
     private final ExpiryScheduler expiryScheduler;
     private final KeyVersionFloorEnforcer versionFloor;
     private final ShardFormatUpgradePolicy upgrades;
+    private final SessionEvictionScheduler evictions;
     private final PutBatcher batcher;
     private final AdmissionController admission;
 
@@ -52,6 +53,7 @@ final class WriteHandler implements RequestCallback.Handler {
         this.expiryScheduler = expiryScheduler;
         this.versionFloor = versionFloor;
         this.upgrades = new ShardFormatUpgradePolicy(replicaManager, groups.reporter());
+        this.evictions = new SessionEvictionScheduler(groups);
         this.batcher =
                 new PutBatcher(raft, () -> groups.reporter().allNodesSupportProtocolVersion(Hello.PUT_BATCH_VERSION));
         this.admission = new AdmissionController(
@@ -63,6 +65,10 @@ final class WriteHandler implements RequestCallback.Handler {
 
     AdmissionController admission() {
         return admission;
+    }
+
+    SessionEvictionScheduler sessionEvictions() {
+        return evictions;
     }
 
     /** Proposes the puts that have been queued in this event-loop iteration. */
@@ -150,12 +156,24 @@ final class WriteHandler implements RequestCallback.Handler {
         // A shard in the old format can still be read by an older release, which a batch in the log would prevent.
         if (isBatchablePut(pending) && machine.isShardFormatUpgraded(shardId)) {
             batcher.add(groupId, command, (int) readBytes, newRequestCallback(pending, groupId));
-        } else if (consistency.canAckWithoutQuorum(pending, write, machine, shardId)) {
+        } else if (canAckWithoutQuorum(pending, write, groupId, shardId)) {
             raft.proposeWithLeaderOnlyAck(groupId, command, newRequestCallback(pending, groupId));
         } else {
             batcher.proposeQueued();
             raft.propose(groupId, command, newRequestCallback(pending, groupId));
         }
+    }
+
+    /**
+     * Returns whether the write is acknowledged as soon as it is on the leader's disk. That requires
+     * {@link Ack#LEADER}, and the write must be certain to take effect after the entries that precede it.
+     */
+    private boolean canAckWithoutQuorum(PendingRequest pending, Request.Write write, int groupId, int shardId) {
+        return consistency.effectiveAck(pending) == Ack.LEADER
+                && groups.stateMachine(groupId)
+                        .writes()
+                        .isWriteCertainToSucceed(
+                                write, shardId, raft.unappliedProposals(groupId), evictions.pendingEvictions(groupId));
     }
 
     /**

@@ -195,6 +195,11 @@ final class PrometheusFormatter {
                 status.faults().size());
         NodeMetrics metrics = snapshot.metrics();
         writeMetric(
+                "kvctl_sessions",
+                GAUGE,
+                "Client sessions and idempotency keys that the node's replicas remember.",
+                metrics.sessionCount());
+        writeMetric(
                 "kvctl_leader_changes_total",
                 COUNTER,
                 "Times that a group on this node gained or lost a leader.",

@@ -29,12 +29,6 @@ import org.jspecify.annotations.Nullable;
  * reported to clients.
  */
 public final class KvStateMachine implements StateMachine {
-    /**
-     * The maximum number of sessions per shard. It must be the same on all replicas and must never change (HAZARDS
-     * R15).
-     */
-    public static final int MAX_SESSIONS_PER_SHARD = 100_000;
-
     private static final String[] TABLE_NAMES = {"kv", "sessions", "shards", "changes", "touched", "ends"};
     private static final byte[] EMPTY = new byte[0];
 
@@ -68,22 +62,10 @@ public final class KvStateMachine implements StateMachine {
      *     pass the same set. It is ignored once an entry has been applied.
      * @param events the watch event buffer that all groups of the node share
      * @param nowMs the node's clock, the same one that the Raft replicas use
+     * @param sessionsPerShard the maximum number of sessions per shard, at least 1. All replicas must pass the same
+     *     number (HAZARDS R15).
      */
     public KvStateMachine(
-            int groupId,
-            GroupTables tables,
-            SortedSet<Integer> initialShards,
-            WatchEventBuffer events,
-            LongSupplier nowMs) {
-        this(groupId, tables, initialShards, events, nowMs, MAX_SESSIONS_PER_SHARD);
-    }
-
-    /**
-     * Opens the state machine with a custom session limit, for tests of session eviction.
-     *
-     * @param sessionsPerShard the maximum number of sessions per shard, at least 1
-     */
-    KvStateMachine(
             int groupId,
             GroupTables tables,
             SortedSet<Integer> initialShards,
@@ -342,11 +324,38 @@ public final class KvStateMachine implements StateMachine {
         return shards.getOrDefault(shardId).version;
     }
 
+    /** Returns the number of client sessions in all shards that the group serves. */
+    public long sessionCount() {
+        reloadIfTablesReplaced();
+        return shards.served().stream().mapToLong(shard -> shard.sessionCount).sum();
+    }
+
+    /**
+     * Returns the space that the sessions of the served shards take. After a restart, a snapshot or a migration, it is
+     * a lower bound until enough calls have measured the existing rows.
+     *
+     * @param maxRows the number of rows that this call may read
+     */
+    public long measureSessionBytes(int maxRows) {
+        reloadIfTablesReplaced();
+        return sessions.measureBytes(shards.served(), maxRows);
+    }
+
+    /** Returns the total by which writes have enlarged the sessions since the state machine was opened. */
+    public long sessionGrowthBytes() {
+        return sessions.growthBytes();
+    }
+
+    /** Returns the start time of the newest session that a shard has evicted, or 0 if it has evicted none. */
+    public long sessionFloorMs(int shardId) {
+        reloadIfTablesReplaced();
+        return shards.getOrDefault(shardId).sessionFloorMs;
+    }
+
     /** Returns the exact number of keys in all shards that the group serves. */
     public long keyCount() {
         reloadIfTablesReplaced();
-        return shards.all().stream()
-                .filter(ShardMetadata::isServed)
+        return shards.served().stream()
                 .mapToLong(shard -> counts.exact(shard).keys())
                 .sum();
     }
@@ -354,8 +363,7 @@ public final class KvStateMachine implements StateMachine {
     /** Estimates the number of keys in all shards that the group serves, with a bounded number of lookups. */
     public long estimateKeyCount(int maxLookups) {
         refreshEstimatedCounts(maxLookups);
-        return shards.all().stream()
-                .filter(ShardMetadata::isServed)
+        return shards.served().stream()
                 .mapToLong(shard -> ShardCounts.estimate(shard).keys())
                 .sum();
     }

@@ -29,8 +29,9 @@ final class LocalShardState {
      */
     final Map<String, byte[]> lastDroppedKeys = new HashMap<>();
 
-    /** A lower bound on the row keys of the shard's sessions, or null until this replica evicts one. */
-    byte @Nullable [] sessionKeyLowerBound;
+    /** The index of the shard's sessions, or null until the {@link SessionTable} needs it. */
+    @Nullable
+    ShardSessionIndex sessions;
 
     /**
      * The expiry index key at which the last deletion of expired keys stopped, or null if an index entry may precede

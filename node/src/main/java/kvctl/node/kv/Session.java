@@ -36,6 +36,11 @@ final class Session {
 
     final SessionId id;
 
+    final ShardSessionIndex shardIndex;
+
+    /** The space that the session's row takes, or 0 if it has not been written yet. */
+    int storedBytes;
+
     /** Whether the session has changes that have not been written to its row yet. */
     boolean dirty;
 
@@ -49,8 +54,9 @@ final class Session {
     private int from;
     private int to;
 
-    Session(SessionId id) {
+    Session(SessionId id, ShardSessionIndex shardIndex) {
         this.id = id;
+        this.shardIndex = shardIndex;
     }
 
     /** Returns the estimated memory of the session, which includes its free slots. */
@@ -140,8 +146,8 @@ final class Session {
         }
     }
 
-    static Session readFrom(SessionId id, BytesReader in) throws ProtocolException {
-        Session session = new Session(id);
+    static Session readFrom(SessionId id, ShardSessionIndex shardIndex, BytesReader in) throws ProtocolException {
+        Session session = new Session(id, shardIndex);
         session.ackedBelow = in.varint();
         int size = in.count(5);
         if (size > INITIAL_CAPACITY) {

@@ -1,7 +1,6 @@
 package kvctl.node.kv;
 
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -10,6 +9,7 @@ import kvctl.protocol.ProtocolException;
 import kvctl.protocol.Request;
 import kvctl.raft.Invariant;
 import kvctl.storage.GroupTables;
+import kvctl.storage.common.CodeProbe;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -17,9 +17,9 @@ import org.jspecify.annotations.Nullable;
  * memory. A row is written when its session is opened and at the end of each batch that modified it.
  *
  * <p>The number of sessions per shard has the same limit on all replicas. When it would be exceeded, the lowest session
- * in (sessionMs, sessionRandom) order is evicted and becomes the shard's session floor (HAZARDS E4). Eviction does not
- * depend on a clock. Memory use is bounded by {@link #limitCache}, regardless
- * of the number of clients (HAZARDS E6).
+ * in (sessionMs, sessionRandom) order is evicted and becomes the shard's session floor (HAZARDS E4). A leader also has
+ * sessions evicted in that order when they take too much space. Eviction does not depend on a clock. Memory use is
+ * bounded by {@link #limitCache}, regardless of the number of clients (HAZARDS E6).
  *
  * <p>A write with an idempotency key ({@link Request.Tag#isNamed}) gets a session of its own. Its retries carry the key
  * but not the session's start time, so an extra row maps the key to that time. The extra row is deleted together with
@@ -38,6 +38,7 @@ final class SessionTable {
     private final Map<SessionId, Session> cache = new LinkedHashMap<>(64, 0.75f, true);
     private final List<Session> dirty = new ArrayList<>();
     private long cachedBytes;
+    private long growthBytes;
     private long maxCachedBytes = INITIAL_MAX_CACHED_BYTES;
 
     SessionTable(GroupTables.Table table, KvRowCodec rows, int maxPerShard) {
@@ -75,7 +76,7 @@ final class SessionTable {
                 : shard.sessionFloorMs + Math.max(SECOND_MS, Math.min(DAY_MS, clientLagMs));
         byte[] key = SessionId.of(shard.id, tag).rowKey();
         rows.startRow().varint(sessionMs);
-        table.put(key, rows.finishRow(key));
+        putRow(indexOf(shard), key, 0);
         return toRequestIdInSession(tag, sessionMs);
     }
 
@@ -93,7 +94,7 @@ final class SessionTable {
         }
         byte[] key = id.rowKey();
         byte[] row = table.get(key);
-        return row == null ? null : addToCache(readSession(id, key, row));
+        return row == null ? null : addToCache(readSession(shard, id, key, row));
     }
 
     /**
@@ -105,45 +106,82 @@ final class SessionTable {
     }
 
     /**
+     * Returns whether a session is certain not to have been evicted when a write is applied that is proposed now.
+     *
+     * @param earlierCommands the number of commands that are applied first, each of which may open a session
+     * @param earlierEvictions the number of sessions that those commands evict explicitly
+     */
+    boolean survivesBacklog(ShardMetadata shard, Request.Tag tag, long earlierCommands, long earlierEvictions) {
+        long evictions = earlierEvictions + Math.max(0, shard.sessionCount + earlierCommands - maxPerShard);
+        return !mayHaveBeenEvicted(shard, tag)
+                && indexOf(shard).survivesEvictions(table, SessionId.of(shard.id, tag), evictions);
+    }
+
+    /**
+     * Returns the space that the sessions of some shards take. The result is a lower bound until earlier calls have
+     * measured all rows that existed when the shards were loaded.
+     *
+     * @param maxRows the number of rows that this call may read
+     */
+    long measureBytes(List<ShardMetadata> shards, int maxRows) {
+        long bytes = 0;
+        int remainingRows = maxRows;
+        for (ShardMetadata shard : shards) {
+            if (shard.sessionCount > 0) {
+                remainingRows -= remainingRows == 0 ? 0 : indexOf(shard).measureRows(table, remainingRows);
+                bytes += indexOf(shard).sizeBytes();
+            }
+        }
+        return bytes;
+    }
+
+    /** Returns the total by which writes have enlarged rows or added new ones. It never decreases. */
+    long growthBytes() {
+        return growthBytes;
+    }
+
+    /**
      * Creates the session of a client that has not written to this shard before. The shard must have capacity for
      * another session.
      */
     Session createSession(ShardMetadata shard, Request.Tag tag) {
         shard.sessionCount++;
-        Session session = addToCache(new Session(SessionId.of(shard.id, tag)));
-        if (shard.local.sessionKeyLowerBound != null
-                && Arrays.compareUnsigned(session.id.rowKey(), shard.local.sessionKeyLowerBound) < 0) {
-            shard.local.sessionKeyLowerBound = session.id.rowKey();
-        }
+        Session session = addToCache(new Session(SessionId.of(shard.id, tag), indexOf(shard)));
+        session.shardIndex.onSessionCreated(session.id.rowKey());
         save(session);
         return session;
     }
 
-    /**
-     * Evicts the session with the lowest id if the shard has reached its session limit.
-     *
-     * @return the ids of the deleted rows: none, or the session's row plus its idempotency key row if it had one. The
-     *     caller records each as a numbered change for a migration, so a missing row must not be listed: releases
-     *     without idempotency keys must arrive at the same numbers.
-     */
+    /** Evicts a session if the shard has reached its session limit, and returns the ids of the deleted rows. */
     List<SessionId> evictIfFull(ShardMetadata shard) {
         if (shard.sessionCount < maxPerShard) {
             return List.of();
         }
-        byte[][] lowest = new byte[1][];
-        // A scan from the shard's first session id would read all evicted rows whose tombstones are not flushed.
-        byte[] from = shard.local.sessionKeyLowerBound != null
-                ? shard.local.sessionKeyLowerBound
-                : new SessionId(shard.id, 1, 0).rowKey();
-        table.scan(from, 1, (key, row) -> {
+        CodeProbe.SESSION_TABLE_FULL.hit();
+        return evictLowest(shard);
+    }
+
+    /**
+     * Evicts the session with the lowest id. The shard must have a session.
+     *
+     * @return the ids of the deleted rows: the session's row, plus its idempotency key row if it had one. The caller
+     *     records each as a numbered change for a migration, so a missing row must not be listed: releases without
+     *     idempotency keys must arrive at the same numbers.
+     */
+    List<SessionId> evictLowest(ShardMetadata shard) {
+        ShardSessionIndex index = indexOf(shard);
+        byte[][] lowest = new byte[2][];
+        table.scan(index.lowestKey(), 1, (key, row) -> {
             lowest[0] = key;
+            lowest[1] = row;
             return false;
         });
         SessionId id = SessionId.fromRowKey(lowest[0]);
-        Invariant.check(id.shardId() == shard.id, "a full shard has sessions", id.shardId(), shard.id);
-        table.deleteExisting(lowest[0]);
-        shard.local.sessionKeyLowerBound = lowest[0];
-        boolean hadIdempotencyKey = table.delete(id.idempotencyKeyRowId().rowKey());
+        Invariant.check(id.shardId() == shard.id, "a shard has the sessions that it counts", id.shardId(), shard.id);
+        deleteRow(index, lowest[0], lowest[1]);
+        index.onSessionEvicted(lowest[0]);
+        byte[] idempotencyKey = id.idempotencyKeyRowId().rowKey();
+        boolean hadIdempotencyKey = deleteRow(index, idempotencyKey, table.get(idempotencyKey));
         Session evicted = cache.remove(id);
         if (evicted != null) {
             cachedBytes -= evicted.memoryBytes();
@@ -197,6 +235,7 @@ final class SessionTable {
      * deleted.
      */
     void clearCache(ShardMetadata shard) {
+        shard.local.sessions = null;
         dirty.removeIf(session -> session.id.shardId() == shard.id);
         cache.values().removeIf(session -> {
             boolean inShard = session.id.shardId() == shard.id;
@@ -225,8 +264,33 @@ final class SessionTable {
 
     private void save(Session session) {
         session.writeTo(rows.startRow());
-        byte[] key = session.id.rowKey();
-        table.put(key, rows.finishRow(key));
+        session.storedBytes = putRow(session.shardIndex, session.id.rowKey(), session.storedBytes);
+    }
+
+    /** Stores the row that has been started in {@link #rows}, and returns the space that it takes. */
+    private int putRow(ShardSessionIndex index, byte[] key, int oldBytes) {
+        byte[] row = rows.finishRow(key);
+        table.put(key, row);
+        int newBytes = ShardSessionIndex.storedBytes(row);
+        index.onRowResized(key, newBytes - oldBytes);
+        growthBytes += Math.max(0, newBytes - oldBytes);
+        return newBytes;
+    }
+
+    /** Deletes a row, and returns false if it did not exist. */
+    private boolean deleteRow(ShardSessionIndex index, byte[] key, byte @Nullable [] row) {
+        if (row != null) {
+            table.deleteExisting(key);
+            index.onRowResized(key, -ShardSessionIndex.storedBytes(row));
+        }
+        return row != null;
+    }
+
+    private static ShardSessionIndex indexOf(ShardMetadata shard) {
+        if (shard.local.sessions == null) {
+            shard.local.sessions = new ShardSessionIndex(shard);
+        }
+        return shard.local.sessions;
     }
 
     private long readSessionStartMs(byte[] key, byte[] row) {
@@ -237,9 +301,11 @@ final class SessionTable {
         }
     }
 
-    private Session readSession(SessionId id, byte[] key, byte[] row) {
+    private Session readSession(ShardMetadata shard, SessionId id, byte[] key, byte[] row) {
         try {
-            return Session.readFrom(id, rows.openReader(key, row));
+            Session session = Session.readFrom(id, indexOf(shard), rows.openReader(key, row));
+            session.storedBytes = ShardSessionIndex.storedBytes(row);
+            return session;
         } catch (ProtocolException e) {
             throw new IllegalStateException("cannot decode a session row: " + e.getMessage(), e);
         }

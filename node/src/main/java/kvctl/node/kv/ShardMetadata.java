@@ -292,7 +292,6 @@ final class ShardMetadata {
         sessionCount = 0;
         sessionFloorMs = 0;
         sessionFloorRandom = 0;
-        local.sessionKeyLowerBound = null;
         timeMs = 0;
         nextExpiryMs = KvRowCodec.NO_EXPIRY;
         local.expiringKeys = null;

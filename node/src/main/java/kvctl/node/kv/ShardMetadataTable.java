@@ -76,6 +76,10 @@ final class ShardMetadataTable {
         return shards.values();
     }
 
+    List<ShardMetadata> served() {
+        return shards.values().stream().filter(ShardMetadata::isServed).toList();
+    }
+
     /** Returns the served shards that have keys with a TTL, as of the last batch. */
     Collection<ShardMetadata> shardsWithExpiringKeys() {
         return withExpiringKeys.values();

@@ -9,6 +9,7 @@ import kvctl.protocol.KeyEvent;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
+import kvctl.storage.common.CodeProbe;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -185,6 +186,7 @@ public final class WatchEventBuffer {
     }
 
     private void evictOldest() {
+        CodeProbe.WATCH_HISTORY_FULL.hit();
         BufferedEvent oldest = oldestEvent;
         oldestEvent = oldest.nextOnNode;
         oldest.nextOnNode = null;

@@ -1,10 +1,13 @@
 package kvctl.node.kv;
 
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
+import java.util.PriorityQueue;
 import java.util.function.LongSupplier;
 import kvctl.node.kv.command.ClockTickCommand;
 import kvctl.node.kv.command.DeduplicatedCommand;
+import kvctl.node.kv.command.EvictSessionsCommand;
 import kvctl.node.kv.command.PutBatchCommand;
 import kvctl.node.kv.command.RaiseKeyVersionsCommand;
 import kvctl.node.kv.command.RestoreCommand;
@@ -16,9 +19,12 @@ import kvctl.protocol.Op;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.raft.Entry;
+import kvctl.raft.UnappliedProposals;
+import kvctl.storage.common.CodeProbe;
 
 /**
- * Applies the log commands of a {@link KvStateMachine} that change keys: writes, transactions, restores and clock ticks.
+ * Applies the log commands of a {@link KvStateMachine} that change keys: writes, transactions, restores, clock ticks
+ * and evictions of sessions.
  * It also predicts the cost and the outcome of a write for the leader.
  *
  * <p>A write takes effect once per (shard, session, seq), however often it appears in the log, and retries get the
@@ -39,6 +45,10 @@ public final class WriteApplier {
             Response.Code.BAD_REQUEST,
             "This request id was already used for another write, so nothing was written. Use a new id, or none.",
             0);
+
+    private static final Comparator<ShardMetadata> MOST_SESSIONS_FIRST = (a, b) -> a.sessionCount == b.sessionCount
+            ? Integer.compare(a.id, b.id)
+            : Long.compare(b.sessionCount, a.sessionCount);
 
     private final int groupId;
     private final ShardMetadataTable shards;
@@ -84,6 +94,9 @@ public final class WriteApplier {
             return applyRaiseMinKeyVersion(
                     RaiseKeyVersionsCommand.decode(command).floor());
         }
+        if (EvictSessionsCommand.matchesOpcode(command)) {
+            return evictSessions(EvictSessionsCommand.decode(command).count());
+        }
         if (ShardFormatUpgradeCommand.matchesOpcode(command)) {
             return upgradeShardFormatAndApplyWrite(
                     index, DeduplicatedCommand.decode(ShardFormatUpgradeCommand.unwrap(command)));
@@ -101,6 +114,22 @@ public final class WriteApplier {
                 shard.isUpgraded = true;
                 shards.markDirty(shard);
             }
+        }
+        return new Response.Ok();
+    }
+
+    private Response evictSessions(int count) {
+        CodeProbe.SESSIONS_TOO_LARGE.hit();
+        PriorityQueue<ShardMetadata> fullest = new PriorityQueue<>(MOST_SESSIONS_FIRST);
+        fullest.addAll(shards.served());
+        for (int i = 0; i < count && !fullest.isEmpty() && fullest.element().sessionCount > 0; i++) {
+            ShardMetadata shard = fullest.remove();
+            List<SessionId> evicted = sessions.evictLowest(shard);
+            if (shard.status == ShardState.Status.COPYING) {
+                evicted.forEach(row -> changeLog.recordSessionChange(shard, row));
+            }
+            shards.markDirty(shard);
+            fullest.add(shard);
         }
         return new Response.Ok();
     }
@@ -261,22 +290,24 @@ public final class WriteApplier {
     /**
      * Returns whether a write is certain to take effect if it is proposed now, so that the leader may acknowledge it
      * before it is replicated. The result is false if the outcome depends on the stored data, if the shard may be
-     * frozen first, if the session has expired, or if the request id may belong to another write.
+     * frozen first, if the session may be evicted first, or if the request id may belong to another write.
+     *
+     * @param backlog the commands that will be applied before the write
+     * @param pendingEvictions the number of sessions that the {@link EvictSessionsCommand}s in the backlog evict
      */
-    public boolean isWriteCertainToSucceed(Request.Write write, int shardId) {
-
+    public boolean isWriteCertainToSucceed(
+            Request.Write write, int shardId, UnappliedProposals backlog, int pendingEvictions) {
         ShardMetadata shard = shards.getOrDefault(shardId);
         if (shard.status != ShardState.Status.SERVING
                 || write.tag().isNamed()
-                || SessionTable.mayHaveBeenEvicted(shard, write.tag())
+                || !sessions.survivesBacklog(shard, write.tag(), backlog.commands(), pendingEvictions)
                 || isRequestIdUsed(shard, write.tag())) {
             return false;
         }
         if (write.op() == Op.APPEND) {
-
+            // Half of the size limit is left to the commands in the backlog, which may all enlarge this key's value.
             int sizeBytes = write.value().length + keys.rowBytes(shard, write.key());
-            // Stay well below the value size limit, because other appends to this key may be in flight.
-            return sizeBytes < Limits.MAX_VALUE_BYTES / 2;
+            return Math.max(sizeBytes, backlog.bytes()) < Limits.MAX_VALUE_BYTES / 2;
         }
         return write.op() == Op.PUT || write.op() == Op.DELETE && write.expectedVersion() == 0;
     }

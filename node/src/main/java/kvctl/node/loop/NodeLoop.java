@@ -224,6 +224,7 @@ public final class NodeLoop {
         @Override
         public void pollStateChanges(long nowMs) {
             stateLogger.logChanges(nowMs);
+            outputs.metrics().setSessionCount(core.sessionCount());
         }
     }
 

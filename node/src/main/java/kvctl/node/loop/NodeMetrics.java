@@ -72,6 +72,7 @@ public final class NodeMetrics {
      */
     public record ResponseCount(String kind, String outcome, long count) {}
 
+    private volatile long sessionCount;
     private final LongAdder[] events = newAdders(CountedEvent.values().length);
 
     /** The response counters, indexed by request kind and then by outcome. */
@@ -94,6 +95,14 @@ public final class NodeMetrics {
             adders[i] = new LongAdder();
         }
         return adders;
+    }
+
+    public long sessionCount() {
+        return sessionCount;
+    }
+
+    void setSessionCount(long count) {
+        sessionCount = count;
     }
 
     public void recordEvent(CountedEvent event) {

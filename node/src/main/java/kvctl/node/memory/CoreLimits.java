@@ -13,6 +13,10 @@ package kvctl.node.memory;
  * @param maxWaitingReadBytes the size of the reads that may wait
  * @param groupCacheBytes the memory for the cached sessions and TTL filters of all groups together
  * @param lookupsPerReport the number of blind writes that one status report may look up to estimate key counts
+ * @param watchHistoryBytes the size of the recent events that are kept for watches
+ * @param sessionsPerShard the number of sessions beyond which a shard evicts one for each new one. It must be the same
+ *     on all replicas.
+ * @param maxSessionBytes the space for the sessions of all groups together, if it is less than their share of the storage
  */
 public record CoreLimits(
         long fullLogBytes,
@@ -23,4 +27,10 @@ public record CoreLimits(
         long iterationReadBytes,
         long maxWaitingReadBytes,
         long groupCacheBytes,
-        int lookupsPerReport) {}
+        int lookupsPerReport,
+        long watchHistoryBytes,
+        int sessionsPerShard,
+        long maxSessionBytes) {
+    /** The number of sessions per shard in a real node. It decides how entries apply, so it must never change. */
+    public static final int MAX_SESSIONS_PER_SHARD = 100_000;
+}

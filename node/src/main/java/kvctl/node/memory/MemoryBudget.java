@@ -181,7 +181,10 @@ public final class MemoryBudget {
                 ITERATION_READ_BYTES,
                 smallRequestBytes / 2,
                 limitBytes(Share.CACHES) - storageCacheBytes(),
-                LOOKUPS_PER_REPORT);
+                LOOKUPS_PER_REPORT,
+                limitBytes(Share.WATCH_HISTORY),
+                CoreLimits.MAX_SESSIONS_PER_SHARD,
+                Long.MAX_VALUE);
     }
 
     /** Returns the part of {@link Share#REQUESTS} or {@link Share#PEER_INPUT} that only small frames use. */

@@ -33,6 +33,9 @@ final class ClusterInvariantChecker {
         final ShardState[] shards;
         long appliedIndex = -1;
 
+        /** For each term, the last entry of that term that is known to have been applied. */
+        final Map<Long, Long> appliedIndexByTerm = new HashMap<>();
+
         ObservedGroupState(int shardCount) {
             shards = new ShardState[shardCount];
         }
@@ -104,6 +107,14 @@ final class ClusterInvariantChecker {
     /** Returns the number of shard migrations completed so far. */
     long completedMigrationCount() {
         return completedMigrations;
+    }
+
+    /**
+     * Returns whether the entry of a write that only its leader has acknowledged is known to have been applied. That is
+     * always the case if the leader has not been replaced and the cluster is quiescent.
+     */
+    boolean wasAppliedInOwnTerm(Response.Accepted write) {
+        return observedGroupState(write.groupId()).appliedIndexByTerm.getOrDefault(write.term(), 0L) >= write.index();
     }
 
     void checkNode(SimServer server) {
@@ -258,6 +269,7 @@ final class ClusterInvariantChecker {
             return false;
         }
         view.appliedIndex = applied;
+        view.appliedIndexByTerm.put(machine.lastAppliedTerm(), applied);
         boolean changed = false;
         for (int shard = 0; shard < shardCount; shard++) {
             ShardState before = view.shards[shard];

@@ -12,6 +12,7 @@ public enum ClusterRule {
                     + " G3)"),
     ACKNOWLEDGED_ONCE(
             "an acknowledged append is applied exactly once, in its client's order, and any other at most once"),
+    LEADER_ACK_HOLDS("a write that the leader alone has acknowledged is lost only if that leader is replaced"),
     LINEARIZABLE("the clients' history is linearizable, with one register per key"),
     AS_OLD_AS_ASKED("a stale read returns a state that existed, within the requested age and not older than its"
             + " client has seen"),

@@ -46,6 +46,9 @@ public final class ClusterSimulationRun {
      */
     private final @Nullable SimBurstWorkload bursts;
 
+    /** The client that fills the session tables. Null unless they are small, and in a run with transactions. */
+    private final @Nullable SimSessionWorkload sessions;
+
     private final ClusterFaultInjector chaos;
     private final Set<CodeProbe> reachedBranches = EnumSet.noneOf(CodeProbe.class);
 
@@ -99,7 +102,8 @@ public final class ClusterSimulationRun {
         this.options = options;
         this.simulation = new Simulation(options.seed());
         this.swarm = ClusterRunParameters.generate(simulation.newRandom("swarm"), options.size());
-        SimLimits limits = SimLimits.generate(simulation.newRandom("limits"), swarm.migrationLimits());
+        SimLimits limits = SimLimits.generate(
+                simulation.newRandom("limits"), simulation.newRandom("age"), swarm.migrationLimits());
         this.cluster = new SimKvCluster(
                 simulation, swarm.topology().withPlacement(options.size().placement()), limits, true);
         cluster.withClientTimeout(swarm.patienceMs());
@@ -108,6 +112,7 @@ public final class ClusterSimulationRun {
                 .withScans();
         this.txnWorkload = options.txn() ? new SimTxnWorkload(cluster, swarm, load.clients()) : null;
         this.bursts = options.txn() ? null : new SimBurstWorkload(cluster);
+        this.sessions = options.txn() || !limits.hasSmallSessionTables() ? null : new SimSessionWorkload(cluster);
         this.chaos = new ClusterFaultInjector(
                 cluster,
                 swarm,
@@ -212,6 +217,9 @@ public final class ClusterSimulationRun {
             load.preloadKeys(swarm.filler(), swarm.fillerBytes());
         }
         chaos.start();
+        if (sessions != null) {
+            sessions.start();
+        }
         if (txnWorkload == null) {
             load.start();
             bursts.start();
@@ -224,6 +232,9 @@ public final class ClusterSimulationRun {
 
     private void healAndVerify() {
         load.stop();
+        if (sessions != null) {
+            sessions.stop();
+        }
         if (txnWorkload == null) {
             bursts.stop();
         } else {
@@ -239,6 +250,9 @@ public final class ClusterSimulationRun {
         }
         load.clients().forEach(client -> client.kv().setRequestTimeout(Duration.ofMillis(CONVERGENCE_TIMEOUT_MS)));
         load.runFinalChecks();
+        if (sessions != null) {
+            sessions.runFinalChecks(CONVERGENCE_TIMEOUT_MS);
+        }
         if (bursts != null) {
             bursts.checkLargeWriteSucceeds(CONVERGENCE_TIMEOUT_MS);
         }

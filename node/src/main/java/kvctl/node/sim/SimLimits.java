@@ -54,7 +54,14 @@ record SimLimits(
         return Math.max(SEGMENT_BYTES, 2 * migration.maxChunkBytes());
     }
 
-    static SimLimits generate(RandomGenerator random, MigrationLimits migration) {
+    /**
+     * Chooses the limits of a seed.
+     *
+     * @param ageRandom chooses the limits that a real node reaches only after long use
+     */
+    static SimLimits generate(RandomGenerator random, RandomGenerator ageRandom, MigrationLimits migration) {
+        RandomConfigPicker agePicker = new RandomConfigPicker(ageRandom, 0);
+        boolean isAged = ageRandom.nextBoolean();
         SimLimits usual = production(migration);
         RandomConfigPicker picker = new RandomConfigPicker(random, 0);
         CoreLimits core = new CoreLimits(
@@ -66,7 +73,12 @@ record SimLimits(
                 pick(picker, usual.core.iterationReadBytes(), 1, 500),
                 pick(picker, usual.core.maxWaitingReadBytes(), 2_000),
                 pick(picker, usual.core.groupCacheBytes(), 1, 4_000),
-                (int) pick(picker, usual.core.lookupsPerReport(), 1));
+                (int) pick(picker, usual.core.lookupsPerReport(), 1),
+                isAged
+                        ? pick(agePicker, usual.core.watchHistoryBytes(), 4_000, 16_000)
+                        : usual.core.watchHistoryBytes(),
+                isAged ? agePicker.pickOneOf(2, 8, 8, 32) : usual.core.sessionsPerShard(),
+                isAged ? pick(agePicker, usual.core.maxSessionBytes(), 8_000, 24_000) : usual.core.maxSessionBytes());
         long entryBytes = pick(picker, usual.storage.entryBytes(), 1_000, 6_000);
         StorageConfig storage = new StorageConfig(
                 pick(picker, usual.storage.cacheBytes(), 1, 8_000),
@@ -88,6 +100,11 @@ record SimLimits(
     private static long pick(RandomConfigPicker picker, long usual, int... smallValues) {
         int small = picker.pickZeroOrOneOf(smallValues);
         return small == 0 ? usual : small;
+    }
+
+    /** Returns whether the session tables are small enough for a run to fill them. */
+    boolean hasSmallSessionTables() {
+        return core.sessionsPerShard() < CoreLimits.MAX_SESSIONS_PER_SHARD;
     }
 
     /** Returns the time for reading a row. The disks with the slowest flushes also read slowly. */

@@ -138,6 +138,13 @@ public final class SimServer extends SimProcess {
         return memoryBudget;
     }
 
+    /** Returns whether the watch history has been nearly full since the node started, and may have discarded events. */
+    boolean hasFilledWatchHistory() {
+        // Until its first watch, a node uses only a quarter of the limit.
+        return memoryBudget.share(MemoryBudget.Share.WATCH_HISTORY).peakBytes()
+                > limits.core().watchHistoryBytes() / 8;
+    }
+
     /** Returns the node's core, or null while the process is down. */
     public @Nullable NodeCore core() {
         return core;

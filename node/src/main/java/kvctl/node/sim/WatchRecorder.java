@@ -149,15 +149,16 @@ final class WatchRecorder {
 
     /**
      * Handles a failed watch by checking that the failure is legitimate and starting a new watch. Events are kept in
-     * memory, so a replica may be missing some only after a restart or after receiving a snapshot.
+     * memory, so a replica may be missing some only after a restart, after receiving a snapshot, or if its history is full.
      */
     private void onWatchLost(KvException failure) {
         if (finished) {
             return;
         }
         boolean restarted = cluster.servers().stream().anyMatch(server -> server.startCount() > 1);
+        boolean isHistoryFull = cluster.servers().stream().anyMatch(SimServer::hasFilledWatchHistory);
         boolean legitimate = failure.code() == KvException.Code.CONFLICT
-                && (restarted || cluster.coverageTracker().snapshotChunkCount() > 0);
+                && (restarted || isHistoryFull || cluster.coverageTracker().snapshotChunkCount() > 0);
         RuleViolationException.throwUnless(
                 legitimate,
                 ClusterRule.WATCH_TELLS_ALL,
@@ -166,7 +167,7 @@ final class WatchRecorder {
                 failure.code(),
                 failure.getMessage());
         lostByRestart += restarted ? 1 : 0;
-        lostBySnapshot += restarted ? 0 : 1;
+        lostBySnapshot += restarted || isHistoryFull ? 0 : 1;
         recordFullyWatchedVersionRanges();
         paused = false;
         start();

@@ -7,12 +7,14 @@ import java.util.List;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import kvctl.node.kv.command.WriteCommand;
+import kvctl.node.memory.CoreLimits;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.Shards;
 import kvctl.raft.Entry;
 import kvctl.raft.RaftStore;
 import kvctl.raft.StateMachine;
+import kvctl.raft.UnappliedProposals;
 import kvctl.storage.GroupTables;
 import kvctl.storage.MemoryDisk;
 import kvctl.storage.Storage;
@@ -42,7 +44,7 @@ final class KvFixture {
 
     /** Creates a replica whose group owns all shards. */
     KvFixture() {
-        this(KvStateMachine.MAX_SESSIONS_PER_SHARD);
+        this(CoreLimits.MAX_SESSIONS_PER_SHARD);
     }
 
     KvFixture(int sessionsPerShard) {
@@ -55,6 +57,11 @@ final class KvFixture {
         this.initialShards = initialShards;
         disk.setFreeBytes(0); // With little free space, every maintenance call starts a flush.
         open();
+    }
+
+    /** Returns whether a leader that has applied its whole log could acknowledge the write alone. */
+    boolean isWriteCertainToSucceed(Request.Write write, int shardId) {
+        return machine.writes().isWriteCertainToSucceed(write, shardId, UnappliedProposals.NONE, 0);
     }
 
     private void open() {

@@ -14,6 +14,7 @@ import kvctl.node.kv.command.MigrationCommand;
 import kvctl.node.kv.command.ShardChunk;
 import kvctl.node.kv.command.ShardFormatUpgradeCommand;
 import kvctl.node.kv.command.TxnCommand;
+import kvctl.node.memory.CoreLimits;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.Shards;
@@ -69,7 +70,7 @@ final class KvScript implements GoldenFiles.Interpreter {
     private int groupId;
 
     KvScript() {
-        createReplicas(KvStateMachine.MAX_SESSIONS_PER_SHARD);
+        createReplicas(CoreLimits.MAX_SESSIONS_PER_SHARD);
     }
 
     private String createReplicas(int sessionLimit) {

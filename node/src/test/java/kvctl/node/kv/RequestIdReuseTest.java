@@ -16,6 +16,7 @@ import kvctl.node.kv.command.DeduplicatedCommand;
 import kvctl.node.kv.command.MigrationCommand;
 import kvctl.node.kv.command.ShardFormatUpgradeCommand;
 import kvctl.node.kv.command.TxnCommand;
+import kvctl.node.memory.CoreLimits;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.Txn;
@@ -85,7 +86,7 @@ class RequestIdReuseTest {
         fixture.restart();
         KvFixture follower = new KvFixture();
         follower.installSnapshotFrom(fixture, 1 << 20);
-        KvFixture target = new KvFixture(2, KvStateMachine.MAX_SESSIONS_PER_SHARD, new TreeSet<>());
+        KvFixture target = new KvFixture(2, CoreLimits.MAX_SESSIONS_PER_SHARD, new TreeSet<>());
         follower.applyOne(MigrationCommand.encodeCopyCommand(SHARD, 2, 2));
         follower.applyOne(MigrationCommand.encodeFreezeCommand(SHARD, 2));
         target.applyOne(MigrationCommand.encodeInstallCommand(
@@ -124,12 +125,12 @@ class RequestIdReuseTest {
 
     @Test
     void writeWithUsedRequestIdIsNotAcknowledgedBeforeReplication() {
-        assertThat(fixture.machine().writes().isWriteCertainToSucceed(putRequest(ID, "{a}k", "1"), SHARD))
+        assertThat(fixture.isWriteCertainToSucceed(putRequest(ID, "{a}k", "1"), SHARD))
                 .isTrue();
         fixture.applyOne(putRequest(ID, "{a}k", "1"));
-        assertThat(fixture.machine().writes().isWriteCertainToSucceed(putRequest(ID, "{a}k", "2"), SHARD))
+        assertThat(fixture.isWriteCertainToSucceed(putRequest(ID, "{a}k", "2"), SHARD))
                 .isFalse();
-        assertThat(fixture.machine().writes().isWriteCertainToSucceed(putRequest(requestId(1, 2), "{a}k", "2"), SHARD))
+        assertThat(fixture.isWriteCertainToSucceed(putRequest(requestId(1, 2), "{a}k", "2"), SHARD))
                 .isTrue();
     }
 

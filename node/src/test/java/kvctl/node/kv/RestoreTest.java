@@ -17,6 +17,7 @@ import java.util.TreeSet;
 import kvctl.node.kv.command.MigrationCommand;
 import kvctl.node.kv.command.RestoreCommand;
 import kvctl.node.kv.command.ShardChunk;
+import kvctl.node.memory.CoreLimits;
 import kvctl.protocol.KeyEvent;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Request;
@@ -90,7 +91,7 @@ class RestoreTest {
 
     @Test
     void G6_keysRestoredDuringMigrationReachTargetGroup() {
-        KvFixture target = new KvFixture(2, KvStateMachine.MAX_SESSIONS_PER_SHARD, new TreeSet<>());
+        KvFixture target = new KvFixture(2, CoreLimits.MAX_SESSIONS_PER_SHARD, new TreeSet<>());
         replica.apply(putRequest(requestId(2, 1), "{a}1", "before"));
         replica.applyOne(MigrationCommand.encodeCopyCommand(SHARD, 2, 2));
         ShardChunk chunk = replica.machine().readMigrationChunk(SHARD, 2, new byte[0], 1 << 20);

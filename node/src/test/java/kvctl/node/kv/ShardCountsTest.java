@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.TreeSet;
 import java.util.stream.IntStream;
 import kvctl.node.kv.command.MigrationCommand;
+import kvctl.node.memory.CoreLimits;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import org.junit.jupiter.api.BeforeEach;
@@ -72,7 +73,7 @@ class ShardCountsTest {
 
     @Test
     void lastMigrationChunkCarriesExactCounts() {
-        KvFixture target = new KvFixture(8, KvStateMachine.MAX_SESSIONS_PER_SHARD, new TreeSet<>());
+        KvFixture target = new KvFixture(8, CoreLimits.MAX_SESSIONS_PER_SHARD, new TreeSet<>());
         restarted.apply(restarted.entriesForCommands(List.of(
                 MigrationCommand.encodeCopyCommand(SHARD, 2, 8), MigrationCommand.encodeFreezeCommand(SHARD, 2))));
         var chunk = restarted.machine().readMigrationChunk(SHARD, 2, new byte[0], 1 << 20);

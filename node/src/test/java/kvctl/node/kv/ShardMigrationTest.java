@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.TreeSet;
 import kvctl.node.kv.command.MigrationCommand;
 import kvctl.node.kv.command.ShardChunk;
+import kvctl.node.memory.CoreLimits;
 import kvctl.protocol.BytesReader;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.ProtocolException;
@@ -36,39 +37,31 @@ class ShardMigrationTest {
     private static final Response OK = new Response.Ok();
 
     private final KvFixture source = new KvFixture();
-    private final KvFixture target = new KvFixture(2, KvStateMachine.MAX_SESSIONS_PER_SHARD, new TreeSet<>());
+    private final KvFixture target = new KvFixture(2, CoreLimits.MAX_SESSIONS_PER_SHARD, new TreeSet<>());
 
     @Test
     void onlyWritesCertainToSucceedAreAcknowledgedBeforeReplication() {
         KvFixture fixture = new KvFixture(2);
         Request.Write put = putRequest(requestId(1, 2), "{a}", "1");
-        assertThat(fixture.machine().writes().isWriteCertainToSucceed(put, SHARD))
+        assertThat(fixture.isWriteCertainToSucceed(put, SHARD)).isTrue();
+        assertThat(fixture.isWriteCertainToSucceed(deleteRequest(requestId(1, 2), "{a}"), SHARD))
                 .isTrue();
-        assertThat(fixture.machine().writes().isWriteCertainToSucceed(deleteRequest(requestId(1, 2), "{a}"), SHARD))
-                .isTrue();
-        assertThat(fixture.machine()
-                        .writes()
-                        .isWriteCertainToSucceed(new Request.Delete(requestId(1, 2), bytes("{a}"), 5), SHARD))
+        assertThat(fixture.isWriteCertainToSucceed(new Request.Delete(requestId(1, 2), bytes("{a}"), 5), SHARD))
                 .isFalse();
-        assertThat(fixture.machine()
-                        .writes()
-                        .isWriteCertainToSucceed(casRequest(requestId(1, 2), "{a}", 0, "1"), SHARD))
+        assertThat(fixture.isWriteCertainToSucceed(casRequest(requestId(1, 2), "{a}", 0, "1"), SHARD))
                 .isFalse();
         fixture.apply(putRequest(requestId(1, 1), "{a}", "x".repeat(3 << 20)));
-        assertThat(fixture.machine()
-                        .writes()
-                        .isWriteCertainToSucceed(appendRequest(requestId(1, 2), "{a}", "y"), SHARD))
+        assertThat(fixture.isWriteCertainToSucceed(appendRequest(requestId(1, 2), "{a}", "y"), SHARD))
                 .as("concurrent appends could make the value too large")
                 .isFalse();
         fixture.apply(putRequest(requestId(2, 1), "{a}", "1"), putRequest(requestId(3, 1), "{a}", "1"));
-        assertThat(fixture.machine().writes().isWriteCertainToSucceed(put, SHARD))
+        assertThat(fixture.isWriteCertainToSucceed(put, SHARD))
                 .as("its session has been evicted")
                 .isFalse();
         Request.Write other = putRequest(requestId(4, 1), "{a}", "1");
-        assertThat(fixture.machine().writes().isWriteCertainToSucceed(other, SHARD))
-                .isTrue();
+        assertThat(fixture.isWriteCertainToSucceed(other, SHARD)).isTrue();
         fixture.applyOne(MigrationCommand.encodeCopyCommand(SHARD, 2, 2));
-        assertThat(fixture.machine().writes().isWriteCertainToSucceed(other, SHARD))
+        assertThat(fixture.isWriteCertainToSucceed(other, SHARD))
                 .as("the shard may be frozen first")
                 .isFalse();
     }

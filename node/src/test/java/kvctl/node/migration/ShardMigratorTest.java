@@ -14,6 +14,7 @@ import kvctl.node.controller.ControllerFixture;
 import kvctl.node.kv.KvStateMachine;
 import kvctl.node.kv.WatchEventBuffer;
 import kvctl.node.kv.command.WriteCommand;
+import kvctl.node.memory.CoreLimits;
 import kvctl.protocol.Configuration;
 import kvctl.protocol.Request;
 import kvctl.protocol.ShardMap;
@@ -80,7 +81,8 @@ class ShardMigratorTest {
                 storage.groupTables(GROUP),
                 new TreeSet<>(IntStream.range(0, SHARDS).boxed().toList()),
                 new WatchEventBuffer(0),
-                () -> 0);
+                () -> 0,
+                CoreLimits.MAX_SESSIONS_PER_SHARD);
         machines.put(GROUP, machine);
         raft.addGroup(GROUP, new RaftConfig(1, List.of(1)), machine, new SplittableRandom(1), nowMs);
         while (raft.leaderId(GROUP) == 0) {

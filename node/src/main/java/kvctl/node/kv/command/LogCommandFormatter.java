@@ -44,6 +44,8 @@ public final class LogCommandFormatter {
             return summarize(ShardFormatUpgradeCommand.unwrap(command));
         } else if (RaiseKeyVersionsCommand.matchesOpcode(command)) {
             return "raise versions";
+        } else if (EvictSessionsCommand.matchesOpcode(command)) {
+            return "evict sessions";
         } else if (ClockTickCommand.matchesOpcode(command)) {
             return "time passes";
         } else if (PutBatchCommand.matchesOpcode(command)) {
