@@ -83,15 +83,24 @@ final class AgeingTest {
             runCycles(5 * N, 10 * N);
 
             // Closed connections, watches and snapshots are released after a delay.
-            eventually().pollInterval(Duration.ofSeconds(1)).untilAsserted(() -> assertThat(findLeaks(young, middle, heap.measure(roots))).isEmpty());
-            countMetricSeries().forEach((name, count) -> assertThat(count - youngSeries.getOrDefault(name, 0L)).as(name).isLessThan(9 * N));
+            eventually()
+                    .pollInterval(Duration.ofSeconds(1))
+                    .untilAsserted(() -> assertThat(findLeaks(young, middle, heap.measure(roots)))
+                            .isEmpty());
+            countMetricSeries()
+                    .forEach((name, count) -> assertThat(count - youngSeries.getOrDefault(name, 0L))
+                            .as(name)
+                            .isLessThan(9 * N));
             assertThat(cluster.fatalErrors).isEmpty();
         }
     }
 
     private KvClient connectToSparePort() throws IOException {
         replacedPort = TestCluster.findFreePorts(1).get(0);
-        return KvClient.builder().endpoints("127.0.0.1:" + replacedPort).logging(false).build();
+        return KvClient.builder()
+                .endpoints("127.0.0.1:" + replacedPort)
+                .logging(false)
+                .build();
     }
 
     private void runCycles(int from, int to) throws IOException {
@@ -117,7 +126,9 @@ final class AgeingTest {
         Topology stored = Topology.parse("stored.yaml", topology.toYaml());
         Node node = Node.start(stored, added.name(), directory.resolve(added.name()), cluster.fatalErrors::add);
         try {
-            eventually().ignoreException(KvException.class).untilAsserted(() -> idleClient.await(idleClient.admin().statusAsync(added.address())));
+            eventually()
+                    .ignoreException(KvException.class)
+                    .untilAsserted(() -> idleClient.await(idleClient.admin().statusAsync(added.address())));
             workload.retry(() -> client.admin().statusAsync(added.address()));
             workload.reconfigure(new Change.Place(List.of(new Change.Placed("g1", List.of(1, 2, 3, added.id())))));
             workload.reconfigure(new Change.Place(List.of(new Change.Placed("g1", List.of(1, 2, 3)))));

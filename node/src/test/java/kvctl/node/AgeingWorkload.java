@@ -59,7 +59,10 @@ final class AgeingWorkload {
     }
 
     static ConditionFactory eventually() {
-        return await().atMost(TIMEOUT).pollDelay(Duration.ZERO).pollInterval(Duration.ofMillis(10)).pollInSameThread();
+        return await().atMost(TIMEOUT)
+                .pollDelay(Duration.ZERO)
+                .pollInterval(Duration.ofMillis(10))
+                .pollInSameThread();
     }
 
     /** Runs a request until it succeeds. A node may refuse it while a leader changes or a shard migrates. */
@@ -75,7 +78,8 @@ final class AgeingWorkload {
         client.incr(key, 1);
         client.append(key, "x");
         client.with(Ack.LEADER).put(key, "x".repeat(round % 10 == 0 ? 200_000 : 10));
-        List.of(Reads.LINEARIZABLE, Reads.LEASE, Reads.STALE).forEach(reads -> client.with(reads).get(key));
+        List.of(Reads.LINEARIZABLE, Reads.LEASE, Reads.STALE)
+                .forEach(reads -> client.with(reads).get(key));
         client.txn(Txn.when(Txn.Condition.exists(key)).then(Txn.Write.expire(key, LOCK_TTL)));
         client.scan("key").forEach(row -> {});
         client.await(client.scan("key").count());
@@ -147,7 +151,8 @@ final class AgeingWorkload {
                 "GET /v1/kv/missing" + round + " HTTP/1.0\r\n\r\n",
                 "GET /v1/status HTTP/1.0\r\n\r\n",
                 "GET /unknown" + round + " HTTP/1.0\r\n\r\n",
-                "SET r@ 1\r\nWATCH r@\r\nMULTI\r\nINCR r@\r\nEXEC\r\nSCAN 0\r\nDEL r@\r\nQUIT\r\n".replace("@", "" + round))) {
+                "SET r@ 1\r\nWATCH r@\r\nMULTI\r\nINCR r@\r\nEXEC\r\nSCAN 0\r\nDEL r@\r\nQUIT\r\n"
+                        .replace("@", "" + round))) {
             try (RawClient connection = new RawClient(cluster.node(nodeId))) {
                 assertThat(connection.sendAndReadToEnd(request)).isNotEmpty();
             }
@@ -196,7 +201,10 @@ final class AgeingWorkload {
         for (int i = 0; i < 8; i++) {
             client.put("expiring" + i, "", SHORT);
         }
-        int groupId = retry(admin::shardMapAsync).groups().stream().mapToInt(group -> group.groupId()).max().orElseThrow();
+        int groupId = retry(admin::shardMapAsync).groups().stream()
+                .mapToInt(group -> group.groupId())
+                .max()
+                .orElseThrow();
         retry(() -> admin.transferLeadershipAsync(groupId, 1 + cycle % 3));
         client.await(client.scan("").count());
         reconfigure(new Change.Leave(List.of(name)));

@@ -85,7 +85,8 @@ final class RetainedHeap {
 
     /** Returns the layout of a class, which has a size of 0 if its instances are skipped. */
     private Layout layoutOf(Class<?> type) {
-        boolean leadsToWholeJvm = List.of(Class.class, ClassLoader.class, Module.class, Thread.class, ThreadGroup.class, Reference.class)
+        boolean leadsToWholeJvm = List.of(
+                        Class.class, ClassLoader.class, Module.class, Thread.class, ThreadGroup.class, Reference.class)
                 .stream()
                 .anyMatch(each -> each.isAssignableFrom(type));
         if (leadsToWholeJvm || excluded.matcher(type.getName()).find()) {
@@ -98,8 +99,10 @@ final class RetainedHeap {
                 String name = owner.getName() + "." + field.getName();
                 if (!Modifier.isStatic(field.getModifiers())) {
                     bytes += bytesOf(field.getType());
-                    if (!field.getType().isPrimitive() && !excluded.matcher(name).find()) {
-                        edges.add(new Edge(name.startsWith("kvctl.") && !owner.isHidden() ? name : null, readerOf(field)));
+                    if (!field.getType().isPrimitive()
+                            && !excluded.matcher(name).find()) {
+                        edges.add(new Edge(
+                                name.startsWith("kvctl.") && !owner.isHidden() ? name : null, readerOf(field)));
                     }
                 }
             }
@@ -109,7 +112,9 @@ final class RetainedHeap {
 
     private static UnaryOperator<Object> readerOf(Field field) {
         boolean isAccessible = field.trySetAccessible();
-        if (!isAccessible && (field.getDeclaringClass().isHidden() || field.getDeclaringClass().isRecord())) {
+        if (!isAccessible
+                && (field.getDeclaringClass().isHidden()
+                        || field.getDeclaringClass().isRecord())) {
             return object -> null;
         }
         try {
@@ -133,7 +138,8 @@ final class RetainedHeap {
         instance.setAccessible(true);
         Object unsafe = instance.get(null);
         Object offset = type.getMethod("objectFieldOffset", Field.class).invoke(unsafe, field);
-        MethodHandle getObject = MethodHandles.lookup().unreflect(type.getMethod("getObject", Object.class, long.class));
+        MethodHandle getObject =
+                MethodHandles.lookup().unreflect(type.getMethod("getObject", Object.class, long.class));
         return MethodHandles.insertArguments(getObject.bindTo(unsafe), 1, offset);
     }
 }

@@ -238,7 +238,8 @@ final class WatchMultiplexer {
         }
         if (!streams.containsKey(groupId)) { // Forget the groups that have left.
             streams.entrySet()
-                    .removeIf(each -> each.getValue().isEmpty() && dispatcher.shardMap().group(each.getKey()) == null);
+                    .removeIf(each ->
+                            each.getValue().isEmpty() && dispatcher.shardMap().group(each.getKey()) == null);
         }
         GroupWatchStream stream =
                 streams.computeIfAbsent(groupId, id -> new GroupWatchStream(this, transport, id, minWaitMs));

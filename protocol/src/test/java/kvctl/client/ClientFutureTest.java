@@ -3,11 +3,11 @@ package kvctl.client;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
-import java.util.stream.Stream;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import kvctl.protocol.KeyEvent;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.Test;
@@ -71,7 +71,8 @@ class ClientFutureTest {
         CompletableFuture<String> source = new CompletableFuture<>();
         FutureCopies<String> copies = new FutureCopies<>(net, source);
         CompletableFuture<String> kept = copies.get();
-        assertThat(Stream.generate(copies::get).limit(10_000).distinct().count()).isLessThan(100);
+        assertThat(Stream.generate(copies::get).limit(10_000).distinct().count())
+                .isLessThan(100);
 
         CompletableFuture<String> callback = copies.get().thenApply(value -> value + "!");
         copies.get().cancel(false);

@@ -1,7 +1,7 @@
 package kvctl.raft;
 
-import java.util.LinkedList;
 import java.util.ArrayDeque;
+import java.util.LinkedList;
 import java.util.List;
 import java.util.random.RandomGenerator;
 import kvctl.raft.Message.ReadIndex;

@@ -1,12 +1,12 @@
 package kvctl.raft;
 
-import java.util.Deque;
-import java.util.LinkedList;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
+import java.util.Deque;
 import java.util.EnumSet;
+import java.util.LinkedList;
 import java.util.List;
 import java.util.TreeSet;
 import kvctl.raft.Message.AppendEntries;

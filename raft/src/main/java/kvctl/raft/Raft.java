@@ -1,7 +1,7 @@
 package kvctl.raft;
 
-import java.util.LinkedList;
 import java.util.ArrayList;
+import java.util.LinkedList;
 import java.util.List;
 import kvctl.raft.Message.AppendEntries;
 import kvctl.raft.Message.AppendEntriesReply;

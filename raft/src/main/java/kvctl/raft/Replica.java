@@ -1,9 +1,9 @@
 package kvctl.raft;
 
-import java.util.Deque;
-import java.util.LinkedList;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Deque;
+import java.util.LinkedList;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeMap;

@@ -310,7 +310,9 @@ public final class Controller implements StateMachine {
     /** Returns whether the request has created a configuration, so that proposing it again changes nothing. */
     public boolean hasApplied(Request.Reconfigure request) {
         reloadIfSnapshotInstalled();
-        return configurations.findNumberByRequestId(toReconfigureCommand(request).id()) != 0;
+        return configurations.findNumberByRequestId(
+                        toReconfigureCommand(request).id())
+                != 0;
     }
 
     /** Returns the id that the next added node gets. */

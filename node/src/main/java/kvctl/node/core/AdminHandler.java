@@ -1,9 +1,9 @@
 package kvctl.node.core;
 
-import kvctl.protocol.Change;
 import java.util.List;
 import kvctl.node.controller.Controller;
 import kvctl.node.topology.Topology;
+import kvctl.protocol.Change;
 import kvctl.protocol.Hello;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
@@ -126,7 +126,10 @@ final class AdminHandler {
         boolean isLeader = leaders.isLeader(ShardMap.CONTROLLER);
         Refused rejection = isLeader ? groups.checkDiskSpace(ShardMap.CONTROLLER, true) : null;
         Controller controller = replicaManager.controllerStateMachine();
-        if (isLeader && rejection == null && change.change() instanceof Change.AddNode add && !controller.hasApplied(change)) {
+        if (isLeader
+                && rejection == null
+                && change.change() instanceof Change.AddNode add
+                && !controller.hasApplied(change)) {
             rejection = checkNodeFitsTopology(add, controller);
         }
         if (rejection != null) {

@@ -1,8 +1,8 @@
 package kvctl.node.fault;
 
+import java.util.Comparator;
 import java.util.Deque;
 import java.util.LinkedList;
-import java.util.Comparator;
 import java.util.PriorityQueue;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;

@@ -1,12 +1,12 @@
 package kvctl.node.net;
 
-import java.util.Deque;
-import java.util.LinkedList;
 import io.netty.channel.Channel;
 import java.util.Arrays;
 import java.util.Comparator;
+import java.util.Deque;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedList;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;

@@ -96,7 +96,9 @@ final class TopologyReader {
                 parseNodeSettings(commonFields, Settings.DEFAULT),
                 !commonFields.containsKey("faults"),
                 NODE_FIELDS);
-        nodes.stream().filter(node -> node.removed() && !node.added()).forEach(node -> recordReusedNodeName(node, nodes));
+        nodes.stream()
+                .filter(node -> node.removed() && !node.added())
+                .forEach(node -> recordReusedNodeName(node, nodes));
         List<Integer> controller = top.containsKey("controller")
                 ? parseReplicaList(top.get("controller"), "'controller'")
                 : Topology.firstNodes(nodes.size());
@@ -467,7 +469,8 @@ final class TopologyReader {
         if (mapping == null) {
             return List.of();
         }
-        long removed = mapping.fields().stream().filter(TopologyReader::isRemovedNode).count();
+        long removed =
+                mapping.fields().stream().filter(TopologyReader::isRemovedNode).count();
         long count = mapping.fields().size() - removed;
         if (mapping.fields().isEmpty() || count > maxEntries) {
             source.reportProblem(

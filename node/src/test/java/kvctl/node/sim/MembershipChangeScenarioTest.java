@@ -3,9 +3,8 @@ package kvctl.node.sim;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import java.util.concurrent.CompletableFuture;
-import org.junit.jupiter.api.Test;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import kvctl.client.KvClient;
 import kvctl.node.topology.Topology;
@@ -13,6 +12,7 @@ import kvctl.protocol.Change;
 import kvctl.protocol.ShardMap;
 import kvctl.raft.Members.Member;
 import kvctl.sim.Simulation;
+import org.junit.jupiter.api.Test;
 
 /**
  * Tests membership changes in a simulated cluster: replicas move to other nodes while clients write, nodes crash and
@@ -222,7 +222,9 @@ class MembershipChangeScenarioTest {
                 .mapToObj(id -> cluster.submitConfigChange(new Change.AddNode("n" + id, "127.0.0.1", id)))
                 .toList();
         cluster.await("responses", () -> requests.stream().allMatch(CompletableFuture::isDone), LONG_TIMEOUT_MS);
-        assertThat(requests).filteredOn(each -> !each.isCompletedExceptionally()).hasSize(2);
+        assertThat(requests)
+                .filteredOn(each -> !each.isCompletedExceptionally())
+                .hasSize(2);
 
         Change next = new Change.AddNode("next", "127.0.0.1", 300);
         assertThatThrownBy(() -> cluster.reconfigure(next, LONG_TIMEOUT_MS)).hasMessageContaining("at most 128 nodes");

@@ -3,12 +3,12 @@ package kvctl.node.topology;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
-import java.nio.file.Path;
-import java.nio.file.Files;
 import java.io.IOException;
-import org.junit.jupiter.api.io.TempDir;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 /** Tests topologies in which an added node reuses the name of a removed node. */
 class ReusedNodeNameTest {
@@ -56,12 +56,15 @@ class ReusedNodeNameTest {
     void M12_onlyCurrentNodesCountTowardLimit(@TempDir Path directory) throws IOException {
         Topology topology = Topology.defaults("c", Topology.MAX_NODES - 1, 2, 7101);
         for (int id = Topology.MAX_NODES; id < Topology.MAX_NODE_ID; id++) {
-            topology = topology.adding(id, "replaced", "db-" + id + ".eu-central-1.compute.internal", 7101).removing(id);
+            topology = topology.adding(id, "replaced", "db-" + id + ".eu-central-1.compute.internal", 7101)
+                    .removing(id);
         }
         Topology full = topology.adding(Topology.MAX_NODE_ID, "replaced", "db", 7101);
-        assertThat(Topology.read(Files.writeString(directory.resolve("t.yaml"), full.toYaml()))).isEqualTo(full);
+        assertThat(Topology.read(Files.writeString(directory.resolve("t.yaml"), full.toYaml())))
+                .isEqualTo(full);
 
-        String tooMany = full.adding(Topology.MAX_NODE_ID + 1, "extra", "db", 7102).toYaml();
+        String tooMany =
+                full.adding(Topology.MAX_NODE_ID + 1, "extra", "db", 7102).toYaml();
         assertThat(catchThrowableOfType(TopologyException.class, () -> Topology.parse("t.yaml", tooMany)))
                 .hasMessageContaining("'nodes' has 129 entries that are not removed; 1 to 128 are allowed.");
     }
