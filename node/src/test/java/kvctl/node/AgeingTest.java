@@ -41,7 +41,8 @@ final class AgeingTest {
             "^(ch\\.qos|org\\.slf4j|java\\.util\\.logging|sun\\.management|jetbrains)\\.",
             "^io\\.netty\\.(buffer\\.\\w*(Allocator|Arena|Chunk|Cache)|util\\.(Recycler|ResourceLeak))",
             // Caches, buffers and histories that need more than N cycles to reach their limits.
-            "(raft\\.Entry|\\$BufferedEvent|\\.BytesWriter|\\.RowMap|\\.ChunkPool|\\.InnerNodeCache)$",
+            "(raft\\.Entry|\\$BufferedEvent|\\.BytesWriter)$",
+            "\\.(RowMap|ChunkPool|InnerNodeCache|XodusLogReader)$",
             "(NodeEventLog\\.events|ReceivedProbeHistory\\.arrivals|FileWalSegments\\.files)$",
             // Dropped tables are counted only once the tables have a second file.
             "FileUtilization\\.uncountedTrees$",
