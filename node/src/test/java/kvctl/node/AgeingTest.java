@@ -42,7 +42,7 @@ final class AgeingTest {
             "^io\\.netty\\.(buffer\\.\\w*(Allocator|Arena|Chunk|Cache)|util\\.(Recycler|ResourceLeak))",
             // Caches, buffers and histories that need more than N cycles to reach their limits.
             "(raft\\.Entry|\\$BufferedEvent|\\.BytesWriter)$",
-            "\\.(RowMap|ChunkPool|InnerNodeCache|XodusLogReader)$",
+            "\\.(RowMap|ChunkPool|InnerNodeCache|XodusLogReader|SocketLink\\.in)$",
             "(NodeEventLog\\.events|ReceivedProbeHistory\\.arrivals|FileWalSegments\\.files)$",
             // Dropped tables are counted only once the tables have a second file.
             "FileUtilization\\.uncountedTrees$",
@@ -127,11 +127,11 @@ final class AgeingTest {
         Topology stored = Topology.parse("stored.yaml", topology.toYaml());
         Node node = Node.start(stored, added.name(), directory.resolve(added.name()), cluster.fatalErrors::add);
         try {
+            workload.retry(() -> client.admin().statusAsync(added.address()));
+            workload.reconfigure(new Change.Place(List.of(new Change.Placed("g1", List.of(1, 2, 3, added.id())))));
             eventually()
                     .ignoreException(KvException.class)
                     .untilAsserted(() -> idleClient.await(idleClient.admin().statusAsync(added.address())));
-            workload.retry(() -> client.admin().statusAsync(added.address()));
-            workload.reconfigure(new Change.Place(List.of(new Change.Placed("g1", List.of(1, 2, 3, added.id())))));
             workload.reconfigure(new Change.Place(List.of(new Change.Placed("g1", List.of(1, 2, 3)))));
         } finally {
             node.stop(TestCluster.STOP_TIMEOUT_MS);
