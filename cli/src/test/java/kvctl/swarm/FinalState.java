@@ -19,7 +19,7 @@ final class FinalState {
     /**
      * The data that remains in the store.
      *
-     * @param bytes the size of all keys and values
+     * @param bytes the size of all keys and values, and of the sessions of idempotency keys
      */
     record LiveData(long bytes, boolean hasKeysWithTtl) {}
 
@@ -95,8 +95,9 @@ final class FinalState {
         return pending.isEmpty();
     }
 
-    /** Returns the data that the latest {@link #verify} found. */
-    LiveData liveData() {
-        return new LiveData(rowBytes.values().stream().mapToLong(bytes -> bytes).sum(), hasKeysWithTtl);
+    /** Returns the data that the latest {@link #verify} found, plus the sessions, which a scan does not show. */
+    LiveData liveData(long sessionBytes) {
+        long keyBytes = rowBytes.values().stream().mapToLong(bytes -> bytes).sum();
+        return new LiveData(keyBytes + sessionBytes, hasKeysWithTtl);
     }
 }

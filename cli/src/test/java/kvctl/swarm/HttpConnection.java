@@ -129,6 +129,29 @@ final class HttpConnection extends SocketConnection {
         };
     }
 
+    /**
+     * Adds 1 to a counter, and returns the sum.
+     *
+     * @throws IOException if the connection fails or the status is not 200
+     */
+    long increment(String key, String idempotencyKey) throws IOException {
+        try {
+            connectIfNecessary();
+            String path = "/incr?route=proxy&key=" + URLEncoder.encode(key, US_ASCII);
+            writeHead("POST " + path, "Idempotency-Key: " + idempotencyKey + "\r\n", 0);
+            flush();
+            ResponseHead head = readHead();
+            String body = readText(head);
+            if (head.status() != 200) {
+                throw new IOException(head.status() + " " + body);
+            }
+            return Long.parseLong(body);
+        } catch (IOException e) {
+            closeSocket();
+            throw e;
+        }
+    }
+
     /** Watches all keys and discards the events, until either side closes the connection. */
     void watchUntilClosed() {
         try {

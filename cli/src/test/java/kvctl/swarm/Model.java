@@ -6,6 +6,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Stream;
 import kvctl.protocol.Limits;
 import org.jspecify.annotations.Nullable;
 
@@ -95,9 +96,10 @@ final class Model {
         return bytes > (isAppend ? Limits.MAX_VALUE_BYTES : Limits.MAX_TXN_ACCESSED_BYTES);
     }
 
-    /** Returns whether the model covers a key. The change feed and the short jobs check their keys themselves. */
+    /** Returns whether the model covers a key. The writers of the other keys check them themselves. */
     static boolean covers(String key) {
-        return !key.startsWith(ChangeFeed.PREFIX) && !key.startsWith(ShortJobs.PREFIX);
+        return Stream.of(ChangeFeed.PREFIX, ShortJobs.PREFIX, BusyKey.PREFIX, IdempotentWriter.PREFIX)
+                .noneMatch(key::startsWith);
     }
 
     /** Adds writes of small values to keys that the model does not cover to {@link #writtenBytes}. */

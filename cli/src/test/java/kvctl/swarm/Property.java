@@ -14,6 +14,8 @@ enum Property {
     MODEL,
     /** Before the first fault, no write has an unknown outcome. */
     UNKNOWN_OUTCOME,
+    /** A write with an idempotency key takes effect once, and every retry returns its original result. */
+    IDEMPOTENCY,
     /** A watch delivers each event once and in order, unless it fails explicitly where the manual allows that. */
     WATCH,
     /** A node accepts the guaranteed connections and watches, and any refusal names the limit and its setting. */

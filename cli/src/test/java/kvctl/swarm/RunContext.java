@@ -1,5 +1,7 @@
 package kvctl.swarm;
 
+import kvctl.client.KvException;
+
 /** The state that all parts of one seed's load share. */
 record RunContext(Scenario scenario, SwarmCluster cluster, Model model, Violations violations, FaultTimeline faults) {
     ConnectionFactory newConnectionFactory() {
@@ -9,6 +11,16 @@ record RunContext(Scenario scenario, SwarmCluster cluster, Model model, Violatio
     /** Returns whether a node has exited or the cluster has stalled, so that more load would be pointless. */
     boolean isAborted() {
         return cluster.hasNodeExited() || violations.contains(Property.PROGRESS);
+    }
+
+    /** Checks that a valid request outside the model was not rejected, or left in doubt before the first fault. */
+    void checkFailure(String subject, KvException failure) {
+        String description = subject + " failed with " + failure.code() + ": " + failure.getMessage();
+        if (failure.outcome() == KvException.Outcome.UNKNOWN && !faults.hasFaultBegun()) {
+            violations.add(Property.UNKNOWN_OUTCOME, description);
+        } else if (!failure.code().retryable()) {
+            violations.add(Property.MODEL, description);
+        }
     }
 
     /**

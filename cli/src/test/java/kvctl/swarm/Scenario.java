@@ -20,7 +20,9 @@ record Scenario(
         Jobs jobs,
         BackgroundOperation background,
         int backgroundPhase,
-        int deletedPercent) {
+        int deletedPercent,
+        BusyPeriods busyPeriods,
+        IdempotentWrites idempotentWrites) {
     /** The size and settings of the cluster. Every node has a replica of every group. */
     record Layout(int nodes, int groups, int shards, int heapMib, boolean isInMemory, boolean usesTls) {
         static final int DEFAULT_HEAP_MIB = (int) (MemoryBudget.DEFAULT_HEAP_BYTES >> 20);
@@ -51,6 +53,27 @@ record Scenario(
         static final Jobs NONE = new Jobs(0, Protocol.NATIVE, 0);
     }
 
+    /**
+     * The periods of the {@link BusyKey}, each of which writes to one shard.
+     *
+     * @param count the number of periods, unless the time runs out first
+     * @param writes the number of writes in each period
+     * @param hasWatch whether the writer watches an unrelated key
+     */
+    record BusyPeriods(int count, int writes, boolean hasWatch) {
+        static final BusyPeriods NONE = new BusyPeriods(0, 0, false);
+    }
+
+    /**
+     * The writes of the {@link IdempotentWriter}.
+     *
+     * @param count the number of writes, unless the time runs out first
+     * @param repeatInterval one in this many successful writes is sent again
+     */
+    record IdempotentWrites(int count, Protocol protocol, int repeatInterval) {
+        static final IdempotentWrites NONE = new IdempotentWrites(0, Protocol.NATIVE, 1);
+    }
+
     /** Returns the parameters as indented lines. */
     String describe() {
         StringBuilder text = new StringBuilder("  cluster: " + layout + "; " + keySpace + "\n");
@@ -63,6 +86,14 @@ record Scenario(
         if (jobs.count() > 0) {
             text.append(
                     "  jobs: " + jobs.count() + " over " + jobs.protocol() + " with " + jobs.burst() + " puts each\n");
+        }
+        if (busyPeriods.count() > 0) {
+            text.append("  busy key: " + busyPeriods.count() + " periods of " + busyPeriods.writes() + " writes"
+                    + (busyPeriods.hasWatch() ? ", with a watch\n" : "\n"));
+        }
+        if (idempotentWrites.count() > 0) {
+            text.append("  idempotency keys: " + idempotentWrites.count() + " over " + idempotentWrites.protocol()
+                    + ", 1 in " + idempotentWrites.repeatInterval() + " repeated\n");
         }
         if (background != BackgroundOperation.NONE) {
             text.append("  background: " + background + " from phase " + (backgroundPhase + 1) + "\n");

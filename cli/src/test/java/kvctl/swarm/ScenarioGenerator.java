@@ -38,6 +38,9 @@ final class ScenarioGenerator {
     /** Limit on prefix watches times shards. With the key watches, it stays below the guaranteed 100,000 watches. */
     private static final int MAX_WATCHED_SHARDS = 64_000;
 
+    /** A leak of a few bytes per event exceeds the reserve of {@link HeapChecker} only after millions of writes. */
+    private static final int MAX_BUSY_WRITES = 10_000_000;
+
     private static final int MIN_LARGE_VALUE_BYTES = 100_000;
     private static final int SHORT_TTL_MS = 1_000;
     private static final int LONG_TTL_MS = 3_600_000;
@@ -83,6 +86,7 @@ final class ScenarioGenerator {
                         operation.isReadOnly() || operation == BackgroundOperation.RESTART_ALL ? 2 : 1, operation)
                         .stream())
                 .toList());
+        // New parameters are drawn last, so that a seed keeps its other parameters.
         return new Scenario(
                 seed,
                 layout,
@@ -92,7 +96,9 @@ final class ScenarioGenerator {
                 random.nextInt(3) == 0 ? pickJobs() : Scenario.Jobs.NONE,
                 random.nextInt(5) == 0 ? BackgroundOperation.NONE : background,
                 random.nextInt(phases.get(0).isPreload() ? 1 : 0, phases.size()),
-                pick(0, 90, 100, 100));
+                pick(0, 90, 100, 100),
+                random.nextInt(3) == 0 ? pickBusyPeriods() : Scenario.BusyPeriods.NONE,
+                random.nextInt(3) == 0 ? pickIdempotentWrites() : Scenario.IdempotentWrites.NONE);
     }
 
     /** Picks a phase that stores large values without overloading the cluster, so that later phases find them. */
@@ -264,6 +270,20 @@ final class ScenarioGenerator {
         Protocol protocol = pickProtocol();
         int burst = protocol == Protocol.NATIVE ? pick(1, ShortJobs.LARGE_BURST, ShortJobs.LARGE_BURST) : pick(1, 16);
         return new Scenario.Jobs(2_000, protocol, burst);
+    }
+
+    /** Picks periods that are short, or that fill the event history of a node without or with a watch. */
+    private Scenario.BusyPeriods pickBusyPeriods() {
+        int writes = pick(40_000, 40_000, 140_000, BusyKey.WRITES_PER_TRANSACTION);
+        return new Scenario.BusyPeriods(
+                Math.min(layout.shards() * 2, MAX_BUSY_WRITES / writes),
+                writes,
+                writes > 40_000 || random.nextBoolean());
+    }
+
+    private Scenario.IdempotentWrites pickIdempotentWrites() {
+        Protocol protocol = random.nextInt(4) == 0 ? Protocol.HTTP : Protocol.NATIVE;
+        return new Scenario.IdempotentWrites(protocol == Protocol.NATIVE ? 400_000 : 2_000, protocol, pick(1, 15, 15));
     }
 
     private int pick(int... values) {

@@ -20,6 +20,9 @@ final class SeedRun {
     /** The time that a phase gets even if the earlier phases took longer than planned. */
     private static final Duration MIN_PHASE_TIME = Duration.ofSeconds(2);
 
+    /** The time for which the busy key and the writes with idempotency keys may go on after the last phase. */
+    private static final Duration AGEING_TIME = Duration.ofSeconds(20);
+
     private final SwarmOptions options;
     private final Scenario scenario;
     private final SwarmCluster cluster;
@@ -73,17 +76,29 @@ final class SeedRun {
             return;
         }
         try (Probe probe = new Probe(context);
-                ShortJobs jobs = new ShortJobs(context)) {
+                ShortJobs jobs = new ShortJobs(context);
+                BusyKey busyKey = new BusyKey(context);
+                IdempotentWriter idempotentWriter = new IdempotentWriter(context)) {
             probe.start();
             jobs.start();
             fleet.startChanges();
-            runPhases(context, random);
+            runPhases(context, random, () -> {
+                busyKey.start();
+                idempotentWriter.start();
+            });
             violations.setStage("after the phases");
+            long deadlineNs = System.nanoTime() + AGEING_TIME.toNanos();
             if (scenario.jobs().count() > 0) {
                 results.add("result of the jobs: " + jobs.finish());
             }
+            if (scenario.busyPeriods().count() > 0) {
+                results.add("result of the busy key: " + busyKey.finish(deadlineNs));
+            }
+            if (scenario.idempotentWrites().count() > 0) {
+                results.add("result of the idempotency keys: " + idempotentWriter.finish(deadlineNs));
+            }
             fleet.finishChanges();
-            verifyAndDelete(context, random);
+            verifyAndDelete(context, random, idempotentWriter.sessionBytes());
             summary.add("longest probe " + probe.longestWaitMs() + " ms");
         }
         if (!context.isAborted()) {
@@ -95,13 +110,17 @@ final class SeedRun {
         }
     }
 
-    private void runPhases(RunContext context, SplittableRandom random) {
+    /** Runs the phases. The additional load starts after a preload, which would otherwise store too few values in time. */
+    private void runPhases(RunContext context, SplittableRandom random, Runnable startAdditionalLoad) {
         BackgroundRunner background = new BackgroundRunner(context);
         long endNs = System.nanoTime() + LOAD_TIME.toNanos();
         List<Phase> phases = scenario.phases();
         try {
             for (int i = 0; i < phases.size() && !context.isAborted(); i++) {
                 disk.recordPhaseStart(context.model());
+                if (i == (phases.get(0).isPreload() ? 1 : 0)) {
+                    startAdditionalLoad.run();
+                }
                 if (i == scenario.backgroundPhase()) {
                     if (scenario.background().isDisruptive()) {
                         monitor.allowElections();
@@ -127,7 +146,7 @@ final class SeedRun {
         return Duration.ofNanos(Math.max(MIN_PHASE_TIME.toNanos(), shareNs));
     }
 
-    private void verifyAndDelete(RunContext context, SplittableRandom random) {
+    private void verifyAndDelete(RunContext context, SplittableRandom random, long sessionBytes) {
         monitor.checkAllNodes();
         violations.setStage("final scan");
         FinalState state = new FinalState(context);
@@ -136,7 +155,7 @@ final class SeedRun {
         }
         violations.setStage("cleanup");
         if (scenario.deletedPercent() == 0 || (state.deleteKeys(random) && !context.isAborted() && state.verify())) {
-            liveData = state.liveData();
+            liveData = state.liveData(sessionBytes);
         }
     }
 

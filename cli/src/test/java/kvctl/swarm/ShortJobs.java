@@ -70,11 +70,7 @@ final class ShortJobs implements AutoCloseable {
             }
             return true;
         } catch (KvException e) {
-            if (e.outcome() == KvException.Outcome.UNKNOWN && !context.faults().hasFaultBegun()) {
-                context.violations().add(Property.UNKNOWN_OUTCOME, "a write of a job: " + e.getMessage());
-            } else if (!e.code().retryable()) {
-                context.violations().add(Property.MODEL, "a job failed with " + e.code() + ": " + e.getMessage());
-            }
+            context.checkFailure("a job", e);
             return false;
         }
     }
