@@ -35,15 +35,11 @@ final class OutcomeTracker {
     }
 
     /**
-     * Resolves the attempt that was rejected because its session had expired, and returns true, if it is the only one in
-     * doubt. Otherwise the nodes may have applied another attempt and then forgotten it (HAZARDS E4).
+     * Resolves the attempt that was rejected because its session had expired, and returns true if no other one is
+     * in doubt. Otherwise the nodes may have applied another attempt and then forgotten it (HAZARDS E4).
      */
-    boolean tryDiscardExpiredAttempt() {
-        if (inDoubtAttempts > 1) {
-            return false;
-        }
-        inDoubtAttempts--;
-        return true;
+    boolean resolveExpiredAttempt() {
+        return --inDoubtAttempts <= 0;
     }
 
     /** Returns whether the call may have taken effect, or may still do so. */

@@ -205,9 +205,11 @@ final class RetryHandler {
      * the write is retried with a new request id. Otherwise its outcome is unknown (HAZARDS E4).
      */
     private void onSessionExpired(Call call, long rememberedFromMs) {
-        if (call.outcome.tryDiscardExpiredAttempt()) {
+        if (call.outcome.resolveExpiredAttempt()) {
             sessions.replaceExpiredSession(call, rememberedFromMs);
             backOff(call, transport.nowMs());
+        } else if (!call.pendingAttempts.isEmpty()) {
+            backOff(call, transport.nowMs()); // The other attempts may still be rejected, or report their result.
         } else {
             dispatcher.finishCall(call, null, ClientErrors.sessionExpiredError(call));
         }

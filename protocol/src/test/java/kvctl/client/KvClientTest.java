@@ -283,6 +283,23 @@ class KvClientTest {
     }
 
     @Test
+    void E4_writeInEvictedSessionSucceedsOnceItsOtherAttemptIsRejected() {
+        net.awaitResult(client.putAsync("k", "0"));
+        net.nodeState(1).paused = true;
+        cluster.leaderId = 2;
+        cluster.sessionEvictionFloorMs = net.epochMs() + 50_000;
+        AtomicInteger puts = new AtomicInteger();
+        cluster.interceptor = (nodeId, request) -> {
+            puts.addAndGet(nodeId == 2 && request instanceof Request.Put ? 1 : 0);
+            return null;
+        };
+        CompletableFuture<Result> put = client.putAsync(utf8("k"), utf8("1"));
+        net.runUntil(() -> puts.get() == 2 || put.isDone(), 1_500);
+        net.resumeNode(net.nodeState(1));
+        assertThat(net.awaitResult(put).version()).isEqualTo(2);
+    }
+
+    @Test
     void E3_inFlightWritesAreLimitedToSessionWindow() {
         List<Request.Tag> tags = new ArrayList<>();
         cluster.interceptor = (nodeId, request) -> {

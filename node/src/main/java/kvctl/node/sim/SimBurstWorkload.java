@@ -62,7 +62,11 @@ final class SimBurstWorkload {
     /** Checks that the cluster accepts a large write again, which it does not if admission control has leaked memory. */
     void checkLargeWriteSucceeds(long limitMs) {
         client.setRequestTimeout(Duration.ofMillis(limitMs));
-        CompletableFuture<?> put = client.putAsync(SimWorkload.toLatin1Bytes(PREFIX), new byte[MAX_VALUE_BYTES]);
+        byte[] key = SimWorkload.toLatin1Bytes(PREFIX);
+        // A read finds out first whether the connection has broken. Otherwise the write's outcome would be unknown if
+        // its session had also been evicted (HAZARDS E4).
+        CompletableFuture<?> put =
+                client.getAsync(key).thenCompose(value -> client.putAsync(key, new byte[MAX_VALUE_BYTES]));
         cluster.await("successful write", () -> put.isDone() && !put.isCompletedExceptionally(), limitMs);
     }
 
