@@ -31,6 +31,9 @@ final class IdempotentWriter implements AutoCloseable {
      */
     private static final int NATIVE_BATCH_SIZE = 256;
 
+    /** With the smallest heap and many groups, an in-memory group has space for only a few hundred sessions. */
+    private static final int IN_MEMORY_BATCH_SIZE = 32;
+
     /** The approximate size of the two rows that a shard keeps for an idempotency key. */
     private static final int SESSION_BYTES = 64;
 
@@ -88,7 +91,8 @@ final class IdempotentWriter implements AutoCloseable {
 
     /** Completes at least one batch, and then continues until the count or the deadline is reached. */
     private void run(List<Sender> senders) {
-        int batchSize = writes.protocol() == Protocol.NATIVE ? NATIVE_BATCH_SIZE : 1;
+        int nativeBatchSize = context.scenario().layout().isInMemory() ? IN_MEMORY_BATCH_SIZE : NATIVE_BATCH_SIZE;
+        int batchSize = writes.protocol() == Protocol.NATIVE ? nativeBatchSize : 1;
         int number = 0;
         do {
             List<Increment> batch = new ArrayList<>();
