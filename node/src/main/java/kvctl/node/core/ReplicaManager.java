@@ -154,14 +154,14 @@ final class ReplicaManager implements ShardMigrator.LocalReplicas {
     }
 
     /**
-     * Returns the space that the sessions of each local group may take. A disk that is small or nearly full counts as
+     * Returns the space that the sessions of all local groups may take. A disk that is small or nearly full counts as
      * at least the size that {@code storage: memory} would have.
      */
-    long sessionBytesPerGroup() {
+    long maxSessionBytes() {
         long diskShareBytes =
                 storage.diskUsage().bytes() / SESSION_SPACE_DIVISOR + watermarks.freeBytes() / SESSION_SPACE_DIVISOR;
         long shareBytes = Math.max(diskShareBytes, self.settings().memoryBytes() / SESSION_SPACE_DIVISOR);
-        return Math.min(limits.maxSessionBytes(), shareBytes) / machines.size();
+        return Math.min(limits.maxSessionBytes(), shareBytes);
     }
 
     Topology.Service clusterServiceSettings() {

@@ -68,7 +68,7 @@ final class SessionEvictionScheduler {
     }
 
     private void checkGroup(int groupId, KvStateMachine machine, GroupEvictions evictions) {
-        long limitBytes = groups.replicaManager().sessionBytesPerGroup();
+        long limitBytes = limitBytesOf(machine);
         long stepBytes = limitBytes / STEPS_PER_LIMIT;
         long usedBytes = machine.measureSessionBytes(MEASURED_ROWS_PER_CHECK);
         if (usedBytes <= limitBytes) {
@@ -80,6 +80,14 @@ final class SessionEvictionScheduler {
         for (; remaining > 0; remaining -= EvictSessionsCommand.MAX_COUNT) {
             propose(groupId, evictions, Math.min(remaining, EvictSessionsCommand.MAX_COUNT));
         }
+    }
+
+    /** Divides the node's space for sessions among its groups, in proportion to the shards that they serve. */
+    private long limitBytesOf(KvStateMachine machine) {
+        int localShards = groups.replicaManager().stateMachinesByGroup().values().stream()
+                .mapToInt(KvStateMachine::servedShardCount)
+                .sum();
+        return groups.replicaManager().maxSessionBytes() / Math.max(1, localShards) * machine.servedShardCount();
     }
 
     private void propose(int groupId, GroupEvictions evictions, int count) {

@@ -324,6 +324,11 @@ public final class KvStateMachine implements StateMachine {
         return shards.getOrDefault(shardId).version;
     }
 
+    public int servedShardCount() {
+        reloadIfTablesReplaced();
+        return shards.served().size();
+    }
+
     /** Returns the number of client sessions in all shards that the group serves. */
     public long sessionCount() {
         reloadIfTablesReplaced();
