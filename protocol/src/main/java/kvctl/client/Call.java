@@ -153,6 +153,9 @@ final class Call implements Runnable {
     /** Whether the client issued this call itself, for example to refresh the shard map. Such calls are invisible to the user. */
     boolean internal;
 
+    /** Whether this call keeps or releases a lock, and therefore never waits behind the application's calls. */
+    final boolean isUrgent;
+
     final OutcomeTracker outcome;
 
     int attempts;
@@ -198,6 +201,7 @@ final class Call implements Runnable {
         this.pinnedAddress = builder.address;
         this.isWrite = builder.isWrite;
         this.isConfigChange = builder.isConfigChange;
+        this.isUrgent = builder.isUrgent;
         this.reads = builder.reads;
         this.rotatesNodes = builder.rotatesNodes;
         this.ack = builder.ack;
@@ -291,6 +295,7 @@ final class Call implements Runnable {
         String address;
         boolean isWrite;
         boolean isConfigChange;
+        boolean isUrgent;
         Reads reads;
         boolean rotatesNodes;
         Ack ack;

@@ -110,11 +110,23 @@ final class CallSubmitter {
     }
 
     CompletableFuture<Result> startTxn(Txn txn, @Nullable RequestId id) {
+        Call.Builder builder = newTxnCall(txn);
+        builder.requestId = id;
+        return startCallIfValid(txn.problem(), builder);
+    }
+
+    /** Starts a transaction that bypasses the client's queues. The caller must bound the number of such calls. */
+    CompletableFuture<Result> startUrgentTxn(Txn txn) {
+        Call.Builder builder = newTxnCall(txn);
+        builder.isUrgent = true;
+        return startCallIfValid(txn.problem(), builder);
+    }
+
+    private static Call.Builder newTxnCall(Txn txn) {
         Call.Builder builder = new Call.Builder(Call.operationName(txn), tag -> new Request.Transact(tag, txn));
         builder.key = txn.firstKey();
         builder.isWrite = true;
-        builder.requestId = id;
-        return startCallIfValid(txn.problem(), builder);
+        return builder;
     }
 
     Call.Builder applyReadOptions(Call.Builder builder) {
@@ -168,7 +180,7 @@ final class CallSubmitter {
         builder.sharedDeadline = sharedDeadline;
         builder.submitter = this;
         Call call = new Call(dispatcher, builder);
-        if (pendingCalls.incrementAndGet() > config.maxWaiting()) {
+        if (pendingCalls.incrementAndGet() > config.maxWaiting() && !call.isUrgent) {
             pendingCalls.decrementAndGet();
             String message = config.maxWaiting() + " requests are already waiting in this client.";
             call.future.completeExceptionally(ClientErrors.createCallError(call, KvException.Code.BUSY, message));

@@ -413,6 +413,10 @@ final class ClientErrors {
      * a key that is not valid UTF-8 is decoded as ISO-8859-1.
      */
     static String formatKey(byte[] key) {
+        return formatKey(key, MAX_DISPLAYED_KEY_LENGTH);
+    }
+
+    static String formatKey(byte[] key, int maxLength) {
         StringBuilder out = new StringBuilder();
         String text;
         try {
@@ -423,7 +427,7 @@ final class ClientErrors {
         } catch (CharacterCodingException e) {
             text = new String(key, StandardCharsets.ISO_8859_1);
         }
-        for (int i = 0; i < text.length() && i < MAX_DISPLAYED_KEY_LENGTH; i++) {
+        for (int i = 0; i < text.length() && i < maxLength; i++) {
             char c = text.charAt(i);
             if (c < ' ' || c >= 0x7f && c < 0xa0) {
                 out.append(String.format(Locale.ROOT, "\\x%02x", (int) c));
@@ -431,7 +435,7 @@ final class ClientErrors {
                 out.append(c);
             }
         }
-        return text.length() > MAX_DISPLAYED_KEY_LENGTH ? out + "..." : out.toString();
+        return text.length() > maxLength ? out + "..." : out.toString();
     }
 
     /** Returns whether a watch or a wait for a lock can continue after this failure. */

@@ -20,8 +20,8 @@ final class FlowController {
     private final List<Call> active = new ArrayList<>();
     private final ArrayDeque<Call> queued = new ArrayDeque<>();
 
-    /** The number of active calls that the client has issued itself. They do not count towards the limit. */
-    private int internalCallCount;
+    /** The number of active calls that do not count towards the limit. */
+    private int exemptCallCount;
 
     private boolean admitting;
     private boolean isSendingLargeWrites;
@@ -35,7 +35,7 @@ final class FlowController {
 
     /** Starts a call, or queues it if too many are in flight. */
     void admit(Call call) {
-        if (call.internal || hasCapacity()) {
+        if (isExempt(call) || hasCapacity()) {
             activate(call);
         } else {
             queued.add(call);
@@ -43,14 +43,18 @@ final class FlowController {
         }
     }
 
+    private static boolean isExempt(Call call) {
+        return call.internal || call.isUrgent;
+    }
+
     private boolean hasCapacity() {
-        return active.size() - internalCallCount < config.maxInFlight();
+        return active.size() - exemptCallCount < config.maxInFlight();
     }
 
     private void activate(Call call) {
         call.activeIndex = active.size();
         active.add(call);
-        internalCallCount += call.internal ? 1 : 0;
+        exemptCallCount += isExempt(call) ? 1 : 0;
         dispatcher.route(call);
     }
 
@@ -59,7 +63,7 @@ final class FlowController {
         if (call.activeIndex < 0) {
             return;
         }
-        internalCallCount -= call.internal ? 1 : 0;
+        exemptCallCount -= isExempt(call) ? 1 : 0;
         Call last = active.remove(active.size() - 1);
         if (last != call) {
             active.set(call.activeIndex, last);

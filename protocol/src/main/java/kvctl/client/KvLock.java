@@ -41,7 +41,8 @@ public final class KvLock implements AutoCloseable {
     private final CompletableFuture<KvException> lost;
     private final FutureCopies<Void> acquiredCopies;
     private final FutureCopies<KvException> lostCopies;
-    private final CompletableFuture<Void> released = new CompletableFuture<>();
+    private final CompletableFuture<Boolean> released = new CompletableFuture<>();
+    private final FutureCopies<Boolean> releasedCopies;
     private volatile LockAcquisition.@Nullable Grant grant;
     private volatile boolean isClosed;
 
@@ -62,6 +63,7 @@ public final class KvLock implements AutoCloseable {
         // The copy of a failed future has a CompletionException, which is what callbacks receive.
         this.acquiredCopies = new FutureCopies<>(transport, acquired.copy());
         this.lostCopies = new FutureCopies<>(transport, lost);
+        this.releasedCopies = new FutureCopies<>(transport, released.copy());
         this.key = key;
         this.ttlMs = ttlMs;
         this.acquisition = new LockAcquisition(client, scheduler, key, ttlMs, maxWaitMs);
@@ -105,8 +107,9 @@ public final class KvLock implements AutoCloseable {
     }
 
     /**
-     * Returns the unique id of this holder, which is the value of the lock's key. A transaction in the same shard can
-     * use it in {@link Txn.Condition#value(String, String)} to write only while the lock is held.
+     * Returns the unique id of this holder, which names its machine and process and is the value of the lock's key. A
+     * transaction in the same shard can use it in
+     * {@link Txn.Condition#value(String, String)} to write only while the lock is held.
      *
      * @throws IllegalStateException if the lock has not been acquired
      */
@@ -129,6 +132,15 @@ public final class KvLock implements AutoCloseable {
      */
     public CompletableFuture<KvException> lost() {
         return lostCopies.get();
+    }
+
+    /**
+     * Returns a future of the result of {@link #close}. It is true if the lock was held until its release, and false if
+     * it had expired, had been deleted or overwritten, or was never acquired. The future fails with a
+     * {@link KvException} if the release failed, in which case the lock may remain until its TTL has elapsed.
+     */
+    public CompletableFuture<Boolean> released() {
+        return releasedCopies.get();
     }
 
     /**
@@ -159,8 +171,7 @@ public final class KvLock implements AutoCloseable {
     /** Renews the TTL. A renewal is idempotent, so one with an unknown outcome is ignored and sent again. */
     private void renew() {
         long sentMs = scheduler.nowMs();
-        client.during(Duration.ofMillis(lossTimer.dueMs() - sentMs))
-                .txnAsync(ifStillHeld().then(Txn.Write.expire(key, ttlMs)))
+        writeIfStillHeld(Txn.Write.expire(key, ttlMs), lossTimer.dueMs() - sentMs)
                 .whenComplete((renewal, thrown) -> {
                     if (isReleasing || lost.isDone()) {
                         return;
@@ -187,8 +198,10 @@ public final class KvLock implements AutoCloseable {
         }
     }
 
-    private Txn ifStillHeld() {
-        return Txn.when(Txn.Condition.value(key, holder().getBytes(StandardCharsets.UTF_8)));
+    private CompletableFuture<Result> writeIfStillHeld(Txn.Write write, long timeoutMs) {
+        Txn txn = Txn.when(Txn.Condition.value(key, holder().getBytes(StandardCharsets.UTF_8)))
+                .then(write);
+        return client.during(Duration.ofMillis(timeoutMs)).calls.startUrgentTxn(txn);
     }
 
     private void reportLoss(KvException reason) {
@@ -215,17 +228,23 @@ public final class KvLock implements AutoCloseable {
 
     /**
      * Releases the lock, or stops waiting for it. A key that belongs to another holder is never deleted. This method
-     * waits for the cluster's response, except on the client's I/O thread or an interrupted thread. If the release
-     * fails, no exception is thrown, and the lock expires after its TTL. Closing a lock again has no effect.
+     * waits for the cluster's response, except on the client's I/O thread or an interrupted thread. It throws no
+     * exception: {@link #released} reports the result. Closing a lock again has no effect.
      */
     @Override
     public void close() {
         isClosed = true;
-        if (transport.execute(this::release) && !transport.inLoop()) {
+        if (!transport.execute(this::release)) {
+            if (grant == null) {
+                released.complete(false);
+            } else {
+                released.completeExceptionally(clientClosedError());
+            }
+        } else if (!transport.inLoop()) {
             try {
                 client.await(released);
-            } catch (KvException interrupted) {
-                // The release continues in the background, and the thread keeps its interrupt status.
+            } catch (KvException failedOrInterrupted) {
+                // After an interrupt, the release continues in the background, and the thread keeps its status.
             }
         }
     }
@@ -239,8 +258,13 @@ public final class KvLock implements AutoCloseable {
         acquisition.abort(KvException.notAppliedError(KvException.Code.CLOSED, "The lock was closed."));
         acquisition
                 .result()
-                .thenCompose(granted -> client.during(Duration.ofMillis(ttlMs))
-                        .txnAsync(ifStillHeld().then(Txn.Write.delete(key))))
-                .whenComplete((ignored, thrown) -> released.complete(null));
+                .thenCompose(granted -> writeIfStillHeld(Txn.Write.delete(key), ttlMs))
+                .whenComplete((deletion, thrown) -> {
+                    if (thrown == null || grant == null) {
+                        released.complete(thrown == null && deletion.done());
+                    } else {
+                        released.completeExceptionally(KvClient.failure(thrown));
+                    }
+                });
     }
 }

@@ -26,6 +26,7 @@ final class LockAcquisition {
     record Grant(String holder, long token, long sentMs) {}
 
     private static final long MEAN_RETRY_DELAY_MS = 100;
+    private static final int MAX_DISPLAYED_HOLDER_LENGTH = 200;
 
     private final KvClient client;
     private final KvClient linearizable;
@@ -33,6 +34,7 @@ final class LockAcquisition {
     private final byte[] key;
     private final long ttlMs;
     private final long deadlineMs;
+    private final String clientName;
     private final CompletableFuture<Grant> result = new CompletableFuture<>();
     private String holderPrefix = "";
     private int writeCount;
@@ -55,6 +57,9 @@ final class LockAcquisition {
         this.key = key;
         this.ttlMs = ttlMs;
         this.deadlineMs = scheduler.nowMs() + maxWaitMs;
+        // A simulation must not depend on the machine that runs it.
+        this.clientName = client.calls.config.name()
+                + (client.calls.transport instanceof SocketTransport socket ? "@" + socket.describeProcess() : "");
     }
 
     /** Returns the future of the lock. It fails only after an attempt to delete any key that this acquisition wrote. */
@@ -64,7 +69,7 @@ final class LockAcquisition {
 
     void start() {
         long id = client.calls.transport.random().nextLong();
-        holderPrefix = client.calls.config.name() + "-" + HexFormat.of().toHexDigits(id) + "-";
+        holderPrefix = clientName + "-" + HexFormat.of().toHexDigits(id) + "-";
         readKey();
     }
 
@@ -141,8 +146,8 @@ final class LockAcquisition {
         if (scheduler.nowMs() >= deadlineMs) {
             abort(KvException.notAppliedError(
                     KvException.Code.CONFLICT,
-                    "The lock '" + ClientErrors.formatKey(key) + "' is held by '" + ClientErrors.formatKey(read.value())
-                            + "'."));
+                    "The lock '" + ClientErrors.formatKey(key) + "' is held by '"
+                            + ClientErrors.formatKey(read.value(), MAX_DISPLAYED_HOLDER_LENGTH) + "'."));
             return;
         }
         watch = client.watch(KeyEvent.Scope.KEY, key, Long.toString(read.version()));

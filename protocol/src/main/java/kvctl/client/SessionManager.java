@@ -13,6 +13,9 @@ final class SessionManager {
     private final Transport transport;
     private final Map<Integer, DeduplicationSession> sessions = new TreeMap<>();
 
+    /** The sessions of urgent writes that have found the window of their shard's ordinary session full. */
+    private final Map<Integer, DeduplicationSession> overflowSessions = new TreeMap<>();
+
     SessionManager(CallDispatcher dispatcher, Transport transport) {
         this.dispatcher = dispatcher;
         this.transport = transport;
@@ -23,11 +26,9 @@ final class SessionManager {
      * many writes in flight, in which case the call is queued on the session.
      */
     boolean tryAssignRequestId(Call call) {
-        DeduplicationSession session = sessions.get(call.shardId);
-        if (session == null || session.isRetired()) {
-            session = new DeduplicationSession(
-                    transport.epochMs(), transport.random().nextLong());
-            sessions.put(call.shardId, session);
+        DeduplicationSession session = currentSession(sessions, call.shardId);
+        if (call.isUrgent && !session.hasWindowCapacity()) {
+            session = currentSession(overflowSessions, call.shardId);
         }
         if (!session.hasWindowCapacity()) {
             session.waitingWrites.add(call);
@@ -37,6 +38,16 @@ final class SessionManager {
         call.session = session;
         call.tag = session.allocateRequestId();
         return true;
+    }
+
+    private DeduplicationSession currentSession(Map<Integer, DeduplicationSession> byShard, int shardId) {
+        DeduplicationSession session = byShard.get(shardId);
+        if (session == null || session.isRetired()) {
+            session = new DeduplicationSession(
+                    transport.epochMs(), transport.random().nextLong());
+            byShard.put(shardId, session);
+        }
+        return session;
     }
 
     /**
@@ -69,7 +80,9 @@ final class SessionManager {
         DeduplicationSession old = call.session;
         if (!old.isRetired()) {
             old.retire();
-            sessions.put(
+            Map<Integer, DeduplicationSession> byShard =
+                    old.equals(overflowSessions.get(call.shardId)) ? overflowSessions : sessions;
+            byShard.put(
                     call.shardId,
                     old.createReplacement(transport.epochMs(), rememberedFromMs, call.backoffs, transport.random()));
             resumeWaitingWrites(old);

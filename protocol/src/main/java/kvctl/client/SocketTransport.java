@@ -184,6 +184,11 @@ final class SocketTransport implements Transport {
         return scheduler;
     }
 
+    /** Returns {@code HOST:PID} for this process. */
+    String describeProcess() {
+        return LocalProcess.HOST_AND_PID;
+    }
+
     Selector selector() {
         return selector;
     }

@@ -12,6 +12,7 @@ import java.util.concurrent.CompletableFuture;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.client.KvLock;
+import kvctl.client.Reads;
 import kvctl.client.Result;
 import kvctl.node.topology.Topology;
 import kvctl.sim.LinkFaults;
@@ -126,6 +127,62 @@ class LockScenarioTest {
         first.close();
         cluster.runFor(2_000);
         assertThat(readKey().valueAsString()).isEqualTo(second.lock().holder());
+    }
+
+    @Test
+    void holderKeepsLockWhileItsClientIsSaturated() {
+        startCluster(1);
+        Contender holder = acquire(3_000);
+        KvClient busy = holder.client().kv();
+        busy.setRequestTimeout(Duration.ofMillis(TIMEOUT_MS));
+        // Reads that are pinned to an unreachable follower fill the client's queue, and fail only slowly.
+        int follower = cluster.leaderId(1) % 3 + 1;
+        holder.client().transport().partitionFromNodes(Set.of(follower));
+        KvClient pinned = busy.with(Reads.STALE.from(follower));
+        for (int i = 0; i < 65_536; i++) {
+            pinned.getAsync("other");
+        }
+
+        cluster.runFor(4_000);
+
+        assertThat(busy.inFlight()).isGreaterThan(10_000);
+        assertThat(holder.lock().lost()).isNotDone();
+        holder.close();
+        cluster.runFor(100);
+        assertThat(readKey().done()).isFalse();
+    }
+
+    @Test
+    void renewalDoesNotWaitForWindowOfApplicationsSession() {
+        startCluster(1);
+        Contender holder = acquire(3_000);
+        KvClient busy = holder.client().kv();
+        busy.setRequestTimeout(Duration.ofMillis(TIMEOUT_MS));
+        for (int i = 0; i < 3_000; i++) {
+            busy.putAsync("{lock}other", "value");
+        }
+
+        holder.close();
+
+        assertThat(await(holder.lock().released())).isTrue();
+        assertThat(busy.inFlight()).isGreaterThan(1_000);
+    }
+
+    @Test
+    void releaseReportsWhetherLockWasStillHeld() {
+        startCluster(1);
+        Contender deleted = acquire(600_000);
+        await(observer.deleteAsync("lock"));
+        Contender partitioned = acquire(600_000);
+        Contender waiter = request(600_000, TIMEOUT_MS);
+        partitioned.client().transport().partitionFromNodes(ALL_NODES);
+
+        List.of(deleted, partitioned, waiter).forEach(Contender::close);
+
+        assertThat(await(deleted.lock().released())).isFalse();
+        assertThat(await(waiter.lock().released())).isFalse();
+        Throwable thrown = await(partitioned.lock().released().handle((ignored, failure) -> failure));
+        assertThat(thrown).hasCauseInstanceOf(KvException.class);
     }
 
     @Test
