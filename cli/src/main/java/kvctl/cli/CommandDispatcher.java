@@ -380,12 +380,18 @@ public final class CommandDispatcher implements CommandRunner {
                 return;
             }
             int end = args.indexOf("--");
-            List<String> before = end < 0 ? args : args.subList(0, end);
-            for (CommandLine.Model.PositionalParamSpec positional : command.matchedPositionals()) {
+            int countAfterSeparator = end < 0 ? 0 : args.size() - end - 1;
+            List<CommandLine.Model.PositionalParamSpec> positionals =
+                    command.matchedPositionals().stream().distinct().toList();
+            int remaining = positionals.stream()
+                    .mapToInt(positional -> positional.originalStringValues().size())
+                    .sum();
+            for (CommandLine.Model.PositionalParamSpec positional : positionals) {
                 for (String value : positional.originalStringValues()) {
-                    if (value.length() > 1
+                    boolean isBeforeSeparator = remaining-- > countAfterSeparator;
+                    if (isBeforeSeparator
+                            && value.length() > 1
                             && value.startsWith("-")
-                            && before.contains(value)
                             && !isAllowedNegativeNumber(positional, value)) {
                         throw new CommandLine.UnmatchedArgumentException(
                                 command.commandSpec().commandLine(), List.of(value));
