@@ -76,11 +76,11 @@ find_jdk() {
   on_path=$(command -v javac || true)
   if [ -n "$on_path" ]; then on_path=$(readlink -f "$on_path" 2>/dev/null || printf '%s' "$on_path"); fi
   # The launcher has the list of standard locations, so that it finds every JDK that is found here.
-  standard_javas=
-  eval "$(grep '^standard_javas=' cli/src/main/launcher/kvctl.sh)"
+  _kv_standard_javas=
+  eval "$(grep '^_kv_standard_javas=' cli/src/main/launcher/kvctl.sh)"
   IFS=:
   # shellcheck disable=SC2086 # The list must be split, and its patterns expanded.
-  set -- $standard_javas
+  set -- $_kv_standard_javas
   unset IFS
   selected=
   for home in "${JAVA_HOME:-}" "${on_path%/bin/javac}" "$@"; do

@@ -3,49 +3,52 @@
 #   KVCTL_JAVA       the java command; by default the first Java 17 or newer in JAVA_HOME, PATH or a standard location
 #   KVCTL_JAVA_OPTS  additional JVM options; they come last, so they override the launcher's own
 # JAVA_TOOL_OPTIONS, JDK_JAVA_OPTIONS and _JAVA_OPTIONS also apply, except for conflicting heap and collector options.
-min_java=17
+#
+# Assigning to a variable that the caller has exported would change it for every program that kvctl starts. The names of
+# this script's variables therefore begin with _kv_, and any other variable is passed to save_variable first.
+_kv_min_java=17
 
 # The standard locations, as patterns separated by colons. install.sh evaluates the lines that assign this variable.
-standard_javas="/usr/lib/jvm/*/bin/java:/opt/java/*/bin/java:${HOME:-/root}/.sdkman/candidates/java/current/bin/java"
-standard_javas="$standard_javas:/Library/Java/JavaVirtualMachines/*/Contents/Home/bin/java"
-standard_javas="$standard_javas:${HOME:-/root}/Library/Java/JavaVirtualMachines/*/Contents/Home/bin/java"
-standard_javas="$standard_javas:/opt/homebrew/opt/openjdk*/bin/java:/usr/local/opt/openjdk*/bin/java"
+_kv_standard_javas="/usr/lib/jvm/*/bin/java:/opt/java/*/bin/java:${HOME:-/root}/.sdkman/candidates/java/current/bin/java"
+_kv_standard_javas="$_kv_standard_javas:/Library/Java/JavaVirtualMachines/*/Contents/Home/bin/java"
+_kv_standard_javas="$_kv_standard_javas:${HOME:-/root}/Library/Java/JavaVirtualMachines/*/Contents/Home/bin/java"
+_kv_standard_javas="$_kv_standard_javas:/opt/homebrew/opt/openjdk*/bin/java:/usr/local/opt/openjdk*/bin/java"
 
 fail() {
   printf 'kvctl: %s\n' "$1" >&2
   exit 127
 }
 
-# Saves the variable named $1 before it is changed for the JVM, so that `kvctl lock` can restore it for its command.
+# Saves the variable named $1 before it is changed for the JVM, so that kvctl can restore it for other programs.
 save_variable() {
   eval "export KVCTL_SAVED_$1=\"\${$1+=\$$1}\""
 }
 
-# Sets $release to the major version of the java command $1 (empty if unknown) and $full_version to its full version.
-# Reads the JDK's "release" file. If there is none and $2 is "run", falls back to `java -version`, which is slow because
-# it starts a second JVM on every call.
+# Sets $_kv_release to the major version of the java command $1 (empty if unknown) and $_kv_full_version to its full
+# version. Reads the JDK's "release" file. If there is none and $2 is "run", falls back to `java -version`, which is
+# slow because it starts a second JVM on every call.
 detect_release() {
-  release="" home=$1
-  [ -x "$home" ] || return 0
-  if [ -h "$home" ]; then
-    for real in /usr/lib/jvm/*/bin/java; do # The likely targets; testing them is cheaper than forking readlink.
-      if [ "$real" -ef "$home" ]; then home=$real; break; fi
+  _kv_release="" _kv_home=$1
+  [ -x "$_kv_home" ] || return 0
+  if [ -h "$_kv_home" ]; then
+    for _kv_real in /usr/lib/jvm/*/bin/java; do # The likely targets; testing them is cheaper than forking readlink.
+      if [ "$_kv_real" -ef "$_kv_home" ]; then _kv_home=$_kv_real; break; fi
     done
   fi
-  if [ -h "$home" ]; then home=$(readlink -f "$home" 2>/dev/null) || home=$1; fi
-  home=${home%/bin/java}
-  if [ -r "$home/release" ]; then
-    while IFS='=' read -r key value; do
-      if [ "$key" = JAVA_VERSION ]; then release=${value#\"}; break; fi
-    done <"$home/release"
+  if [ -h "$_kv_home" ]; then _kv_home=$(readlink -f "$_kv_home" 2>/dev/null) || _kv_home=$1; fi
+  _kv_home=${_kv_home%/bin/java}
+  if [ -r "$_kv_home/release" ]; then
+    while IFS='=' read -r _kv_key _kv_value; do
+      if [ "$_kv_key" = JAVA_VERSION ]; then _kv_release=${_kv_value#\"}; break; fi
+    done <"$_kv_home/release"
   fi
-  if [ -z "$release" ] && [ "$2" = run ]; then
-    release=$("$1" -version 2>&1) || { release=""; return 0; }
-    release=${release#*version \"}
+  if [ -z "$_kv_release" ] && [ "$2" = run ]; then
+    _kv_release=$("$1" -version 2>&1) || { _kv_release=""; return 0; }
+    _kv_release=${_kv_release#*version \"}
   fi
-  full_version=${release%%\"*}
-  release=${release#1.} # Java 8 reports its version as 1.8.
-  release=${release%%[!0-9]*}
+  _kv_full_version=${_kv_release%%\"*}
+  _kv_release=${_kv_release#1.} # Java 8 reports its version as 1.8.
+  _kv_release=${_kv_release%%[!0-9]*}
 }
 
 # If a standard stream is closed, the next file opened would get its descriptor and be read or written by mistake.
@@ -58,10 +61,10 @@ true 3>&2 || exec 2</dev/null
 # change to the new one. A directory that exists but is not accessible by its path, for example below another user's
 # home, works as it is.
 if [ -d . ] && ! [ . -ef "${PWD:-}" ]; then
-  old_cwd=${PWD:-$(readlink "/proc/$$/cwd")}
-  old_cwd=${old_cwd%" (deleted)"}
-  { [ -n "$old_cwd" ] && cd "$old_cwd"; } 2>/dev/null || case $(readlink "/proc/$$/cwd" 2>/dev/null) in
-    "" | *" (deleted)") fail "the directory ${old_cwd:-of this shell} no longer exists; cd to another one" ;;
+  _kv_old_cwd=${PWD:-$(readlink "/proc/$$/cwd")}
+  _kv_old_cwd=${_kv_old_cwd%" (deleted)"}
+  { [ -n "$_kv_old_cwd" ] && cd "$_kv_old_cwd"; } 2>/dev/null || case $(readlink "/proc/$$/cwd" 2>/dev/null) in
+    "" | *" (deleted)") fail "the directory ${_kv_old_cwd:-of this shell} no longer exists; cd to another one" ;;
   esac
 fi
 
@@ -70,136 +73,151 @@ fi
 case ${LC_ALL:-${LC_CTYPE:-${LANG:-C}}} in
   C | POSIX)
     if [ -d /usr/lib/locale/C.utf8 ] || [ -d /usr/lib/locale/C.UTF-8 ]; then
-      if [ -n "${LC_ALL:-}" ]; then name=LC_ALL; else name=LC_CTYPE; fi
-      save_variable $name
-      export "$name=C.UTF-8"
+      if [ -n "${LC_ALL:-}" ]; then _kv_name=LC_ALL; else _kv_name=LC_CTYPE; fi
+      save_variable $_kv_name
+      export "$_kv_name=C.UTF-8"
     fi
     ;;
 esac
 
-self=$0
-case $self in
+_kv_self=$0
+case $_kv_self in
   */*) ;;
-  *) self=$(command -v -- "$self") || fail "cannot locate the kvctl executable; run it by its path" ;;
+  *) _kv_self=$(command -v -- "$_kv_self") || fail "cannot locate the kvctl executable; run it by its path" ;;
 esac
 
-java="" too_old=""
+_kv_java="" _kv_too_old=""
 if [ -n "${KVCTL_JAVA:-}" ]; then
   detect_release "$KVCTL_JAVA" run
-  [ -n "$release" ] || fail "KVCTL_JAVA=$KVCTL_JAVA is not a java command; unset it or point it to one"
-  [ "$release" -ge "$min_java" ] ||
-    fail "KVCTL_JAVA=$KVCTL_JAVA is Java $release, needs $min_java or newer; unset it or point it to a newer one"
-  java=$KVCTL_JAVA
+  [ -n "$_kv_release" ] || fail "KVCTL_JAVA=$KVCTL_JAVA is not a java command; unset it or point it to one"
+  [ "$_kv_release" -ge "$_kv_min_java" ] ||
+    fail "KVCTL_JAVA=$KVCTL_JAVA is Java $_kv_release, needs $_kv_min_java or newer; \
+unset it or point it to a newer one"
+  _kv_java=$KVCTL_JAVA
 else
-  on_path="" IFS=:
-  for each in $PATH; do # Capturing the output of "command -v" would fork a subshell.
-    if [ -f "$each/java" ] && [ -x "$each/java" ]; then on_path=$each/java; break; fi
+  _kv_on_path="" IFS=:
+  for _kv_each in $PATH; do # Capturing the output of "command -v" would fork a subshell.
+    if [ -f "$_kv_each/java" ] && [ -x "$_kv_each/java" ]; then _kv_on_path=$_kv_each/java; break; fi
   done
   # A java without a "release" file is usually a wrapper for another one, such as /usr/bin/java on macOS or a shim. Run
   # such commands only in a second pass.
-  for method in read run; do
-    too_old=""
-    for each in "${JAVA_HOME:+$JAVA_HOME/bin/java}" "$on_path" $standard_javas; do
-      detect_release "$each" $method
-      [ -n "$release" ] || continue
-      if [ "$release" -ge "$min_java" ]; then java=$each; break 2; fi
-      too_old="$too_old $release"
+  for _kv_method in read run; do
+    _kv_too_old=""
+    for _kv_each in "${JAVA_HOME:+$JAVA_HOME/bin/java}" "$_kv_on_path" $_kv_standard_javas; do
+      detect_release "$_kv_each" $_kv_method
+      [ -n "$_kv_release" ] || continue
+      if [ "$_kv_release" -ge "$_kv_min_java" ]; then _kv_java=$_kv_each; break 2; fi
+      _kv_too_old="$_kv_too_old $_kv_release"
     done
   done
   unset IFS
-  [ -n "$java" ] || fail "needs Java $min_java or newer, found ${too_old:+only Java$too_old}${too_old:-none}; \
+  [ -n "$_kv_java" ] || fail "needs Java $_kv_min_java or newer, \
+found ${_kv_too_old:+only Java$_kv_too_old}${_kv_too_old:-none}; \
 install one (Debian, Ubuntu: sudo apt install openjdk-17-jre-headless) or set KVCTL_JAVA"
 fi
 
 # Tell the JVM which standard streams are terminals, and whether stdout is a pipe. Java 17 would need native code to
 # find out.
-tty=
-[ -t 0 ] && tty=0
-[ -t 1 ] && tty=${tty}1
-[ -t 2 ] && tty=${tty}2
-[ -p /dev/fd/1 ] && tty=${tty}p
+_kv_tty=
+[ -t 0 ] && _kv_tty=0
+[ -t 1 ] && _kv_tty=${_kv_tty}1
+[ -t 2 ] && _kv_tty=${_kv_tty}2
+[ -p /dev/fd/1 ] && _kv_tty=${_kv_tty}p
 # Shells set COLUMNS but do not export it, so query the terminal width.
-if [ -t 1 ] && [ -z "${COLUMNS:-}" ] && { size=$(stty size </dev/tty); } 2>/dev/null; then
+if [ -t 1 ] && [ -z "${COLUMNS:-}" ] && { _kv_size=$(stty size </dev/tty); } 2>/dev/null; then
   save_variable COLUMNS
-  export COLUMNS="${size#* }"
+  export COLUMNS="${_kv_size#* }"
 fi
 
 # Most commands are short-lived, so optimize for startup time and a small heap. CPU-intensive commands get the full JIT
 # compiler and the default heap.
-quick_jit="-XX:TieredStopAtLevel=1 -XX:CompileThresholdScaling=5"
-plain=yes startup_opts=$quick_jit heap=-Xmx128m
-for each in "$@"; do
-  case $each in
-    --) plain="" && break ;; # Only keys, values or the command of "lock" follow.
-    --prefix) plain="" heap="" ;; # May scan, so it needs the same heap as scan.
-    --program | --program=*) plain="" startup_opts=$quick_jit ;; # The grader leaves the CPUs to the program.
-    -*) plain= ;;
-    run | check | nemesis | simulate | verify | bench) startup_opts="" heap="" ;;
-    import) startup_opts= ;;
-    scan | keys | export) heap= ;; # These buffer one page per shard, with values of up to 4 MiB.
+_kv_quick_jit="-XX:TieredStopAtLevel=1 -XX:CompileThresholdScaling=5"
+_kv_plain=yes _kv_lock="" _kv_startup_opts=$_kv_quick_jit _kv_heap=-Xmx128m
+for _kv_each in "$@"; do
+  case $_kv_each in
+    --) _kv_plain="" && break ;; # Only keys, values or the command of "lock" follow.
+    lock) _kv_lock=yes ;;
+    --prefix) _kv_plain="" _kv_heap="" ;; # May scan, so it needs the same heap as scan.
+    --program | --program=*) _kv_plain="" _kv_startup_opts=$_kv_quick_jit ;; # Leaves the CPUs to the program.
+    -*) _kv_plain= ;;
+    run | check | nemesis | simulate | verify | bench) _kv_startup_opts="" _kv_heap="" ;;
+    import) _kv_startup_opts= ;;
+    scan | keys | export) _kv_heap= ;; # These buffer one page per shard, with values of up to 4 MiB.
   esac
 done
+if [ -n "$_kv_lock" ] && [ "$_kv_each" = -- ]; then
+  # The command of "lock" inherits the JVM's limit on open files, which the JVM would raise.
+  _kv_startup_opts="$_kv_startup_opts -XX:-MaxFDLimit"
+  # A shell drops and adds variables, but Linux keeps the original environment. One variable may hold at most 128 KiB.
+  _kv_environment=$({ base64 <"/proc/$$/environ"; } 2>/dev/null)
+  [ ${#_kv_environment} -lt 131000 ] || _kv_environment=""
+  export KVCTL_CALLER_ENVIRONMENT="$_kv_environment"
+fi
 # Java 17 can load archived heap objects from a class data sharing (CDS) archive only with G1.
-collector=-XX:+UseSerialGC
-[ -n "$startup_opts" ] && [ "$release" -eq 17 ] && collector="-XX:+UseG1GC -XX:ParallelGCThreads=1 -XX:ConcGCThreads=1"
+_kv_collector=-XX:+UseSerialGC
+[ -n "$_kv_startup_opts" ] && [ "$_kv_release" -eq 17 ] &&
+  _kv_collector="-XX:+UseG1GC -XX:ParallelGCThreads=1 -XX:ConcGCThreads=1"
 # Map the CDS archive at its preferred address. Relocating it to a random address takes as long as the command itself.
-if [ "$release" -le 25 ]; then startup_opts="$startup_opts -XX:+UnlockDiagnosticVMOptions -XX:ArchiveRelocationMode=0"; fi
+if [ "$_kv_release" -le 25 ]; then
+  _kv_startup_opts="$_kv_startup_opts -XX:+UnlockDiagnosticVMOptions -XX:ArchiveRelocationMode=0"
+fi
 
 # Keep system-wide JVM options, except those that conflict with the options above and would prevent the JVM from
 # starting.
 set -f # Disable globbing, because options may contain a *.
-for name in JAVA_TOOL_OPTIONS JDK_JAVA_OPTIONS _JAVA_OPTIONS; do
-  eval "all=\${$name:-}"
-  [ -n "$all" ] || continue
-  save_variable $name
-  kept=""
-  for each in $all; do
-    case $each in
+for _kv_name in JAVA_TOOL_OPTIONS JDK_JAVA_OPTIONS _JAVA_OPTIONS; do
+  eval "_kv_all=\${$_kv_name:-}"
+  [ -n "$_kv_all" ] || continue
+  save_variable $_kv_name
+  _kv_kept=""
+  for _kv_each in $_kv_all; do
+    case $_kv_each in
       -XX:[+-]Use*GC | -XX:+AggressiveHeap) continue ;;
-      -Xm[nsx]* | -XX:*HeapSize=*) [ -z "$heap" ] || continue ;;
+      -Xm[nsx]* | -XX:*HeapSize=*) [ -z "$_kv_heap" ] || continue ;;
     esac
-    kept="$kept${kept:+ }$each"
+    _kv_kept="$_kv_kept${_kv_kept:+ }$_kv_each"
   done
-  if [ -n "$kept" ]; then export "$name=$kept"; else unset "$name"; fi
+  if [ -n "$_kv_kept" ]; then export "$_kv_name=$_kv_kept"; else unset "$_kv_name"; fi
 done
-case ${KVCTL_JAVA_OPTS:-} in *-XX:+Use*GC*) collector="" ;; esac # The JVM rejects two collectors.
-case ${KVCTL_JAVA_OPTS:-} in *-Xm[sx]*) heap="" ;; esac
+case ${KVCTL_JAVA_OPTS:-} in *-XX:+Use*GC*) _kv_collector="" ;; esac # The JVM rejects two collectors.
+case ${KVCTL_JAVA_OPTS:-} in *-Xm[sx]*) _kv_heap="" ;; esac
 
 # A node's heap is set in its topology, which takes a short-lived JVM to read.
 if [ "${1:-} ${2:-}" = "node run" ]; then
-  heap=$(
+  _kv_heap=$(
     # That JVM only reports conflicts with the system-wide options. It must not start their agents or logs.
     export KVCTL_JAVA_OPTS="${JAVA_TOOL_OPTIONS:-} ${JDK_JAVA_OPTIONS:-} ${_JAVA_OPTIONS:-} ${KVCTL_JAVA_OPTS:-}"
     unset JAVA_TOOL_OPTIONS JDK_JAVA_OPTIONS _JAVA_OPTIONS
-    # shellcheck disable=SC2086 # $quick_jit must be split into arguments.
-    "$java" $quick_jit -XX:+UseSerialGC -XX:-UsePerfData -cp "$self" kvctl.node.NodeJvmOptions "$@" </dev/null 2>/dev/null
+    # shellcheck disable=SC2086 # $_kv_quick_jit must be split into arguments.
+    "$_kv_java" $_kv_quick_jit -XX:+UseSerialGC -XX:-UsePerfData -cp "$_kv_self" \
+      kvctl.node.NodeJvmOptions "$@" </dev/null 2>/dev/null
   )
-  case $heap in
-    *"node options:"*) heap=${heap##*node options:} ;; # A wrapper for java may print more.
-    *) heap= ;;
+  case $_kv_heap in
+    *"node options:"*) _kv_heap=${_kv_heap##*node options:} ;; # A wrapper for java may print more.
+    *) _kv_heap= ;;
   esac
 fi
 
 # Use the CDS archive that `kvctl setup` created for this jar and Java version. An archive older than the jar is stale.
-case $self in
-  /*) jar=$self ;;
-  *) jar=$PWD/$self ;;
+case $_kv_self in
+  /*) _kv_jar=$_kv_self ;;
+  *) _kv_jar=$PWD/$_kv_self ;;
 esac
-case $plain${1:-} in
+case $_kv_plain${1:-} in
   yesput | yesappend | yesget | yesdelete)
     # These commands bypass the argument parser, and -cp starts slightly faster than -jar, which processes the manifest.
-    archive=data
-    set -- -cp "$self" kvctl.cli.Main "$@"
+    _kv_archive=data
+    set -- -cp "$_kv_self" kvctl.cli.Main "$@"
     ;;
   *)
-    archive=command
-    set -- -jar "$self" "$@"
+    _kv_archive=command
+    set -- -jar "$_kv_self" "$@"
     ;;
 esac
-archive=${XDG_CACHE_HOME:-${HOME:-}/.cache}/kvctl$jar/$archive-$full_version.jsa
-[ "$archive" -nt "$jar" ] || archive=
+_kv_archive=${XDG_CACHE_HOME:-${HOME:-}/.cache}/kvctl$_kv_jar/$_kv_archive-$_kv_full_version.jsa
+[ "$_kv_archive" -nt "$_kv_jar" ] || _kv_archive=
 
 # shellcheck disable=SC2086 # The option variables must be split into arguments.
-exec "$java" $collector $startup_opts $heap -Xss512k -XX:-UsePerfData -Xshare:auto \
+exec "$_kv_java" $_kv_collector $_kv_startup_opts $_kv_heap -Xss512k -XX:-UsePerfData -Xshare:auto \
   -Xlog:disable '-Xlog:all=error,cds*=off:stderr' \
-  ${archive:+"-XX:SharedArchiveFile=$archive"} -Dkvctl.tty=$tty ${KVCTL_JAVA_OPTS:-} "$@"
+  ${_kv_archive:+"-XX:SharedArchiveFile=$_kv_archive"} -Dkvctl.tty=$_kv_tty ${KVCTL_JAVA_OPTS:-} "$@"

@@ -12,6 +12,7 @@ import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.FutureTask;
@@ -277,6 +278,33 @@ final class LauncherIT {
                 .startsWith("kvctl 0.");
     }
 
+    /** Every word of the script is tried as a variable, so the test also covers variables that are added later. */
+    @Test
+    void launcherDoesNotOverwriteCallersVariables() throws Exception {
+        Path jdk = createFakeJdk("17.0.1");
+        writeExecutableScript(jdk, "exec /usr/bin/env");
+        Map<String, String> variables = new HashMap<>();
+        for (String word :
+                Files.readString(Path.of("src/main/launcher/kvctl.sh")).split("\\W+")) {
+            if (word.matches("[a-zA-Z]\\w*") && !word.matches("KVCTL_.*|PATH|PWD|IFS|LC_.*|LANG")) {
+                variables.put(word, "given");
+            }
+        }
+        List<String> expected =
+                variables.keySet().stream().map(name -> name + "=given").toList();
+        variables.put("JAVA_HOME", jdk.getParent().getParent().toString());
+
+        for (String args : List.of("get k", "lock a -- b", "node run", "bench")) {
+            String out = run(variables, "sh", "-c", COMMAND + " " + args)
+                    .out
+                    .replaceAll("(?m)^JAVA_HOME=.*", "JAVA_HOME=given");
+            assertThat(expected)
+                    .as(args)
+                    .filteredOn(entry -> out.lines().noneMatch(entry::equals))
+                    .isEmpty();
+        }
+    }
+
     @Test
     void nodesRunWithFullJitAndNoHeapLimit() throws Exception {
         Map<String, String> fake = Map.of("KVCTL_JAVA", createFakeJavaThatPrintsArgs());
@@ -477,7 +505,8 @@ final class LauncherIT {
         return Files.write(
                 copy,
                 Files.readAllLines(source).stream()
-                        .map(line -> line.startsWith("standard_javas=") ? line.replaceAll(regex, replacement) : line)
+                        .map(line ->
+                                line.startsWith("_kv_standard_javas=") ? line.replaceAll(regex, replacement) : line)
                         .toList());
     }
 

@@ -6,7 +6,10 @@ import java.nio.charset.Charset;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import kvctl.cli.program.process.CallerEnvironment;
 import kvctl.text.UserException;
 
 /**
@@ -14,11 +17,9 @@ import kvctl.text.UserException;
  * caller provided.
  */
 final class ProgramLauncher {
-    /**
-     * The prefix under which kvctl's launcher script saves each variable that it changes for the JVM. The saved value
-     * is {@code =VALUE}, or empty if the variable was not set.
-     */
-    private static final String SAVED_VARIABLE_PREFIX = "KVCTL_SAVED_";
+    /** Matches an argument that names a descriptor above 2, as the shell's {@code <(...)} does. */
+    private static final Pattern DESCRIPTOR_PATH =
+            Pattern.compile("(?:.*[=@])?(/(?:dev|proc/self)/fd/(?:[3-9]|\\d{2,}))");
 
     private final List<String> command;
 
@@ -35,12 +36,23 @@ final class ProgramLauncher {
                     "An argument of the command is not valid " + charset + ", so kvctl can't pass it on.",
                     "put the command into a script, and run that");
         }
+        command.forEach(ProgramLauncher::rejectDescriptorPath);
         String program = command.get(0);
         if (findCandidates(program).noneMatch(file -> file.isFile() && file.canExecute())) {
             throw UserException.usage(
                     "Can't run '" + program + "': "
                             + (program.contains("/") ? "it is not an executable file." : "it is not in the PATH."),
                     program.contains(" ") ? "to run a line of shell code, write: -- sh -c 'CODE'" : null);
+        }
+    }
+
+    /** Rejects the path of an open descriptor, because Java closes all but the standard streams in a child process. */
+    private static void rejectDescriptorPath(String argument) {
+        Matcher path = DESCRIPTOR_PATH.matcher(argument);
+        if (path.matches() && new File(path.group(1)).exists()) {
+            throw UserException.usage(
+                    "The command can't open " + path.group(1) + ", because it inherits only the standard streams.",
+                    "move the redirection into the command: -- bash -c 'COMMAND <(...)'");
         }
     }
 
@@ -54,24 +66,10 @@ final class ProgramLauncher {
     }
 
     ProcessTree start(Map<String, String> additionalVariables) throws IOException {
-        ProcessBuilder builder = new ProcessBuilder(command).inheritIO();
-        restoreSavedVariables(builder.environment());
+        ProcessBuilder builder =
+                CallerEnvironment.restore(new ProcessBuilder(command)).inheritIO();
         builder.environment().putAll(additionalVariables);
         return new ProcessTree(builder);
-    }
-
-    private static void restoreSavedVariables(Map<String, String> environment) {
-        for (String savedName : List.copyOf(environment.keySet())) {
-            if (savedName.startsWith(SAVED_VARIABLE_PREFIX)) {
-                String name = savedName.substring(SAVED_VARIABLE_PREFIX.length());
-                String saved = environment.remove(savedName);
-                if (saved.isEmpty()) {
-                    environment.remove(name);
-                } else {
-                    environment.put(name, saved.substring(1));
-                }
-            }
-        }
     }
 
     /** Returns the error for a program that passed validation but could not be started. */

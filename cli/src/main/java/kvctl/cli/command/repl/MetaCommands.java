@@ -20,6 +20,7 @@ import kvctl.cli.core.shell.HelpOverview;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.cli.core.syntax.Tokenizer;
+import kvctl.cli.program.process.CallerEnvironment;
 import kvctl.text.Bytes;
 import kvctl.text.Durations;
 import kvctl.text.ExitCode;
@@ -280,8 +281,9 @@ public final class MetaCommands {
         String commandLine = command.isEmpty() ? shell.console().env().getOrDefault("SHELL", "sh") : command;
         shell.console().flush();
         try {
-            Process process =
-                    new ProcessBuilder("sh", "-c", commandLine).inheritIO().start();
+            Process process = CallerEnvironment.restore(new ProcessBuilder("sh", "-c", commandLine))
+                    .inheritIO()
+                    .start();
             int exitCode = process.waitFor();
             if (exitCode != 0) {
                 shell.printInfo("exit code " + exitCode);

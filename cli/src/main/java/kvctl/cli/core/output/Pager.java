@@ -2,6 +2,7 @@ package kvctl.cli.core.output;
 
 import java.io.IOException;
 import java.io.OutputStream;
+import kvctl.cli.program.process.CallerEnvironment;
 import kvctl.text.Bytes;
 
 /** Shows long text in the user's pager. */
@@ -26,7 +27,7 @@ final class Pager {
             return false;
         }
         try {
-            Process pager = new ProcessBuilder("sh", "-c", command)
+            Process pager = CallerEnvironment.restore(new ProcessBuilder("sh", "-c", command))
                     .redirectOutput(ProcessBuilder.Redirect.INHERIT)
                     .redirectError(ProcessBuilder.Redirect.INHERIT)
                     .start();

@@ -9,6 +9,7 @@ import java.util.List;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.syntax.PastedPromptDetector;
 import kvctl.cli.core.syntax.Tokenizer;
+import kvctl.cli.program.process.CallerEnvironment;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
 
@@ -66,7 +67,7 @@ public final class CommandLineExecutor {
         console.flush();
         Process process;
         try {
-            ProcessBuilder builder = new ProcessBuilder("sh", "-c", pipe);
+            ProcessBuilder builder = CallerEnvironment.restore(new ProcessBuilder("sh", "-c", pipe));
             if (console.ownsProcessStreams()) {
                 builder.redirectOutput(ProcessBuilder.Redirect.INHERIT).redirectError(ProcessBuilder.Redirect.INHERIT);
             } else {

@@ -87,7 +87,7 @@ final class ProgramProcessTree {
         this.runIdEntry = RUN_ID_VARIABLE + "=" + runId;
         ProcessBuilder program = processBuilderInNewSession(
                 "cd -- \"$1\" && exec /bin/sh -c \"$2\"", command.workingDir(), command.line());
-        program.environment().putAll(environment);
+        CallerEnvironment.restore(program).environment().putAll(environment);
         program.environment().put(RUN_ID_VARIABLE, runId);
         this.guard = processBuilderInNewSession(GUARD_SCRIPT, runIdEntry).start();
         try {
