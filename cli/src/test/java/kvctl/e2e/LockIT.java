@@ -101,6 +101,34 @@ final class LockIT {
     }
 
     @Test
+    void argumentAfterSeparatorMayRepeatAnOption() throws Exception {
+        kvctl.runInSubprocess("lock", "job", "--wait", "5s", "--", "echo", "--wait")
+                .assertSuccess();
+        kvctl.run("-q", "put", "flag", "--", "-q").assertSuccess();
+
+        assertThat(kvctl.run("get", "flag").out()).isEqualTo("-q");
+        assertThat(kvctl.run("put", "-x", "--", "-x").assertExitCode(2).err()).contains("Unknown option '-x'");
+    }
+
+    @Test
+    void holderNamesItsProcessAndQuietAttemptIsSilent() throws Exception {
+        KvctlRunner.CommandResult result = runScript("""
+                $KVCTL lock job -- sh -c '
+                  case $KVCTL_LOCK_HOLDER in "kvctl@$(uname -n):$PPID-"*) echo named ;; esac
+                  $KVCTL -q lock job --wait 0 -- true'
+                """);
+
+        assertThat(result).isEqualTo(new KvctlRunner.CommandResult(7, "named\n", ""));
+    }
+
+    @Test
+    void lossThatOnlyTheReleaseFindsIsReported() throws Exception {
+        KvctlRunner.CommandResult result = runScript("$KVCTL lock job --ttl 10m -- $KVCTL delete job");
+
+        assertThat(result.assertExitCode(6).err()).contains("may have run without the lock");
+    }
+
+    @Test
     void signalIsForwardedAndDescendantsEndBeforeRelease() throws Exception {
         KvctlRunner.RunningCommand holder = startHolder("trap 'exit 33' HUP TERM; " + START_DESCENDANT);
         ProcessRef descendant = awaitDescendant();

@@ -6,11 +6,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import kvctl.cli.core.options.DurationConverter;
 import kvctl.cli.core.options.TtlOption;
 import kvctl.cli.core.output.KeyTextCodec;
 import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.Shell;
+import kvctl.client.KvClient;
 import kvctl.client.KvLock;
 import kvctl.cluster.view.Time;
 import kvctl.protocol.DurationFormat;
@@ -46,6 +48,7 @@ import picocli.CommandLine.Spec;
         })
 public final class LockCommand implements Callable<Integer> {
     private static final String USAGE_HINT = "kvctl lock NAME -- COMMAND";
+    private static final String MAY_HAVE_RUN_UNLOCKED = " The command has exited, but may have run without the lock.";
     private static final long WAITING_NOTE_DELAY_MS = 1_000;
 
     /** The longest time between SIGTERM and SIGKILL. */
@@ -107,8 +110,42 @@ public final class LockCommand implements Callable<Integer> {
             if (signals.firstExitCode().isDone()) {
                 return signals.firstExitCode().join();
             }
+            if (isSkippedQuietly(lock)) {
+                return ExitCode.CONFLICT.code();
+            }
             connection.await(lock.acquired());
-            return runWhileHeld(key, lock, launcher, signals);
+            int exitCode = runWhileHeld(key, lock, launcher, signals);
+            release(key, lock);
+            return exitCode;
+        }
+    }
+
+    /** Returns whether {@code -q --wait 0} has found the lock held, which is routine under cron. */
+    private boolean isSkippedQuietly(KvLock lock) {
+        Throwable failure = lock.acquired().handle((ignored, thrown) -> thrown).join();
+        return failure != null
+                && KvClient.failure(failure).getMessage().contains("' is held by '")
+                && waitMs != null
+                && waitMs == 0
+                && shell.settings().isQuiet()
+                && !shell.settings().outputFormat().isJson();
+    }
+
+    /** Releases the lock after its command has exited. A failed release does not change the exit code. */
+    private void release(byte[] key, KvLock lock) {
+        lock.close();
+        String subject = "The lock " + KeyTextCodec.formatForMessage(key);
+        try {
+            if (!lock.released().join()) {
+                throw new UserException(
+                        ExitCode.UNKNOWN_OUTCOME,
+                        subject + " has expired, or was deleted or overwritten." + MAY_HAVE_RUN_UNLOCKED,
+                        null);
+            }
+        } catch (CompletionException e) {
+            shell.console()
+                    .printErr(subject + " could not be released, and may remain held until its TTL has elapsed. "
+                            + KvClient.failure(e).getMessage());
         }
     }
 
@@ -159,7 +196,7 @@ public final class LockCommand implements Callable<Integer> {
             if (wasRunning || mayHaveExpired) {
                 String consequence = wasRunning
                         ? " The command was terminated, and its work may be incomplete."
-                        : " The command has exited, but may have run without the lock.";
+                        : MAY_HAVE_RUN_UNLOCKED;
                 throw new UserException(ExitCode.UNKNOWN_OUTCOME, describeLoss(key, lock) + consequence, null);
             }
             return processes.exitCode();
