@@ -217,7 +217,12 @@ esac
 _kv_archive=${XDG_CACHE_HOME:-${HOME:-}/.cache}/kvctl$_kv_jar/$_kv_archive-$_kv_full_version.jsa
 [ "$_kv_archive" -nt "$_kv_jar" ] || _kv_archive=
 
+# The JVM suspends its threads with SIGUSR2, and crashes if another process sends it. Make it use SIGVTALRM instead.
+save_variable _JAVA_SR_SIGNUM
+export _JAVA_SR_SIGNUM=26
+
+# The JVM always answers SIGQUIT with a thread dump, which DisplayVMOutputToStderr keeps out of standard output.
 # shellcheck disable=SC2086 # The option variables must be split into arguments.
 exec "$_kv_java" $_kv_collector $_kv_startup_opts $_kv_heap -Xss512k -XX:-UsePerfData -Xshare:auto \
-  -Xlog:disable '-Xlog:all=error,cds*=off:stderr' \
+  -XX:+DisplayVMOutputToStderr -Xlog:disable '-Xlog:all=error,cds*=off:stderr' \
   ${_kv_archive:+"-XX:SharedArchiveFile=$_kv_archive"} -Dkvctl.tty=$_kv_tty ${KVCTL_JAVA_OPTS:-} "$@"

@@ -6,7 +6,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalInt;
-import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import kvctl.cli.command.launch.LocalNodeProcessControl;
@@ -17,10 +16,10 @@ import kvctl.cli.core.shell.CommandLineExecutor;
 import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.HelpPrinter;
-import kvctl.cli.core.shell.InterruptPolicy;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.WriteRequest;
 import kvctl.cli.core.syntax.CommandTable;
+import kvctl.cli.core.syntax.InterruptPolicy;
 import kvctl.cli.core.syntax.Tokenizer;
 import kvctl.cli.verify.workload.FaultLog;
 import kvctl.cli.verify.workload.SystemUnderTest;
@@ -160,8 +159,8 @@ public final class CommandDispatcher implements CommandRunner {
     }
 
     @Override
-    public void runRepl(Consumer<Runnable> onStart) {
-        Repl.run(shell, this, onStart);
+    public void runRepl() {
+        Repl.run(shell, this);
     }
 
     @Override
@@ -346,18 +345,17 @@ public final class CommandDispatcher implements CommandRunner {
                         last.commandSpec().commandLine(),
                         "'" + last.commandSpec().qualifiedName() + "' needs a subcommand.");
             }
-            checkFormatAndStoreSupported(last.commandSpec());
-            if (shell.interruptPolicy() == InterruptPolicy.QUICK) {
-                // A command that runs as a step of another one keeps the policy of the outer command.
-                String name = last.commandSpec().qualifiedName();
-                shell.setInterruptPolicy(InterruptPolicy.forCommand(name.substring(name.indexOf(' ') + 1)));
+            String[] names = last.commandSpec().qualifiedName().split(" ");
+            CommandTable.CommandInfo row = CommandTable.lookup(Arrays.copyOfRange(names, 1, names.length));
+            checkFormatAndStoreSupported(last.commandSpec(), row);
+            // A command that runs as a step of another one keeps the policy of the outer command.
+            if (row != null && shell.interruptPolicy() == InterruptPolicy.QUICK) {
+                shell.setInterruptPolicy(row.interruptPolicy());
             }
             return new CommandLine.RunLast().execute(result);
         }
 
-        private void checkFormatAndStoreSupported(CommandSpec command) {
-            String[] names = command.qualifiedName().split(" ");
-            CommandTable.CommandInfo row = CommandTable.lookup(Arrays.copyOfRange(names, 1, names.length));
+        private void checkFormatAndStoreSupported(CommandSpec command, CommandTable.@Nullable CommandInfo row) {
             try {
                 if (row != null && row.rejectsRawFormat()) {
                     shell.rejectRawFormat(row.name());

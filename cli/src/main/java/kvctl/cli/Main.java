@@ -11,6 +11,7 @@ import kvctl.cli.core.output.TtyDetector;
 import kvctl.cli.core.shell.CancellableInputStream;
 import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.shell.SignalDispatcher;
 import kvctl.cli.core.shell.WriteRequest;
 import kvctl.cli.core.syntax.Tokenizer;
 import kvctl.net.JvmDnsCache;
@@ -29,10 +30,13 @@ public final class Main {
             Runtime.getRuntime().halt(ExitCode.CONFIG.code());
         }
         JvmDnsCache.shortenBeforeFirstLookup();
-        int code = run(Console.forStandardStreams(), RawArgumentReader.recoverOriginalArguments(args));
-        // Halt the JVM without waiting for background threads: everything that needs an orderly shutdown is already
-        // closed.
-        Runtime.getRuntime().halt(code);
+        int code;
+        try {
+            code = run(Console.forStandardStreams(), RawArgumentReader.recoverOriginalArguments(args));
+        } finally {
+            SignalDispatcher.finishCommand();
+        }
+        SignalDispatcher.exit(code);
     }
 
     /**
@@ -56,8 +60,6 @@ public final class Main {
         } catch (UserException e) { // Flushing the remaining output failed.
             console.printErr(e.getMessage());
             return e.code().code();
-        } finally {
-            shell.shutdownHook().setCommandRunning(false);
         }
     }
 
@@ -65,7 +67,7 @@ public final class Main {
         Console console = shell.console();
         boolean isNodeRun = args.length > 2 && args[0].equals("node") && args[1].equals("run");
         if (console.ownsProcessStreams() && !isNodeRun) {
-            Runtime.getRuntime().addShutdownHook(shell.shutdownHook());
+            SignalDispatcher.install(shell);
             console.setIn(new CancellableInputStream(shell, console.in()));
         }
         if (args.length > 0 && args[0].equals(CompletionRequestHandler.COMMAND)) {

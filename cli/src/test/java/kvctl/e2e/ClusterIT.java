@@ -269,6 +269,16 @@ final class ClusterIT {
         assertThat(nodeStates()).containsOnly(State.STOPPED);
     }
 
+    @Test
+    void repeatedSighupOfLauncherStopsNodesGracefully() throws Exception {
+        KvctlRunner.RunningCommand launcher = startInForeground("--nodes", "1");
+        String hangUps =
+                "for i in $(seq 1000); do kill -HUP " + launcher.process().pid() + " || exit; sleep 0.01; done";
+        new ProcessBuilder("sh", "-c", hangUps).start().waitFor();
+        assertThat(launcher.awaitExit().assertExitCode(129).err()).contains("Data is kept in " + demo.root());
+        assertThat(nodeStates()).containsOnly(State.STOPPED);
+    }
+
     @Tag("smoke")
     @Test
     void nodeCrashIsReportedAndRemainingNodesKeepServing() throws Exception {

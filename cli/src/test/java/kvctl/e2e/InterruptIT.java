@@ -17,7 +17,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
-import kvctl.cli.core.shell.InterruptPolicy;
+import kvctl.cli.core.syntax.InterruptPolicy;
 import kvctl.e2e.KvctlRunner.CommandResult;
 import kvctl.e2e.KvctlRunner.RunningCommand;
 import org.junit.jupiter.api.AfterAll;
@@ -35,7 +35,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /**
  * Interrupts commands with real signals. Each command is first held at a known point: by a server that never responds,
  * a pipe, a question, or a node whose JVM pauses at startup. The tests of the workloads, such as {@code BenchIT}, cover
- * the commands that have their own signal handlers.
+ * the commands that stop by themselves.
  */
 @Tag("long")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)

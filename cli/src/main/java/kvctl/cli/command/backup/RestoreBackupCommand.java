@@ -16,6 +16,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.output.TemporaryFiles;
 import kvctl.cli.core.shell.CancellableInputStream;
 import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.KeyProgress;
@@ -171,7 +172,7 @@ public final class RestoreBackupCommand implements Callable<Integer> {
             }
         } finally {
             if (isTempFile) {
-                Files.delete(input);
+                TemporaryFiles.delete(input);
             }
         }
     }
@@ -206,15 +207,15 @@ public final class RestoreBackupCommand implements Callable<Integer> {
                     "Standard input is already used for the commands, so it can't supply a backup, too.", null);
         }
         Path copy = Files.createTempFile("kvctl-restore", ".backup");
-        copy.toFile().deleteOnExit(); // A signal may end the process before the command deletes the file.
+        TemporaryFiles.register(copy);
         try (InputStream in = isStdin ? shell.console().in() : CancellableInputStream.open(shell, Path.of(file))) {
             Files.copy(in, copy, StandardCopyOption.REPLACE_EXISTING);
             return copy;
         } catch (Shell.CancelledException e) {
-            Files.deleteIfExists(copy);
+            TemporaryFiles.delete(copy);
             throw e;
         } catch (IOException e) {
-            Files.deleteIfExists(copy);
+            TemporaryFiles.delete(copy);
             throw new UserException(
                     ExitCode.CONFIG,
                     "Cannot copy " + (isStdin ? "standard input" : file) + " to " + copy + ": "

@@ -18,6 +18,8 @@ import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.shell.SignalDispatcher;
+import kvctl.cli.core.shell.StopRequest;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.cli.program.host.ExternalProgramDiagnostic;
 import kvctl.cluster.local.ClusterDir;
@@ -170,8 +172,10 @@ final class ClusterUpCommand implements Callable<Integer> {
         }
         NodeProcessManager manager = new NodeProcessManager(plan.dir());
         Optional<ClusterDir> before = CurrentCluster.resolve(shell);
-        try (SignalHandler signals =
-                new SignalHandler(shell.console().ownsProcessStreams(), () -> killNodesAndHalt(manager, plan))) {
+        SignalDispatcher.Registration killOnAbort =
+                SignalDispatcher.on(SignalDispatcher.Event.ABORT, () -> killNodes(manager, plan));
+        try (killOnAbort;
+                StopRequest stop = new StopRequest(shell)) {
             StartupProgressPrinter progress = new StartupProgressPrinter(shell);
             // Another command may be starting the same cluster right now, so the plan is computed again once the lock
             // is held.
@@ -179,13 +183,13 @@ final class ClusterUpCommand implements Callable<Integer> {
                     shell,
                     plan.dir(),
                     waitMs,
-                    () -> signals.exitCode() != 0,
-                    () -> startNodes(createPlan(home, plan.dir().name()), waitMs, signals, progress));
+                    stop::isStopRequested,
+                    () -> startNodes(createPlan(home, plan.dir().name()), waitMs, stop, progress));
             if (boot == null) {
-                return signals.exitCode();
+                return stop.exitCode();
             }
             ClusterDir.chooseNone(home);
-            return reportStartupAndSupervise(plan, boot, before, progress.elapsedMs(), signals);
+            return reportStartupAndSupervise(plan, boot, before, progress.elapsedMs(), stop);
         }
     }
 
@@ -198,7 +202,7 @@ final class ClusterUpCommand implements Callable<Integer> {
             NodeStartupCoordinator boot,
             Optional<ClusterDir> before,
             long readyMs,
-            SignalHandler signals)
+            StopRequest stop)
             throws IOException {
         GlobalSettings clusterSettings =
                 shell.baseSettings().withCluster(plan.dir().name());
@@ -225,7 +229,7 @@ final class ClusterUpCommand implements Callable<Integer> {
             shell.console().setImpliedOption("--detach");
             return code;
         }
-        int sessionCode = new ForegroundClusterSession(shell, plan, boot.startedProcesses(), signals)
+        int sessionCode = new ForegroundClusterSession(shell, plan, boot.startedProcesses(), stop)
                 .run(shouldOpenRepl() ? commands : null);
         ClusterDownCommand.buildCdsArchives(shell);
         return sessionCode == 0 ? code : sessionCode;
@@ -294,7 +298,7 @@ final class ClusterUpCommand implements Callable<Integer> {
      * @return null if a signal interrupted the startup or the cluster is already running as requested
      */
     private @Nullable NodeStartupCoordinator startNodes(
-            ClusterStartPlan requestedPlan, long waitMs, SignalHandler signals, StartupProgressPrinter progress)
+            ClusterStartPlan requestedPlan, long waitMs, StopRequest stop, StartupProgressPrinter progress)
             throws IOException {
         NodeProcessManager manager = new NodeProcessManager(requestedPlan.dir());
         if (isAlreadyRunning(requestedPlan, manager)) {
@@ -329,7 +333,7 @@ final class ClusterUpCommand implements Callable<Integer> {
         killNodesOnAbort = true;
         try {
             boot.start(plan.topology().present());
-            ready = waitMs == 0 || boot.awaitReady(waitMs, () -> signals.exitCode() != 0);
+            ready = waitMs == 0 || boot.awaitReady(waitMs, stop::isStopRequested);
             return ready ? boot : null;
         } catch (UserException e) {
             if (program != null) {
@@ -344,7 +348,7 @@ final class ClusterUpCommand implements Callable<Integer> {
                 manager.stop(plan.nodeNames(), NodeProcessManager.STOP_TIMEOUT_MS);
                 manager.stopProgramHost();
                 plan.dir().forgetLaunch();
-                if (signals.exitCode() != 0) {
+                if (stop.isStopRequested()) {
                     shell.printInfo("Interrupted. " + ALL_STOPPED_MESSAGE);
                 }
             }
@@ -385,7 +389,7 @@ final class ClusterUpCommand implements Callable<Integer> {
                         + " stops it; --name NAME with --base-port PORT starts a second cluster");
     }
 
-    private void killNodesAndHalt(NodeProcessManager manager, ClusterStartPlan plan) {
+    private void killNodes(NodeProcessManager manager, ClusterStartPlan plan) {
         try {
             manager.kill(killNodesOnAbort ? plan.nodeNames() : List.of());
             if (killNodesOnAbort && plan.topology().program() != null) {
@@ -396,7 +400,6 @@ final class ClusterUpCommand implements Callable<Integer> {
         } catch (IOException e) {
             // Ignore the failure: this process is exiting anyway, and non-detached nodes exit with it.
         }
-        Runtime.getRuntime().halt(ExitCode.INTERRUPTED.code());
     }
 
     private void printResult(ClusterStartPlan plan, int groups, long readyMs) {

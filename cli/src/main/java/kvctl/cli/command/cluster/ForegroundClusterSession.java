@@ -9,6 +9,7 @@ import kvctl.cli.command.launch.ClusterStartPlan;
 import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.shell.StopRequest;
 import kvctl.cli.program.host.ExternalProgramDiagnostic;
 import kvctl.cluster.local.Launch;
 import kvctl.cluster.local.NodeRun.State;
@@ -37,14 +38,14 @@ final class ForegroundClusterSession {
     private final Shell shell;
     private final ClusterStartPlan plan;
     private final Map<Topology.Node, StartedProcess> processes;
-    private final SignalHandler signals;
+    private final StopRequest stop;
 
     ForegroundClusterSession(
-            Shell shell, ClusterStartPlan plan, Map<Topology.Node, StartedProcess> processes, SignalHandler signals) {
+            Shell shell, ClusterStartPlan plan, Map<Topology.Node, StartedProcess> processes, StopRequest stop) {
         this.shell = shell;
         this.plan = plan;
         this.processes = processes;
-        this.signals = signals;
+        this.stop = stop;
     }
 
     /**
@@ -56,7 +57,7 @@ final class ForegroundClusterSession {
         if (commands != null) {
             GlobalSettings base = shell.baseSettings();
             shell.setBaseSettings(base.withCluster(plan.dir().name()));
-            commands.runRepl(signals::setFirstSignalAction);
+            commands.runRepl();
             shell.setBaseSettings(base);
         } else {
             shell.printInfo("Ctrl-C stops the nodes.");
@@ -67,9 +68,8 @@ final class ForegroundClusterSession {
                 watch.close();
             }
         }
-        int code = signals.exitCode();
-        signals.markShuttingDown();
-        return stopNodes(code);
+        stopNodes();
+        return stop.exitCode();
     }
 
     private boolean isLaunchedByThisProcess() {
@@ -81,31 +81,27 @@ final class ForegroundClusterSession {
     }
 
     private void awaitShutdownRequest() {
-        try {
-            long lastReportedMs = System.currentTimeMillis();
-            while (!signals.awaitSignal(POLL_INTERVAL_MS)) {
-                for (ExternalProgramDiagnostic diagnostic : ExternalProgramDiagnostic.readOnePerKind(
-                        ProgramHostDir.forCluster(plan.dir()), lastReportedMs + 1)) {
-                    shell.printInfo(diagnostic.formatWithTime());
-                    lastReportedMs = diagnostic.atMs();
-                }
-                if (!isLaunchedByThisProcess()) {
-                    shell.printInfo("Cluster '" + plan.dir().name() + "' was stopped by another command.");
-                    return;
-                }
+        long lastReportedMs = System.currentTimeMillis();
+        while (!stop.awaitStop(POLL_INTERVAL_MS) && !Thread.currentThread().isInterrupted()) {
+            for (ExternalProgramDiagnostic diagnostic : ExternalProgramDiagnostic.readOnePerKind(
+                    ProgramHostDir.forCluster(plan.dir()), lastReportedMs + 1)) {
+                shell.printInfo(diagnostic.formatWithTime());
+                lastReportedMs = diagnostic.atMs();
             }
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
+            if (!isLaunchedByThisProcess()) {
+                shell.printInfo("Cluster '" + plan.dir().name() + "' was stopped by another command.");
+                return;
+            }
         }
     }
 
     /** Stops the running nodes gracefully. A second signal during the shutdown kills them. */
-    private int stopNodes(int code) throws IOException {
+    private void stopNodes() throws IOException {
         if (!isLaunchedByThisProcess()) {
             // Another command is stopping the cluster, or has stopped and perhaps restarted it. That command now owns
             // the nodes.
             awaitProcessExits();
-            return code;
+            return;
         }
         long startNs = System.nanoTime();
         NodeProcessManager manager = new NodeProcessManager(plan.dir());
@@ -122,7 +118,6 @@ final class ForegroundClusterSession {
         manager.stopProgramHost();
         plan.dir().forgetLaunch();
         CurrentCluster.reportChange(shell, Optional.of(plan.dir()), CurrentCluster.resolve(shell));
-        return code;
     }
 
     private void awaitProcessExits() {

@@ -15,7 +15,7 @@ import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.output.TextWidth;
 import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.shell.StopSignalHandler;
+import kvctl.cli.core.shell.StopRequest;
 import kvctl.cli.core.syntax.CommandTable;
 import kvctl.client.KvException;
 import kvctl.client.Watch;
@@ -109,7 +109,7 @@ public final class WatchCommand implements Callable<Integer> {
         KeyEvent.Scope scope = isPrefix ? KeyEvent.Scope.PREFIX : KeyEvent.Scope.KEY;
         try (Watch watch = connection.watch(scope, watched, from)) {
             connection.await(watch.begun());
-            try (StopSignalHandler stop = new StopSignalHandler(shell)) {
+            try (StopRequest stop = new StopRequest(shell)) {
                 printWatchStartedMessage(watched);
                 boolean reachedCount = streamEvents(connection, watch, stop, rows);
                 if (rows != null) {
@@ -153,7 +153,7 @@ public final class WatchCommand implements Callable<Integer> {
     }
 
     /** Prints events until the watch stops, and returns whether it stopped because {@code --count} was reached. */
-    private boolean streamEvents(ClusterConnection connection, Watch watch, StopSignalHandler stop, RowWriter rows) {
+    private boolean streamEvents(ClusterConnection connection, Watch watch, StopRequest stop, RowWriter rows) {
         long startNs = shell.clock().nowNs();
         outageReported = false;
         long remaining = count == null ? Long.MAX_VALUE : count;
@@ -179,7 +179,7 @@ public final class WatchCommand implements Callable<Integer> {
      * Waits for the next batch of events and reports outages in the meantime. Returns false if the {@code --for} time
      * elapses or a signal stops the wait.
      */
-    private boolean awaitEvents(CompletableFuture<?> next, Watch watch, StopSignalHandler stop, long startNs) {
+    private boolean awaitEvents(CompletableFuture<?> next, Watch watch, StopRequest stop, long startNs) {
         while (true) {
             long remainingMs = durationMs == null
                     ? Long.MAX_VALUE

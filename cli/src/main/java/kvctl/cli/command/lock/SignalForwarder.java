@@ -1,30 +1,27 @@
 package kvctl.cli.command.lock;
 
-import java.util.HashMap;
-import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import kvctl.cli.core.output.Console;
-import org.jline.utils.Signals;
+import kvctl.cli.core.shell.SignalDispatcher;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Handles SIGHUP, SIGINT and SIGTERM for {@code kvctl lock}. A signal ends the wait for the lock, and is forwarded to
+ * Handles signals for {@code kvctl lock}. A signal ends the wait for the lock, and is forwarded to
  * the command once that runs. This class is thread-safe.
  */
 final class SignalForwarder implements AutoCloseable {
-    private static final Map<String, Integer> EXIT_CODES = Map.of("HUP", 129, "INT", 130, "TERM", 143);
-
     private final boolean hasTerminal;
-    private final Map<String, Object> previousHandlers = new HashMap<>();
+    private final SignalDispatcher.Registration registration;
     private final CompletableFuture<Integer> firstExitCode = new CompletableFuture<>();
     private @Nullable ProcessTree target;
     private @Nullable String pendingSignal;
 
     SignalForwarder(Console console) {
         hasTerminal = console.isStdinTty() || console.isStdoutTty() || console.isStderrTty();
-        for (String name : EXIT_CODES.keySet()) {
-            previousHandlers.put(name, Signals.register(name, () -> onSignal(name)));
-        }
+        registration = SignalDispatcher.intercept(name -> {
+            onSignal(name);
+            return true;
+        });
     }
 
     /** Returns a future of the exit code that corresponds to the first signal. */
@@ -42,7 +39,7 @@ final class SignalForwarder implements AutoCloseable {
     }
 
     private synchronized void onSignal(String name) {
-        firstExitCode.complete(EXIT_CODES.get(name));
+        firstExitCode.complete(SignalDispatcher.exitCodeToEndBy(name));
         if (target == null) {
             pendingSignal = name;
             return;
@@ -56,10 +53,6 @@ final class SignalForwarder implements AutoCloseable {
 
     @Override
     public void close() {
-        previousHandlers.forEach((name, previous) -> {
-            if (previous != null) {
-                Signals.unregister(name, previous);
-            }
-        });
+        registration.close();
     }
 }

@@ -12,19 +12,21 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
-import java.util.function.Consumer;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.TerminalSettings;
 import kvctl.cli.core.shell.CommandLineExecutor;
 import kvctl.cli.core.shell.CommandRunner;
-import kvctl.cli.core.shell.InterruptPolicy;
 import kvctl.cli.core.shell.ReplListener;
 import kvctl.cli.core.shell.ScriptPosition;
 import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.shell.SignalDispatcher;
+import kvctl.cli.core.shell.SignalDispatcher.Event;
+import kvctl.cli.core.shell.SignalDispatcher.Registration;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.cli.core.syntax.CommandReader;
 import kvctl.cli.core.syntax.CommandTable;
+import kvctl.cli.core.syntax.InterruptPolicy;
 import kvctl.cli.core.syntax.PastedPromptDetector;
 import kvctl.cli.core.syntax.Tokenizer;
 import kvctl.client.Result;
@@ -44,7 +46,6 @@ import org.jline.reader.impl.LineReaderImpl;
 import org.jline.terminal.Attributes;
 import org.jline.terminal.Terminal;
 import org.jline.utils.InfoCmp.Capability;
-import org.jline.utils.Signals;
 import org.jline.widget.AutosuggestionWidgets;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
@@ -95,27 +96,24 @@ public final class Repl {
     }
 
     /**
-     * Runs the REPL on the process's terminal until the user quits.
+     * Runs the REPL on the process's terminal until the user quits or a signal other than SIGINT stops it.
      *
      * @param shell the shell whose base settings select the cluster
      * @return the exit code, which is always 0
      */
     public static int run(Shell shell, CommandRunner commands) {
-        return run(shell, commands, stop -> {});
-    }
-
-    /**
-     * Runs the REPL on the process's terminal until the user quits or the caller stops it.
-     *
-     * @param onStart called before the first prompt with an action that stops the REPL; see {@link #requestStop}
-     */
-    public static int run(Shell shell, CommandRunner commands, Consumer<Runnable> onStart) {
         TerminalSettings modes = new TerminalSettings();
         try (Terminal terminal =
                 TerminalSettings.openTerminal(KvctlHome.locate(shell.console().env()))) {
             Repl repl = new Repl(shell, commands, terminal);
-            onStart.accept(repl::requestStop);
-            return repl.runLoop();
+            Registration stop = SignalDispatcher.on(Event.STOP, repl::requestStop);
+            Registration restoreTerminal = SignalDispatcher.on(Event.ABORT, modes::close);
+            Registration interrupts = SignalDispatcher.intercept(repl::forwardInterruptSignal);
+            try (stop;
+                    restoreTerminal;
+                    interrupts) {
+                return repl.runLoop();
+            }
         } catch (IOException e) {
             throw new UserException(ExitCode.INTERNAL, "Cannot use the terminal: " + e.getMessage() + ".", null, e);
         } finally {
@@ -128,7 +126,8 @@ public final class Repl {
         stopRequested = true;
         shell.cancel();
         Thread thread = replThread;
-        if (thread != null) {
+        // An interrupt would disturb the command's cleanup, and a terminating process limits its wait anyway.
+        if (thread != null && (!commandRunning || SignalDispatcher.terminationCode(shell) == null)) {
             thread.interrupt();
         }
     }
@@ -241,29 +240,26 @@ public final class Repl {
         // The SIGINT handler stays installed for the whole session, because a Ctrl-C between the prompt and a command
         // must not terminate the REPL and the nodes that it started.
         Terminal.SignalHandler previousHandler = terminal.handle(Terminal.Signal.INT, signal -> cancelRunningCommand());
-        Object previousDumbHandler = dumb ? Signals.register("INT", this::forwardInterruptSignal) : null;
         Attributes attributes = disableControlCharEcho();
         try {
             while (!stopRequested && !shell.isOutputClosed()) {
                 pinCurrentCluster();
                 printPendingNotices();
                 updateConsoleSize();
-                shell.shutdownHook().setCommandRunning(false);
                 String text = readInput();
-                shell.shutdownHook().setCommandRunning(true);
-                if (text == null || !runInput(text)) {
+                if (text == null || stopRequested || !runInput(text)) {
                     break;
                 }
             }
         } finally {
-            if (previousDumbHandler != null) {
-                Signals.unregister("INT", previousDumbHandler);
-            }
             terminal.handle(Terminal.Signal.INT, previousHandler);
             terminal.setAttributes(attributes);
             replThread = null;
             // Clears a late interrupt from requestStop(), so that it does not affect the cleanup code.
             Thread.interrupted();
+            if (!stopRequested) {
+                shell.clearCancellation(); // Ctrl-C during the last command does not concern the REPL's caller.
+            }
             poller.close();
             saveHistory();
             if (shell.replListener() != null) {
@@ -403,8 +399,6 @@ public final class Repl {
             shell.setScriptPosition(null);
             commandRunning = false;
             shell.console().flush();
-            // After SIGTERM the process exits here, because JLine's shutdown hook has closed the terminal.
-            shell.shutdownHook().setCommandRunning(true);
         }
         return true;
     }
@@ -537,12 +531,16 @@ public final class Repl {
 
     /**
      * Forwards SIGINT to JLine's dumb terminal, which does not receive signals itself. Starts a new line first, because
-     * the underlying terminal has echoed {@code ^C}.
+     * the underlying terminal has echoed {@code ^C}. Returns false for any other signal.
      */
-    private void forwardInterruptSignal() {
+    private boolean forwardInterruptSignal(String signal) {
+        if (!signal.equals("INT")) {
+            return false;
+        }
         terminal.writer().println();
         terminal.flush();
         terminal.raise(Terminal.Signal.INT);
+        return true;
     }
 
     private void syncPollerWithSelectedCluster() {

@@ -40,7 +40,7 @@ public final class AtomicOutputStream extends OutputStream {
         Path file = SymbolicLinks.resolve(path);
         Path directory = file.toAbsolutePath().getParent();
         Path tempFile = Files.createTempFile(directory, file.getFileName() + ".", ".part");
-        tempFile.toFile().deleteOnExit(); // A signal may end the process before the stream is closed.
+        TemporaryFiles.register(tempFile);
         FileChannel channel = FileChannel.open(tempFile, StandardOpenOption.WRITE);
         return new AtomicOutputStream(Channels.newOutputStream(channel), file, tempFile, channel);
     }
@@ -84,7 +84,7 @@ public final class AtomicOutputStream extends OutputStream {
     public void close() throws IOException {
         out.close();
         if (tempFile != null) {
-            Files.deleteIfExists(tempFile);
+            TemporaryFiles.delete(tempFile);
         }
     }
 }

@@ -112,10 +112,10 @@ public final class Console {
     /** Creates a console on the standard streams of this process. */
     public static Console forStandardStreams() {
         TtyFlags ttyFlags = TtyDetector.detect();
-        OutputStream raw = new FileOutputStream(FileDescriptor.out);
+        OutputStream raw = new MonitoredOutputStream(new FileOutputStream(FileDescriptor.out));
         OutputStream out =
                 new BufferedOutputStream(TtyDetector.isStdoutPipe() ? new PipeOutputStream(raw) : raw, 1 << 16);
-        OutputStream err = new FileOutputStream(FileDescriptor.err);
+        OutputStream err = new MonitoredOutputStream(new FileOutputStream(FileDescriptor.err));
         // The stream is buffered because FileInputStream.readNBytes queries the file position, which fails on a pipe.
         InputStream in = new BufferedInputStream(new FileInputStream(FileDescriptor.in));
         Console console = new Console(in, out, err, ttyFlags, System.getenv());

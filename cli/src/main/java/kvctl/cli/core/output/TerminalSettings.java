@@ -30,6 +30,7 @@ public final class TerminalSettings implements AutoCloseable {
         Terminal terminal = TerminalBuilder.builder()
                 .name("kvctl")
                 .system(true)
+                .nativeSignals(false) // Otherwise JLine resets SIGINT, which would then skip all cleanup.
                 .type(resolveTerminalType(System.getenv("TERM")))
                 .encoding(StandardCharsets.UTF_8)
                 .jni(configureNativeLibraryDir(home)) // Without JNI, JLine runs stty, which is slower.

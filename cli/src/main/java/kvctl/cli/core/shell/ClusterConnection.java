@@ -471,7 +471,7 @@ public final class ClusterConnection implements AutoCloseable {
     /** Creates the "outcome unknown" error for a write that the user cancelled while it was in flight. */
     public UserException cancelledWriteError(
             String description, @Nullable String hint, Shell.CancelledException cause) {
-        String verb = shell.shutdownHook().signalExitCode() == null ? "cancelled" : "interrupted";
+        String verb = SignalDispatcher.terminationCode(shell) == null ? "cancelled" : "interrupted";
         return new UserException(
                 ExitCode.UNKNOWN_OUTCOME,
                 description + " was " + verb + ": outcome unknown, it may still be applied.",

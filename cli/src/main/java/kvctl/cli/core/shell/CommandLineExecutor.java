@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import kvctl.cli.core.output.Console;
+import kvctl.cli.core.output.MonitoredOutputStream;
 import kvctl.cli.core.syntax.PastedPromptDetector;
 import kvctl.cli.core.syntax.Tokenizer;
 import kvctl.cli.program.process.CallerEnvironment;
@@ -77,15 +78,15 @@ public final class CommandLineExecutor {
         } catch (IOException e) {
             return shell.errorReporter().report(UserException.usage("Cannot run sh: " + e.getMessage() + ".", null));
         }
-        ShutdownAction terminateOnSignal = new ShutdownAction(() -> {
+        SignalDispatcher.Registration terminateOnSignal = SignalDispatcher.on(SignalDispatcher.Event.TERMINATE, () -> {
             List<ProcessHandle> descendants = process.descendants().toList();
             process.toHandle().destroy();
             descendants.forEach(ProcessHandle::destroy);
         });
         process.onExit().thenRun(terminateOnSignal::close);
         Thread pump = console.ownsProcessStreams() ? null : startOutputPump(process.getInputStream(), console);
-        Console.OutputDestination previous = console.redirectOutput(
-                new Console.OutputDestination(new Console.PipeOutputStream(process.getOutputStream()), false));
+        Console.OutputDestination previous = console.redirectOutput(new Console.OutputDestination(
+                new Console.PipeOutputStream(new MonitoredOutputStream(process.getOutputStream())), false));
         int code;
         try {
             code = commands.run(args);

@@ -1,7 +1,6 @@
 package kvctl.cli.core.shell;
 
 import java.util.OptionalInt;
-import java.util.function.Consumer;
 import picocli.CommandLine;
 
 /**
@@ -34,12 +33,8 @@ public interface CommandRunner {
      */
     int runFile(String file);
 
-    /**
-     * Runs the REPL on the process's terminal until the user exits.
-     *
-     * @param onStart called before the first prompt with an action that stops the REPL; any thread may run that action
-     */
-    void runRepl(Consumer<Runnable> onStart);
+    /** Runs the REPL on the process's terminal until the user exits or a signal stops it. */
+    void runRepl();
 
     /** Returns the picocli tree of all commands and their options, for inspection. */
     CommandLine commandTree();

@@ -64,7 +64,7 @@ public final class ConfirmPrompt {
                 shell.cancel();
                 throw e;
             } catch (EndOfFileException | IOError e) {
-                shell.throwIfCancelled(); // SIGTERM closes the terminal.
+                shell.throwIfCancelled(); // SIGHUP accompanies the closing of the terminal.
                 return null;
             }
         });

@@ -100,7 +100,7 @@ public final class ErrorReporter {
 
     /** Gives an error the exit code of the signal that is terminating the process, if there is one. */
     private UserException applySignalExitCode(UserException error) {
-        ExitCode code = shell.shutdownHook().signalExitCode();
+        ExitCode code = SignalDispatcher.terminationCode(shell);
         return code == null ? error : new UserException(code, error.getMessage(), error.hint(), error);
     }
 

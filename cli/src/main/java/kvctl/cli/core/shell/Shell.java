@@ -16,6 +16,7 @@ import kvctl.cli.core.output.MessageWrapper;
 import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.syntax.CliText;
+import kvctl.cli.core.syntax.InterruptPolicy;
 import kvctl.cli.core.syntax.ReplHints;
 import kvctl.cli.core.syntax.ShellHints;
 import kvctl.client.KvClient;
@@ -36,7 +37,6 @@ public final class Shell implements AutoCloseable {
     private final Console console;
     private final @Nullable Cluster injectedCluster;
     private final ErrorReporter errors = new ErrorReporter(this);
-    private final GracefulShutdownHook shutdownHook = new GracefulShutdownHook(this);
     private GlobalSettings baseSettings;
     private GlobalSettings settings;
     private @Nullable ScriptPosition position;
@@ -555,11 +555,6 @@ public final class Shell implements AutoCloseable {
 
     public void setInterruptPolicy(InterruptPolicy policy) {
         interruptPolicy = policy;
-    }
-
-    /** Returns this shell's shutdown hook, which has no effect unless it is registered with the runtime. */
-    public GracefulShutdownHook shutdownHook() {
-        return shutdownHook;
     }
 
     /** Thrown from a blocking call when the running command is cancelled. */

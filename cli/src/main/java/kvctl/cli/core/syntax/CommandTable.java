@@ -46,7 +46,7 @@ public final class CommandTable {
      * are indented below their parent:
      *
      * <pre>
-     *   name  {@link ClusterEffect}  class  tag  : names in other tools / names in other tools after the parent command
+     *   name  {@link ClusterEffect}  {@link InterruptPolicy}  class  tag  : synonyms / synonyms after the parent command
      *   &gt; starter command for beginners : its description
      * </pre>
      *
@@ -61,143 +61,143 @@ public final class CommandTable {
      */
     private static final String TABLE = """
             = start : local clusters and kvctl itself
-            cluster       reads    command.cluster.ParentCommands$ClusterParentCommand
-              up          changes  command.cluster.ClusterUpCommand                 : up run serve / start run create new
+            cluster       reads    quick           command.cluster.ParentCommands$ClusterParentCommand
+              up          changes  process_control command.cluster.ClusterUpCommand                 : up run serve / start run create new
               > cluster up : Start three nodes and a shell. Exiting stops them.
-              down        changes  command.cluster.ClusterDownCommand               : down shutdown halt / stop halt shutdown
-              restart     changes  command.node.ClusterRestartCommand
-              repair      changes  command.node.RepairCorruptNodeCommand*
-              status      reads    command.node.ClusterStatusCommand               : / ps info top nodes
-              list        reads    command.cluster.ClusterListCommand               : clusters list / ls
-              use         reads    command.cluster.ClusterUseCommand                : use switch connect / switch select
-              logs        reads    command.node.LogsCommand                        : logs tail / log tail
-              certs       writes   command.certs.CertsCommand
-              clean       changes  command.cluster.ClusterCleanCommand
-              verify      reads    command.backup.VerifyReplicasCommand
-            repl          reads    command.repl.ReplCommand                  person
-            setup         writes   command.cluster.CdsArchiveSetupCommand
-            completion    reads    CompletionCommand              person
-            version       reads    VersionCommand                 person : ver
-            help          reads    HelpCommand                    person : man usage
+              down        changes  process_control command.cluster.ClusterDownCommand               : down shutdown halt / stop halt shutdown
+              restart     changes  process_control command.node.ClusterRestartCommand
+              repair      changes  process_control command.node.RepairCorruptNodeCommand*
+              status      reads    read            command.node.ClusterStatusCommand               : / ps info top nodes
+              list        reads    quick           command.cluster.ClusterListCommand               : clusters list / ls
+              use         reads    quick           command.cluster.ClusterUseCommand                : use switch connect / switch select
+              logs        reads    read            command.node.LogsCommand                        : logs tail / log tail
+              certs       writes   repeatable      command.certs.CertsCommand
+              clean       changes  repeatable      command.cluster.ClusterCleanCommand
+              verify      reads    read            command.backup.VerifyReplicasCommand
+            repl          reads    quick           command.repl.ReplCommand                  person
+            setup         writes   repeatable      command.cluster.CdsArchiveSetupCommand
+            completion    reads    quick           CompletionCommand              person
+            version       reads    quick           VersionCommand                 person : ver
+            help          reads    quick           HelpCommand                    person : man usage
             = data : keys and their values
-            put           writes   command.data.PutCommand                   page   : set add insert write mset setex
+            put           writes   write           command.data.PutCommand                   page   : set add insert write mset setex
               > put KEY VALUE : Store a value under a key.
-            get           reads    command.data.GetCommand                   page   : read cat exists mget
+            get           reads    read            command.data.GetCommand                   page   : read cat exists mget
               > get KEY : Print the value of a key.
-            append        writes   command.data.AppendCommand                page
-            delete        writes   command.data.DeleteCommand                page   : del rm remove unset unlink
-            cas           writes   command.data.CasCommand                   page   : setnx
-            incr          writes   command.data.IncrCommand*                        : incrby increment
-            ttl           writes   command.data.TtlCommand*                         : expire pexpire pttl
-            persist       writes   command.data.TtlCommand$RemoveTtlCommand*
-            txn           writes   command.data.TxnCommand*                         : multi exec begin transaction
-            lock          writes   command.lock.LockCommand*                        : flock mutex
-            scan          reads    command.data.ScanCommand                         : ls list dir find range
-            keys          reads    command.data.KeysCommand
-            import        writes   command.importexport.ImportKeysCommand
-            export        reads    command.importexport.ExportKeysCommand
-            send          writes   command.data.SendMaelstromMessageCommand
+            append        writes   write           command.data.AppendCommand                page
+            delete        writes   bulk_write      command.data.DeleteCommand                page   : del rm remove unset unlink
+            cas           writes   write           command.data.CasCommand                   page   : setnx
+            incr          writes   write           command.data.IncrCommand*                        : incrby increment
+            ttl           writes   write           command.data.TtlCommand*                         : expire pexpire pttl
+            persist       writes   write           command.data.TtlCommand$RemoveTtlCommand*
+            txn           writes   write           command.data.TxnCommand*                         : multi exec begin transaction
+            lock          writes   workload        command.lock.LockCommand*                        : flock mutex
+            scan          reads    read            command.data.ScanCommand                         : ls list dir find range
+            keys          reads    read            command.data.KeysCommand
+            import        writes   bulk_write      command.importexport.ImportKeysCommand
+            export        reads    save            command.importexport.ExportKeysCommand
+            send          writes   write           command.data.SendMaelstromMessageCommand
             = look : what the cluster is doing
-            status        reads    command.status.StatusOverviewCommand             : ps info nodes member members leader leaders state stat stats health healthy ping endpoint
+            status        reads    read            command.status.StatusOverviewCommand             : ps info nodes member members leader leaders state stat stats health healthy ping endpoint
               > status : Show which nodes are running and which are leaders.
-            doctor        reads    command.status.DoctorCommand*                    : diagnose checkup
-            ui            reads    ui.web.UiCommand                          person : browser gui page web
+            doctor        reads    read            command.status.DoctorCommand*                    : diagnose checkup
+            ui            reads    service         ui.web.UiCommand                          person : browser gui page web
               > ui : Watch the cluster at work, in a browser.
-            top           reads    ui.top.TopCommand                         person
-            watch         reads    command.data.WatchCommand*                       : subscribe follow
-            log           reads    ui.timeline.RaftLogCommand
-            timeline      reads    ui.timeline.TimelineCommand
-            explain       writes   ui.timeline.ExplainCommand*
-              put         writes   ui.timeline.ExplainCommand$WriteSubcommand
-              append      writes   ui.timeline.ExplainCommand$WriteSubcommand
-              get         reads    ui.timeline.ExplainCommand$ReadSubcommand
-              join        moves    command.shard.ExplainJoinCommand
-            shards        reads    command.status.ShardsCommand*                    : partitions slots regions
-            locate        reads    command.status.LocateCommand*
-            query         reads    command.shard.QueryConfigurationCommand*
+            top           reads    service         ui.top.TopCommand                         person
+            watch         reads    read            command.data.WatchCommand*                       : subscribe follow
+            log           reads    read            ui.timeline.RaftLogCommand
+            timeline      reads    read            ui.timeline.TimelineCommand
+            explain       writes   quick           ui.timeline.ExplainCommand*
+              put         writes   write           ui.timeline.ExplainCommand$WriteSubcommand
+              append      writes   write           ui.timeline.ExplainCommand$WriteSubcommand
+              get         reads    read            ui.timeline.ExplainCommand$ReadSubcommand
+              join        moves    read            command.shard.ExplainJoinCommand
+            shards        reads    read            command.status.ShardsCommand*                    : partitions slots regions
+            locate        reads    read            command.status.LocateCommand*
+            query         reads    read            command.shard.QueryConfigurationCommand*
             = break : inject and remove faults
-            kill          changes  command.node.NodeProcessCommand          page   : crash
+            kill          changes  process_control command.node.NodeProcessCommand          page   : crash
               > kill leader-of:KEY : Kill the leader of a key. Another node takes over.
-            stop          changes  command.node.NodeProcessCommand          page
-            start         changes  command.node.NodeProcessCommand          page   : revive
-            restart       changes  command.node.NodeProcessCommand          page   : reboot
-            pause         breaks   command.node.NodeProcessCommand          page   : freeze suspend
-            resume        changes  command.node.NodeProcessCommand          page   : unpause unfreeze
-            partition     breaks   command.fault.NetworkPartitionCommand     page   : split
-            isolate       breaks   command.fault.IsolateNodesCommand         page   : disconnect
-            cut           breaks   command.fault.LinkFaultCommand            page
-            delay         breaks   command.fault.DelayMessagesCommand        page
-            drop          breaks   command.fault.LinkFaultCommand            page
-            clog          breaks   command.fault.LinkFaultCommand            page
-            duplicate     breaks   command.fault.LinkFaultCommand            page
-            reorder       breaks   command.fault.ReorderMessagesCommand      page
-            throttle      breaks   command.fault.ThrottleLinksCommand        page
-            disk          breaks   command.fault.DiskFaultCommand*           page
-            clock         breaks   command.fault.ClockFaultCommand*          page
-            campaign      changes  command.shard.ForceElectionCommand*       page
-            client        writes   command.data.ClientPlacementCommand
-            faults        reads    command.fault.ListFaultsCommand
-            heal          changes  command.fault.HealFaultsCommand           page
-            mend          changes  command.node.RestoreClusterHealthCommand  page   : fix repair recover reset undo
+            stop          changes  process_control command.node.NodeProcessCommand          page
+            start         changes  process_control command.node.NodeProcessCommand          page   : revive
+            restart       changes  process_control command.node.NodeProcessCommand          page   : reboot
+            pause         breaks   process_control command.node.NodeProcessCommand          page   : freeze suspend
+            resume        changes  process_control command.node.NodeProcessCommand          page   : unpause unfreeze
+            partition     breaks   fault           command.fault.NetworkPartitionCommand     page   : split
+            isolate       breaks   fault           command.fault.IsolateNodesCommand         page   : disconnect
+            cut           breaks   fault           command.fault.LinkFaultCommand            page
+            delay         breaks   fault           command.fault.DelayMessagesCommand        page
+            drop          breaks   fault           command.fault.LinkFaultCommand            page
+            clog          breaks   fault           command.fault.LinkFaultCommand            page
+            duplicate     breaks   fault           command.fault.LinkFaultCommand            page
+            reorder       breaks   fault           command.fault.ReorderMessagesCommand      page
+            throttle      breaks   fault           command.fault.ThrottleLinksCommand        page
+            disk          breaks   fault           command.fault.DiskFaultCommand*           page
+            clock         breaks   fault           command.fault.ClockFaultCommand*          page
+            campaign      changes  reconfiguration command.shard.ForceElectionCommand*       page
+            client        writes   quick           command.data.ClientPlacementCommand
+            faults        reads    read            command.fault.ListFaultsCommand
+            heal          changes  fault           command.fault.HealFaultsCommand           page
+            mend          changes  process_control command.node.RestoreClusterHealthCommand  page   : fix repair recover reset undo
               > mend : Undo everything you broke: faults, kills and pauses.
             = judge : check the cluster's guarantees and measure its performance
-            check         changes  verify.check.CheckCommand
-              run         changes  verify.check.CheckCommand$RunSubcommand
-              start       changes  verify.check.CheckCommand$StartSubcommand
-              status      reads    verify.check.CheckCommand$StatusSubcommand
-              stop        changes  verify.check.CheckCommand$StopSubcommand
-              echo        reads    verify.check.EchoCheckCommand
-            nemesis       changes  verify.check.NemesisCommand
-              run         changes  verify.check.NemesisCommand$RunSubcommand plain
-              start       changes  verify.check.NemesisCommand$StartSubcommand plain
-              stop        changes  verify.check.NemesisCommand$StopSubcommand plain
-            simulate      reads    verify.simulate.SimulateCommand
-            verify        changes  verify.suite.VerifyCommand
-            bench         writes   verify.bench.BenchCommand                        : benchmark
-              compare     writes   verify.bench.BenchCompareCommand
+            check         changes  read            verify.check.CheckCommand
+              run         changes  workload        verify.check.CheckCommand$RunSubcommand
+              start       changes  workload        verify.check.CheckCommand$StartSubcommand
+              status      reads    read            verify.check.CheckCommand$StatusSubcommand
+              stop        changes  workload        verify.check.CheckCommand$StopSubcommand
+              echo        reads    workload        verify.check.EchoCheckCommand
+            nemesis       changes  quick           verify.check.NemesisCommand
+              run         changes  workload        verify.check.NemesisCommand$RunSubcommand plain
+              start       changes  workload        verify.check.NemesisCommand$StartSubcommand plain
+              stop        changes  workload        verify.check.NemesisCommand$StopSubcommand plain
+            simulate      reads    workload        verify.simulate.SimulateCommand
+            verify        changes  workload        verify.suite.VerifyCommand
+            bench         writes   workload        verify.bench.BenchCommand                        : benchmark
+              compare     writes   quick           verify.bench.BenchCompareCommand
             = learn : Raft and weaker consistency, demonstrated on the running cluster
-            lesson        writes   ui.lesson.LessonCommand                   class
+            lesson        writes   workload        ui.lesson.LessonCommand                   class
               > lesson : Learn Raft on this cluster: predict, then watch.
-            slow          breaks   command.fault.SlowMotionCommand*          page
-            demo          writes   verify.suite.DemoCommand*
+            slow          breaks   fault           command.fault.SlowMotionCommand*          page
+            demo          writes   workload        verify.suite.DemoCommand*
             = nodes : add, remove and move nodes and shards
-            node          moves    command.cluster.ParentCommands$NodeParentCommand
-              add         moves    command.node.NodeAddCommand*
-              remove      moves    command.node.NodeRemoveCommand*
-              replace     moves    command.node.NodeReplaceCommand*
-              run         moves    command.node.NodeRunCommand               plain
-            replica       moves    command.shard.ReplicaCommand*
-              add         moves    command.shard.ReplicaCommand$AddReplicaCommand
-              remove      moves    command.shard.ReplicaCommand$RemoveReplicaCommand
-              move        moves    command.shard.ReplicaCommand$MoveReplicaCommand
-            rebalance     moves    command.shard.RebalanceReplicasCommand*   page
-            transfer      changes  command.shard.TransferLeadershipCommand*  page
-            join          moves    command.shard.JoinGroupCommand*           page
-            leave         moves    command.shard.LeaveGroupCommand*          page
-            move          moves    command.shard.MoveShardCommand*           page
-            migrate       moves    command.shard.MigrationControlCommand*
-              pause       moves    command.shard.MigrationControlCommand$PauseMigrationsCommand plain
-              resume      moves    command.shard.MigrationControlCommand$ResumeMigrationsCommand plain
-              slow        moves    command.shard.MigrationControlCommand$SlowMigrationsCommand plain
-              throttle    moves    command.shard.MigrationControlCommand$ThrottleMigrationsCommand plain
-            migrations    reads    command.shard.ListMigrationsCommand*
+            node          moves    quick           command.cluster.ParentCommands$NodeParentCommand
+              add         moves    repeatable      command.node.NodeAddCommand*
+              remove      moves    repeatable      command.node.NodeRemoveCommand*
+              replace     moves    process_control command.node.NodeReplaceCommand*
+              run         moves    node            command.node.NodeRunCommand               plain
+            replica       moves    quick           command.shard.ReplicaCommand*
+              add         moves    reconfiguration command.shard.ReplicaCommand$AddReplicaCommand
+              remove      moves    reconfiguration command.shard.ReplicaCommand$RemoveReplicaCommand
+              move        moves    reconfiguration command.shard.ReplicaCommand$MoveReplicaCommand
+            rebalance     moves    reconfiguration command.shard.RebalanceReplicasCommand*   page
+            transfer      changes  reconfiguration command.shard.TransferLeadershipCommand*  page
+            join          moves    reconfiguration command.shard.JoinGroupCommand*           page
+            leave         moves    reconfiguration command.shard.LeaveGroupCommand*          page
+            move          moves    reconfiguration command.shard.MoveShardCommand*           page
+            migrate       moves    quick           command.shard.MigrationControlCommand*
+              pause       moves    reconfiguration command.shard.MigrationControlCommand$PauseMigrationsCommand plain
+              resume      moves    reconfiguration command.shard.MigrationControlCommand$ResumeMigrationsCommand plain
+              slow        moves    reconfiguration command.shard.MigrationControlCommand$SlowMigrationsCommand plain
+              throttle    moves    reconfiguration command.shard.MigrationControlCommand$ThrottleMigrationsCommand plain
+            migrations    reads    read            command.shard.ListMigrationsCommand*
             = care : backups, checkpoints and deployment to other machines
-            backup        reads    command.backup.BackupCommand*
-            restore       moves    command.backup.RestoreBackupCommand*
-            checkpoint    changes  command.cluster.ParentCommands$CheckpointParentCommand
-              save        changes  command.checkpoint.CheckpointSaveCommand
-              restore     changes  command.checkpoint.CheckpointRestoreCommand
-              list        reads    command.checkpoint.CheckpointListCommand
-              delete      changes  command.checkpoint.CheckpointDeleteCommand    plain
-            topology      writes   command.deploy.TopologyExportCommand$TopologyParentCommand
-              export      writes   command.deploy.TopologyExportCommand
+            backup        reads    save            command.backup.BackupCommand*
+            restore       moves    restore         command.backup.RestoreBackupCommand*
+            checkpoint    changes  quick           command.cluster.ParentCommands$CheckpointParentCommand
+              save        changes  repeatable      command.checkpoint.CheckpointSaveCommand
+              restore     changes  repeatable      command.checkpoint.CheckpointRestoreCommand
+              list        reads    quick           command.checkpoint.CheckpointListCommand
+              delete      changes  repeatable      command.checkpoint.CheckpointDeleteCommand    plain
+            topology      writes   quick           command.deploy.TopologyExportCommand$TopologyParentCommand
+              export      writes   quick           command.deploy.TopologyExportCommand
             = scripts : helper commands for scripts
-            wait          reads    command.script.WaitCommand
-            expect        reads    command.script.ExpectCommand
-            expect-error  reads    command.script.ExpectErrorCommand
-            sleep         reads    command.script.SleepCommand
-            echo          reads    command.script.ScriptEchoCommand
-            record        writes   command.repl.RecordSessionCommand         person
+            wait          reads    read            command.script.WaitCommand
+            expect        reads    quick           command.script.ExpectCommand
+            expect-error  reads    quick           command.script.ExpectErrorCommand
+            sleep         reads    read            command.script.SleepCommand
+            echo          reads    quick           command.script.ScriptEchoCommand
+            record        writes   quick           command.repl.RecordSessionCommand         person
             """;
 
     /**
@@ -215,6 +215,7 @@ public final class CommandTable {
     public record CommandInfo(
             String name,
             ClusterEffect effect,
+            InterruptPolicy interruptPolicy,
             String className,
             boolean requiresBuiltInStore,
             String tag,
@@ -303,11 +304,12 @@ public final class CommandTable {
                 new CommandInfo(
                         name,
                         ClusterEffect.valueOf(fields.get(1).toUpperCase(Locale.ROOT)),
-                        fields.get(2).replace("*", ""),
-                        fields.get(2).endsWith("*")
+                        InterruptPolicy.valueOf(fields.get(2).toUpperCase(Locale.ROOT)),
+                        fields.get(3).replace("*", ""),
+                        fields.get(3).endsWith("*")
                                 || name.indexOf(' ') > 0
                                         && lookup(name.split(" ")[0]).requiresBuiltInStore(),
-                        fields.size() > 3 ? fields.get(3) : "",
+                        fields.size() > 4 ? fields.get(4) : "",
                         splitAtSpaces(slash < 0 ? afterColon : afterColon.substring(0, slash)),
                         splitAtSpaces(slash < 0 ? "" : afterColon.substring(slash + 1))));
         if (name.indexOf(' ') < 0) {

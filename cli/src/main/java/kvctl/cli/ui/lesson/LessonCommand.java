@@ -13,7 +13,7 @@ import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.shell.StopSignalHandler;
+import kvctl.cli.core.shell.StopRequest;
 import kvctl.cli.ui.lesson.LessonView.NavigationChoice;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -74,7 +74,7 @@ public final class LessonCommand implements Callable<Integer> {
             return 0;
         }
         try (Lecture lecture = Lecture.open(shell, commands, name);
-                StopSignalHandler stop = new StopSignalHandler(shell)) {
+                StopRequest stop = new StopRequest(shell)) {
             if (lecture.hasTemporaryCluster()) {
                 try (Shell temporary = new Shell(createConsoleFor(lecture), lecture.settings())) {
                     runLessons(lecture, temporary, stop);
@@ -112,7 +112,7 @@ public final class LessonCommand implements Callable<Integer> {
     }
 
     /** Runs the lessons in order, until the user quits one. */
-    private void runLessons(Lecture lecture, Shell clusterShell, StopSignalHandler stop) {
+    private void runLessons(Lecture lecture, Shell clusterShell, StopRequest stop) {
         LessonView view = new TerminalLessonView(shell, auto, stop::isStopRequested);
         List<Lesson> lessons = lecture.readLessons();
         int index = 0;

@@ -19,6 +19,7 @@ import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.ScriptPosition;
 import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.shell.SignalDispatcher;
 import kvctl.cli.core.shell.Target;
 import kvctl.client.KvException;
 import kvctl.client.Result;
@@ -27,7 +28,6 @@ import kvctl.protocol.FaultStatus;
 import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
-import org.jline.utils.Signals;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -73,21 +73,12 @@ public final class ShellLessonCluster implements LessonCluster {
                 shell.errorReporter().setMuted(false);
             }
         }
-        // Do not install a SIGINT handler in the REPL, which handles Ctrl-C itself.
-        boolean handlesSigint = !shell.isRepl() && shell.console().ownsProcessStreams();
-        Object previousHandler = handlesSigint ? Signals.register("INT", shell::cancel) : null;
-        try {
-            CommandResult result = mode == CommandRunMode.OTHER_CLIENT
+        SignalDispatcher.Registration cancelOnSignal =
+                SignalDispatcher.on(SignalDispatcher.Event.STOP, this::cancelRunningCommand);
+        try (cancelOnSignal) {
+            return mode == CommandRunMode.OTHER_CLIENT
                     ? runAsOtherClient(command)
                     : runCapturingOutput(shell, commands, command);
-            if (result.exitCode() == ExitCode.INTERRUPTED.code()) {
-                shell.cancel(); // Some commands handle SIGINT themselves, so propagate the cancellation to the shell.
-            }
-            return result;
-        } finally {
-            if (previousHandler != null) {
-                Signals.unregister("INT", previousHandler);
-            }
         }
     }
 

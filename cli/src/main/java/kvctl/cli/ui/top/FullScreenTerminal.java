@@ -5,7 +5,6 @@ import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.locks.LockSupport;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.TerminalSettings;
 import kvctl.cluster.local.KvctlHome;
@@ -19,7 +18,6 @@ import org.jline.utils.Curses;
 import org.jline.utils.Display;
 import org.jline.utils.InfoCmp.Capability;
 import org.jline.utils.NonBlockingReader;
-import org.jline.utils.ShutdownHooks;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -50,12 +48,7 @@ final class FullScreenTerminal implements AutoCloseable {
     private final Attributes originalAttributes;
     private final byte[] restoreSequence;
 
-    /** The shutdown hook that restores the terminal. JLine runs it after closing the terminal. */
-    private final ShutdownHooks.Task shutdownHook = this::restoreOnShutdown;
-
     private Size size = new Size(0, 0);
-    private boolean restored;
-    private volatile boolean shuttingDown;
 
     private FullScreenTerminal(Console console, Terminal terminal, @Nullable TerminalSettings modes) {
         this.console = console;
@@ -66,7 +59,6 @@ final class FullScreenTerminal implements AutoCloseable {
         String clear = terminal.getStringCapability(Capability.clear_screen);
         this.restoreSequence = (Curses.tputs(exitAltScreen == null ? clear : exitAltScreen) + SHOW_CURSOR)
                 .getBytes(StandardCharsets.UTF_8);
-        ShutdownHooks.add(shutdownHook);
         this.originalAttributes = terminal.enterRawMode();
         Attributes raw = terminal.getAttributes();
         // Disables signals, so that Ctrl-C is read as an ordinary key and Ctrl-Z does nothing.
@@ -113,10 +105,7 @@ final class FullScreenTerminal implements AutoCloseable {
      *
      * @param lines the lines to show, at most one per terminal row
      */
-    synchronized void draw(Size currentSize, List<String> lines) {
-        if (restored) {
-            return;
-        }
+    void draw(Size currentSize, List<String> lines) {
         if (!currentSize.equals(size)) {
             size = currentSize;
             display.resize(currentSize.getRows(), currentSize.getColumns());
@@ -164,12 +153,8 @@ final class FullScreenTerminal implements AutoCloseable {
         };
     }
 
-    /**
-     * Leaves the alternate screen and shows the cursor. Bypasses the terminal's writer, which is already closed when
-     * the JVM is shutting down.
-     */
-    private synchronized void restoreScreen() {
-        restored = true;
+    /** Leaves the alternate screen and shows the cursor. */
+    private void restoreScreen() {
         try {
             OutputStream out = console.outputDestination().stream();
             out.write(restoreSequence);
@@ -179,22 +164,8 @@ final class FullScreenTerminal implements AutoCloseable {
         }
     }
 
-    private synchronized void restoreOnShutdown() {
-        shuttingDown = true;
-        restoreScreen();
-        if (modes != null) {
-            modes.close();
-        }
-    }
-
     @Override
     public void close() throws IOException {
-        ShutdownHooks.remove(shutdownHook); // Blocks until the shutdown hook has finished, if it is already running.
-        while (shuttingDown) {
-            // During JVM shutdown, this thread must not continue: it would exit the process early, with an exit code
-            // other than the signal's.
-            LockSupport.park();
-        }
         restoreScreen();
         terminal.setAttributes(originalAttributes);
         if (modes != null) {

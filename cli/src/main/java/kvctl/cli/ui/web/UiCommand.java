@@ -11,7 +11,7 @@ import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.shell.StopSignalHandler;
+import kvctl.cli.core.shell.StopRequest;
 import kvctl.cli.core.shell.Target;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.cli.ui.lesson.Lecture;
@@ -124,7 +124,7 @@ public final class UiCommand implements Callable<Integer> {
                     shell.printInfo("Open " + (shareAddress == null ? "this" : "the first")
                             + " address in a browser. Ctrl-C stops the server.");
                 }
-                shell.sleep(Long.MAX_VALUE);
+                return awaitCancellation();
             }
         } finally {
             if (!shell.isRepl()) {
@@ -139,10 +139,8 @@ public final class UiCommand implements Callable<Integer> {
         if (simulated) {
             throw UserException.usage("--lesson needs real nodes, so it can't be combined with --simulated.", null);
         }
-        // Without a signal handler, the shutdown hooks would remove a temporary cluster while the lesson is repairing
-        // it.
         try (Lecture lecture = Lecture.open(shell, commands, lesson);
-                StopSignalHandler stop = new StopSignalHandler(shell)) {
+                StopRequest stop = new StopRequest(shell)) {
             if (!lecture.hasTemporaryCluster()) {
                 shell.connection().shardMap(); // Fails with a helpful error if the cluster is unreachable.
             }
@@ -169,11 +167,20 @@ public final class UiCommand implements Callable<Integer> {
             if (shell.console().isStdoutTty()) {
                 shell.printInfo("Open this address in a browser. Ctrl-C stops the server.");
             }
-            shell.sleep(Long.MAX_VALUE);
-            return 0;
+            return awaitCancellation();
         } catch (IOException e) {
             throw new UserException(
                     ExitCode.CONFIG, "Can't listen on " + address + ": " + e.getMessage() + ".", null, e);
+        }
+    }
+
+    /** Waits for Ctrl-C, which is the normal way to stop the server and is therefore not reported as an error. */
+    private int awaitCancellation() {
+        try {
+            shell.sleep(Long.MAX_VALUE);
+            return 0;
+        } catch (Shell.CancelledException e) {
+            return ExitCode.INTERRUPTED.code();
         }
     }
 

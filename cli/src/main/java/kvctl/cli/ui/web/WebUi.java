@@ -10,6 +10,7 @@ import kvctl.cli.core.monitor.ClusterPoller;
 import kvctl.cli.core.output.JsonWriter;
 import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.shell.GlobalSettings;
+import kvctl.cli.core.shell.SignalDispatcher;
 import kvctl.cli.core.shell.Target;
 import kvctl.cli.ui.lesson.Lesson;
 import kvctl.cli.ui.lesson.WebLessonController;
@@ -31,8 +32,8 @@ final class WebUi implements AutoCloseable {
     private final WebLessonController lessons;
     private final VoteCounter votes;
 
-    /** Ends a running lesson when the JVM exits, so that Ctrl-C during a lesson also leaves the cluster healthy. */
-    private final Thread shutdownHook;
+    /** Ends a running lesson when a signal terminates the process, so that the cluster is left healthy. */
+    private final SignalDispatcher.Registration endLessonOnSignal;
 
     private @Nullable WebUiServer ownerServer;
     private @Nullable WebUiServer spectatorServer;
@@ -70,8 +71,7 @@ final class WebUi implements AutoCloseable {
                 shell::openLessonCluster,
                 this::publishLessonEvent);
         SequenceDiagramPager messages = new SequenceDiagramPager(cluster::clusterDir);
-        shutdownHook = new Thread(lessons::endLesson, "kvctl-lesson-exit");
-        Runtime.getRuntime().addShutdownHook(shutdownHook);
+        endLessonOnSignal = SignalDispatcher.on(SignalDispatcher.Event.TERMINATE, lessons::endLesson);
         try {
             ownerServer = startServer(
                     new InetSocketAddress("127.0.0.1", port),
@@ -143,7 +143,7 @@ final class WebUi implements AutoCloseable {
     @Override
     public void close() {
         lessons.endLesson();
-        Runtime.getRuntime().removeShutdownHook(shutdownHook);
+        endLessonOnSignal.close();
         if (ownerServer != null) {
             ownerServer.close();
         }

@@ -12,7 +12,7 @@ import kvctl.cli.core.options.AckOption;
 import kvctl.cli.core.options.ReadOptions;
 import kvctl.cli.core.options.ResultFiles;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.shell.StopSignalHandler;
+import kvctl.cli.core.shell.StopRequest;
 import kvctl.cli.verify.workload.ClusterMonitor;
 import kvctl.cli.verify.workload.ClusterTimeline;
 import kvctl.cli.verify.workload.SystemUnderTest;
@@ -105,7 +105,7 @@ public final class BenchCommand implements Callable<Integer> {
     private int runBenchmark(BenchPlan plan, BenchResultWriter report) throws InterruptedException {
         List<KvClient> connections = new ArrayList<>();
         try (SystemUnderTest cluster = clusterFactory.get();
-                StopSignalHandler stop = new StopSignalHandler(shell)) {
+                StopRequest stop = new StopRequest(shell)) {
             KeySpace keys =
                     KeySpace.forDataset(plan.dataset(), cluster.shardMap().shardGroups().length);
             List<KvClient> views = new ArrayList<>();
@@ -139,7 +139,7 @@ public final class BenchCommand implements Callable<Integer> {
         }
     }
 
-    private void preloadKeysAndWarmUp(BenchPlan plan, KeySpace keys, List<KvClient> connections, StopSignalHandler stop)
+    private void preloadKeysAndWarmUp(BenchPlan plan, KeySpace keys, List<KvClient> connections, StopRequest stop)
             throws InterruptedException {
         if (plan.workload().ycsb() != null) {
             if (shell.console().isStderrTty()) {
@@ -197,7 +197,7 @@ public final class BenchCommand implements Callable<Integer> {
      *
      * @param durationMs how long to run, or 0 to run until all requests have completed
      */
-    private void runLoad(LoadGenerator load, long durationMs, StopSignalHandler stop, boolean showProgress)
+    private void runLoad(LoadGenerator load, long durationMs, StopRequest stop, boolean showProgress)
             throws InterruptedException {
         long startNs = shell.clock().nowNs();
         long seconds = 0;
@@ -249,7 +249,7 @@ public final class BenchCommand implements Callable<Integer> {
     }
 
     private int reportFailuresAndGetExitCode(
-            BenchPlan plan, BenchStatistics statistics, BenchResult result, StopSignalHandler stop) {
+            BenchPlan plan, BenchStatistics statistics, BenchResult result, StopRequest stop) {
         if (result.unsent() > 0 && !stop.isStopRequested()) {
             shell.printInfo(result.unsent() + " requests were never sent: the cluster is slower than --rate.");
         }

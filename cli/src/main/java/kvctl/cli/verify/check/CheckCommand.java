@@ -18,7 +18,7 @@ import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.ConsistencyLevels;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.shell.StopSignalHandler;
+import kvctl.cli.core.shell.StopRequest;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.cli.program.host.ExternalProgramDiagnostic;
 import kvctl.cli.verify.workload.ClusterTimeline;
@@ -468,7 +468,7 @@ public final class CheckCommand implements Callable<Integer> {
             RunSettings settings = resolveSettings(options);
             try (ConsistencyCheckRun check =
                             startCheck(options, settings, nemesis, kinds, forMs, /* repeatSchedule= */ false);
-                    StopSignalHandler stop = new StopSignalHandler(shell)) {
+                    StopRequest stop = new StopRequest(shell)) {
                 long elapsedMs = 0;
                 while (elapsedMs < forMs
                         && !shouldStopEarly(check, settings, elapsedMs)

@@ -3,7 +3,7 @@ package kvctl.cli.verify.check;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
-import kvctl.cli.core.shell.ShutdownAction;
+import kvctl.cli.core.shell.SignalDispatcher;
 import kvctl.cli.verify.workload.SystemUnderTest;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
@@ -48,7 +48,7 @@ final class Nemesis implements AutoCloseable {
     private final Consumer<String> logger;
     private final CountDownLatch stopRequested = new CountDownLatch(1);
     private final Thread thread;
-    private final ShutdownAction healOnSignal;
+    private final SignalDispatcher.Registration healOnSignal;
     private long startNs;
     private volatile boolean healed;
     private int injectedFaultCount;
@@ -72,7 +72,7 @@ final class Nemesis implements AutoCloseable {
         this.startNs = System.nanoTime();
         this.thread = new Thread(this::run, "kvctl-nemesis");
         thread.setDaemon(true);
-        this.healOnSignal = new ShutdownAction(this::close);
+        this.healOnSignal = SignalDispatcher.on(SignalDispatcher.Event.TERMINATE, this::close);
         thread.start();
     }
 

@@ -4,7 +4,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Supplier;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.shell.StopSignalHandler;
+import kvctl.cli.core.shell.StopRequest;
 import kvctl.cli.verify.workload.SystemUnderTest;
 import kvctl.text.Durations;
 import kvctl.text.ExitCode;
@@ -129,7 +129,7 @@ public final class NemesisCommand {
                 shell.console().flush();
                 return 0;
             }
-            try (StopSignalHandler stop = new StopSignalHandler(shell)) {
+            try (StopRequest stop = new StopRequest(shell)) {
                 Nemesis nemesis = startNemesis(options);
                 stop.awaitStop(options.durationMs());
                 stopNemesis(nemesis);

@@ -7,7 +7,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import kvctl.cli.core.shell.ProgressDisplay;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.shell.StopSignalHandler;
+import kvctl.cli.core.shell.StopRequest;
 import kvctl.node.sim.ClusterSimulationRun;
 import kvctl.node.sim.ClusterSize;
 import kvctl.node.sim.ScheduleShrinker;
@@ -227,7 +227,7 @@ public final class SimulateCommand implements Callable<Integer> {
         ProgressDisplay progress = new ProgressDisplay(shell);
         long startNs = System.nanoTime();
         long shrinkingNs = 0;
-        try (StopSignalHandler stop = new StopSignalHandler(shell)) {
+        try (StopRequest stop = new StopRequest(shell)) {
             for (long n = 0; n <= last - first && !stop.isStopRequested(); n++) {
                 ClusterSimulationRun.RunOptions options = optionsForSeed(first + n);
                 SeedResult outcome = ClusterSimulationRun.run(options, result.coverage);

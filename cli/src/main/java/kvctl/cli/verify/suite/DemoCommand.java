@@ -7,7 +7,7 @@ import java.util.function.Supplier;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.shell.StopSignalHandler;
+import kvctl.cli.core.shell.StopRequest;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.cli.verify.harness.CaseLog;
 import kvctl.cli.verify.harness.ClusterRequirements;
@@ -73,7 +73,7 @@ public final class DemoCommand implements Callable<Integer> {
                 .filter(each -> each.scenario().name().equals(name))
                 .findFirst()
                 .orElseThrow(this::unknownDemoError);
-        try (StopSignalHandler stop = new StopSignalHandler(shell);
+        try (StopRequest stop = new StopRequest(shell);
                 SystemUnderTest cluster = clusterOpener.get()) {
             VerifyCommand.requireHealthyCluster(shell, "A demo");
             try (DemoReport report = new DemoReport(shell)) {
@@ -82,7 +82,7 @@ public final class DemoCommand implements Callable<Integer> {
         }
     }
 
-    private int run(ConsistencyDemos.Demo demo, SystemUnderTest cluster, DemoReport report, StopSignalHandler stop) {
+    private int run(ConsistencyDemos.Demo demo, SystemUnderTest cluster, DemoReport report, StopRequest stop) {
         CaseLog caseLog = new CaseLog(report::onStep, System::nanoTime);
         TestContext context = new TestContext(
                 cluster.runningCluster(),

@@ -7,7 +7,7 @@ import java.util.List;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.shell.StopSignalHandler;
+import kvctl.cli.core.shell.StopRequest;
 import kvctl.cli.program.grader.GradingOptions;
 import kvctl.cli.program.grader.ProgramScenario;
 import kvctl.cli.program.grader.ScenarioRunner;
@@ -40,7 +40,7 @@ final class ProgramVerification {
             throws IOException {
         NodeMain.initExternalProgramHost();
         long startNs = System.nanoTime();
-        try (StopSignalHandler stop = new StopSignalHandler(shell);
+        try (StopRequest stop = new StopRequest(shell);
                 VerifyReport report = new VerifyReport(shell, Column.ofText("failure"), Column.ofText("evidence"));
                 ScenarioRunner runner = new ScenarioRunner(
                         options,
@@ -68,7 +68,7 @@ final class ProgramVerification {
         }
     }
 
-    private static @Nullable String findStopReason(StopSignalHandler stop, long startNs, long timeLimitMs) {
+    private static @Nullable String findStopReason(StopRequest stop, long startNs, long timeLimitMs) {
         if (stop.isStopRequested()) {
             return "interrupted";
         }

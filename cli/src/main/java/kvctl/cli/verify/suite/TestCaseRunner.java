@@ -2,7 +2,7 @@ package kvctl.cli.verify.suite;
 
 import java.util.List;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.shell.StopSignalHandler;
+import kvctl.cli.core.shell.StopRequest;
 import kvctl.cli.verify.harness.CaseFailedException;
 import kvctl.cli.verify.harness.CaseLog;
 import kvctl.cli.verify.harness.CaseOutcome;
@@ -25,7 +25,7 @@ final class TestCaseRunner {
     private final TestContext context;
     private final CaseLog caseLog;
     private final CaseRunListener listener;
-    private final StopSignalHandler stop;
+    private final StopRequest stop;
     private final ClusterTeardown teardown;
     private boolean safetyViolated;
     private boolean teardownInterrupted;
@@ -36,8 +36,7 @@ final class TestCaseRunner {
      *
      * @throws CaseFailedException if the cluster cannot be used
      */
-    TestCaseRunner(
-            Shell shell, TestContext context, CaseLog caseLog, CaseRunListener listener, StopSignalHandler stop) {
+    TestCaseRunner(Shell shell, TestContext context, CaseLog caseLog, CaseRunListener listener, StopRequest stop) {
         this.shell = shell;
         this.context = context;
         this.caseLog = caseLog;

@@ -14,7 +14,7 @@ import java.util.function.Supplier;
 import kvctl.cli.core.options.DurationConverter;
 import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.shell.StopSignalHandler;
+import kvctl.cli.core.shell.StopRequest;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.cli.program.grader.GradingOptions;
 import kvctl.cli.program.grader.MessageRole;
@@ -169,7 +169,7 @@ public final class VerifyCommand implements Callable<Integer> {
         try (SystemUnderTest cluster = clusterOpener.get()) {
             requireHealthyCluster(shell, "'verify'");
             requireNoLeftoverGroups(cluster.shardMap());
-            try (StopSignalHandler stop = new StopSignalHandler(shell);
+            try (StopRequest stop = new StopRequest(shell);
                     VerifyReport report = new VerifyReport(shell)) {
                 return run(scenarios, cluster, report, stop);
             }
@@ -201,7 +201,7 @@ public final class VerifyCommand implements Callable<Integer> {
     }
 
     private int run(
-            List<TestCaseDefinition> scenarios, SystemUnderTest cluster, VerifyReport report, StopSignalHandler stop) {
+            List<TestCaseDefinition> scenarios, SystemUnderTest cluster, VerifyReport report, StopRequest stop) {
         long effectiveSeed = chooseSeed();
         CaseLog caseLog = new CaseLog(report::onStep, System::nanoTime);
         TestContext context = new TestContext(
@@ -223,7 +223,7 @@ public final class VerifyCommand implements Callable<Integer> {
 
     /** Locks the cluster and creates the runner for the test cases, converting a failure into an error for the user. */
     static TestCaseRunner lockClusterAndCreateRunner(
-            Shell shell, TestContext context, CaseLog caseLog, CaseRunListener report, StopSignalHandler stop) {
+            Shell shell, TestContext context, CaseLog caseLog, CaseRunListener report, StopRequest stop) {
         try {
             return new TestCaseRunner(shell, context, caseLog, report, stop);
         } catch (CaseFailedException e) {

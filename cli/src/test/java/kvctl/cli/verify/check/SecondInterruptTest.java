@@ -12,7 +12,7 @@ import kvctl.cli.TestConsole;
 import kvctl.cli.command.launch.LocalNodeProcessControl;
 import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.shell.StopSignalHandler;
+import kvctl.cli.core.shell.StopRequest;
 import kvctl.cli.verify.workload.FaultLog;
 import kvctl.cli.verify.workload.SystemUnderTest;
 import kvctl.text.ExitCode;
@@ -42,7 +42,7 @@ final class SecondInterruptTest {
     void stopRequestIsSeenEvenIfInterruptFollowsImmediately() {
         Thread command = Thread.currentThread();
         try (Shell shell = new Shell(kv.console(), GlobalSettings.fromEnvironment(Map.of()));
-                StopSignalHandler stop = new StopSignalHandler(shell)) {
+                StopRequest stop = new StopRequest(shell)) {
             new Thread(() -> {
                         await().until(() -> command.getState() == Thread.State.TIMED_WAITING);
                         shell.cancel();
