@@ -3,10 +3,10 @@ package kvctl.cli.command.lock;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.function.BooleanSupplier;
 import kvctl.cli.core.options.DurationConverter;
 import kvctl.cli.core.options.TtlOption;
 import kvctl.cli.core.output.KeyTextCodec;
@@ -57,7 +57,13 @@ public final class LockCommand implements Callable<Integer> {
     /** How long before the lock can expire SIGKILL is sent, because sending it takes time too. */
     private static final long KILL_MARGIN_MS = 100;
 
+    private static final long KILL_TIMEOUT_MS = 1_000;
     private static final long EXIT_POLL_INTERVAL_MS = 10;
+
+    /** The time between two searches for the descendants of a running command. */
+    private static final long SEARCH_INTERVAL_MS = 1_000;
+
+    private static final int MAX_SIGNAL_NUMBER = 64;
 
     private final Shell shell;
 
@@ -104,7 +110,7 @@ public final class LockCommand implements Callable<Integer> {
         Duration maxWait = Duration.ofMillis(waitMs == null ? Long.MAX_VALUE : waitMs);
         ProgramLauncher launcher = new ProgramLauncher(parseCommand());
         ClusterConnection connection = shell.keyValueConnection();
-        try (SignalForwarder signals = new SignalForwarder(shell.console());
+        try (SignalForwarder signals = new SignalForwarder();
                 KvLock lock = connection.requestLock(key, lockTtl, maxWait)) {
             awaitLockOrSignal(key, lock, signals);
             if (signals.firstExitCode().isDone()) {
@@ -117,6 +123,8 @@ public final class LockCommand implements Callable<Integer> {
             int exitCode = runWhileHeld(key, lock, launcher, signals);
             release(key, lock);
             return exitCode;
+        } catch (IOException e) {
+            throw launcher.startError(e);
         }
     }
 
@@ -178,39 +186,63 @@ public final class LockCommand implements Callable<Integer> {
     }
 
     private int runWhileHeld(byte[] key, KvLock lock, ProgramLauncher launcher, SignalForwarder signals)
-            throws InterruptedException {
-        if (isLost(lock)) {
-            throw new UserException(ExitCode.CONFLICT, describeLoss(key, lock) + " The command was not started.", null);
-        }
-        try (ProcessTree processes = launcher.start(
-                Map.of("KVCTL_LOCK_TOKEN", Long.toString(lock.token()), "KVCTL_LOCK_HOLDER", lock.holder()))) {
+            throws InterruptedException, IOException {
+        ProcessBuilder command = launcher.newProcessBuilder(lock.token(), lock.holder());
+        try (ProcessTree processes = new ProcessTree(lock.holder())) {
+            signals.prepare();
+            if (isLost(lock)) {
+                throw new UserException(
+                        ExitCode.CONFLICT, describeLoss(key, lock) + " The command was not started.", null);
+            }
+            if (signals.firstExitCode().isDone()) {
+                return signals.firstExitCode().join();
+            }
+            processes.start(command);
             signals.forwardTo(processes);
             CompletableFuture<?> either = CompletableFuture.anyOf(processes.onExit(), lock.lost());
-            // The timeout covers a stalled I/O thread, which would report the loss too late.
-            while (!either.isDone() && millisUntilKill(lock) > 0) {
-                shell.clock().await(either, millisUntilKill(lock));
+            // The timeout also covers a stalled I/O thread, which would report the loss too late.
+            while (!shell.clock().await(either, Math.max(0, Math.min(SEARCH_INTERVAL_MS, millisUntilKill(lock))))
+                    && !isLost(lock)) {
+                processes.recordDescendants();
             }
             boolean wasRunning = processes.isCommandAlive();
-            boolean mayHaveExpired = millisUntilKill(lock) <= 0;
-            terminate(processes, lock);
-            if (wasRunning || mayHaveExpired) {
+            if (wasRunning || millisUntilKill(lock) <= 0) {
+                terminate(processes, lock);
                 String consequence = wasRunning
                         ? " The command was terminated, and its work may be incomplete."
                         : MAY_HAVE_RUN_UNLOCKED;
                 throw new UserException(ExitCode.UNKNOWN_OUTCOME, describeLoss(key, lock) + consequence, null);
             }
+            finishDescendants(processes, lock, signals.stopScope());
             return processes.exitCode();
-        } catch (IOException e) {
-            throw launcher.startError(e);
         }
+    }
+
+    /** Ends the descendants of a command that a signal has stopped. Any other command may leave a daemon behind. */
+    private void finishDescendants(ProcessTree processes, KvLock lock, SignalForwarder.StopScope scope)
+            throws InterruptedException {
+        int signalNumber = processes.exitCode() - 128;
+        if (scope == SignalForwarder.StopScope.NONE && (signalNumber < 1 || signalNumber > MAX_SIGNAL_NUMBER)) {
+            processes.detach();
+            return;
+        }
+        if (scope == SignalForwarder.StopScope.GROUP) {
+            // The descendants have received the signal, and many programs skip their cleanup after a second one.
+            awaitExit(processes, MAX_GRACE_PERIOD_MS, () -> isLost(lock));
+        }
+        terminate(processes, lock);
     }
 
     /** Sends SIGTERM to the processes that are still running, and SIGKILL to those that outlast the grace period. */
     private void terminate(ProcessTree processes, KvLock lock) throws InterruptedException {
         processes.terminate();
-        shell.pollUntil(
-                MAX_GRACE_PERIOD_MS, EXIT_POLL_INTERVAL_MS, () -> millisUntilKill(lock) <= 0 || !processes.isAlive());
+        awaitExit(processes, MAX_GRACE_PERIOD_MS, () -> millisUntilKill(lock) <= 0);
         processes.kill();
+        awaitExit(processes, KILL_TIMEOUT_MS, () -> false);
+    }
+
+    private void awaitExit(ProcessTree processes, long timeoutMs, BooleanSupplier isTooLate) {
+        shell.pollUntil(timeoutMs, EXIT_POLL_INTERVAL_MS, () -> isTooLate.getAsBoolean() || !processes.isAlive());
     }
 
     private static long millisUntilKill(KvLock lock) {

@@ -1,11 +1,14 @@
 package kvctl.cli.command.lock;
 
 import java.io.File;
+import java.io.FileInputStream;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.charset.Charset;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -13,7 +16,7 @@ import kvctl.cli.program.process.CallerEnvironment;
 import kvctl.text.UserException;
 
 /**
- * Validates and starts the program of {@code kvctl lock}, with the standard streams and the environment that kvctl's
+ * Validates and prepares the program of {@code kvctl lock}, with the standard streams and the environment that kvctl's
  * caller provided.
  */
 final class ProgramLauncher {
@@ -21,7 +24,13 @@ final class ProgramLauncher {
     private static final Pattern DESCRIPTOR_PATH =
             Pattern.compile("(?:.*[=@])?(/(?:dev|proc/self)/fd/(?:[3-9]|\\d{2,}))");
 
+    private static final Pattern INTERPRETER_LINE = Pattern.compile("#![ \\t]*([^ \\t\\n]+)");
+
+    /** Before Java 20, a child process starts with SIGQUIT blocked (JDK-8234262). GNU env can unblock it. */
+    private static final List<String> UNBLOCK_SIGQUIT = List.of("/usr/bin/env", "--default-signal=QUIT", "--");
+
     private final List<String> command;
+    private final boolean unblocksSigquit;
 
     /**
      * Validates the command, so that a mistake is reported before the wait for the lock.
@@ -38,12 +47,17 @@ final class ProgramLauncher {
         }
         command.forEach(ProgramLauncher::rejectDescriptorPath);
         String program = command.get(0);
-        if (findCandidates(program).noneMatch(file -> file.isFile() && file.canExecute())) {
+        File executable = findCandidates(program)
+                .filter(file -> file.isFile() && file.canExecute())
+                .findFirst()
+                .orElse(null);
+        if (executable == null) {
             throw UserException.usage(
                     "Can't run '" + program + "': "
                             + (program.contains("/") ? "it is not an executable file." : "it is not in the PATH."),
                     program.contains(" ") ? "to run a line of shell code, write: -- sh -c 'CODE'" : null);
         }
+        unblocksSigquit = shouldUnblockSigquit(program, executable);
     }
 
     /** Rejects the path of an open descriptor, because Java closes all but the standard streams in a child process. */
@@ -65,11 +79,35 @@ final class ProgramLauncher {
                 .map(directory -> new File(directory.isEmpty() ? "." : directory, program));
     }
 
-    ProcessTree start(Map<String, String> additionalVariables) throws IOException {
-        ProcessBuilder builder =
-                CallerEnvironment.restore(new ProcessBuilder(command)).inheritIO();
-        builder.environment().putAll(additionalVariables);
-        return new ProcessTree(builder);
+    ProcessBuilder newProcessBuilder(long token, String holder) {
+        ProcessBuilder builder = CallerEnvironment.restore(new ProcessBuilder(new ArrayList<>(command)));
+        if (unblocksSigquit) {
+            builder.command().addAll(0, UNBLOCK_SIGQUIT);
+        }
+        builder.environment().put("KVCTL_LOCK_TOKEN", Long.toString(token));
+        builder.environment().put(ProcessTree.HOLDER_VARIABLE, holder);
+        return builder.inheritIO();
+    }
+
+    /**
+     * Returns whether {@link #UNBLOCK_SIGQUIT} is needed and can run the program. A script without its interpreter is
+     * started directly, because a failure of {@code env} could not be told from an exit code of the program.
+     */
+    private static boolean shouldUnblockSigquit(String program, File file) {
+        if (Runtime.version().feature() >= 20 || program.contains("=")) {
+            return false;
+        }
+        try (InputStream in = new FileInputStream(file)) {
+            Matcher script = INTERPRETER_LINE.matcher(new String(in.readNBytes(256), StandardCharsets.UTF_8));
+            if (script.lookingAt() && !new File(script.group(1)).canExecute()) {
+                return false;
+            }
+            ProcessBuilder probe = new ProcessBuilder(new ArrayList<>(UNBLOCK_SIGQUIT));
+            probe.command().addAll(List.of("/bin/sh", "-c", ":"));
+            return probe.start().onExit().join().exitValue() == 0;
+        } catch (IOException e) {
+            return false;
+        }
     }
 
     /** Returns the error for a program that passed validation but could not be started. */

@@ -1,23 +1,46 @@
 package kvctl.cli.command.lock;
 
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import kvctl.cli.core.output.Console;
+import java.util.concurrent.TimeUnit;
 import kvctl.cli.core.shell.SignalDispatcher;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Handles signals for {@code kvctl lock}. A signal ends the wait for the lock, and is forwarded to
- * the command once that runs. This class is thread-safe.
+ * Handles signals for {@code kvctl lock}. A signal ends the wait for the lock. Once the command runs, it receives each
+ * signal once: a signal to kvctl's process group is forwarded only if the command has left that group. This class is
+ * thread-safe.
  */
 final class SignalForwarder implements AutoCloseable {
-    private final boolean hasTerminal;
+    /** The processes that a signal which asks the command to stop has reached. */
+    enum StopScope {
+        NONE,
+        COMMAND,
+        GROUP
+    }
+
+    private static final Set<String> STOP_SIGNALS = Set.of("HUP", "INT", "TERM");
+
+    /** How long a signal is held back, because {@code timeout} and systemd signal kvctl first and the others next. */
+    private static final long FORWARDING_DELAY_MS = 50;
+
+    /** The time after a signal to the group in which kvctl takes the same signal for its own copy. */
+    private static final long DUPLICATE_WINDOW_NS = TimeUnit.MILLISECONDS.toNanos(500);
+
     private final SignalDispatcher.Registration registration;
     private final CompletableFuture<Integer> firstExitCode = new CompletableFuture<>();
+    private final List<String> earlySignals = new ArrayList<>();
+    private final Map<String, Long> lastGroupSignalNs = new HashMap<>();
+    private volatile @Nullable GroupSignalDetector detector;
     private @Nullable ProcessTree target;
-    private @Nullable String pendingSignal;
+    private StopScope stopScope = StopScope.NONE;
 
-    SignalForwarder(Console console) {
-        hasTerminal = console.isStdinTty() || console.isStdoutTty() || console.isStderrTty();
+    SignalForwarder() {
         registration = SignalDispatcher.intercept(name -> {
             onSignal(name);
             return true;
@@ -29,30 +52,75 @@ final class SignalForwarder implements AutoCloseable {
         return firstExitCode;
     }
 
-    /** Starts forwarding signals, including one that arrived while the command was being started. */
+    /** Must be called just before the command starts, because it is assumed to receive all later group signals. */
+    void prepare() throws IOException {
+        detector = new GroupSignalDetector();
+    }
+
+    /** Starts forwarding signals, including those that arrived while the command was being started. */
     synchronized void forwardTo(ProcessTree processes) {
         target = processes;
-        if (pendingSignal != null) {
-            processes.recordDescendants();
-            processes.signal(pendingSignal);
-        }
+        earlySignals.forEach(this::forwardLater);
+    }
+
+    /** Returns how the command was asked to stop, even if it has exited before kvctl has handled the signal. */
+    synchronized StopScope stopScope() {
+        handleGroupSignals();
+        return stopScope;
     }
 
     private synchronized void onSignal(String name) {
         firstExitCode.complete(SignalDispatcher.exitCodeToEndBy(name));
         if (target == null) {
-            pendingSignal = name;
-            return;
+            earlySignals.add(name);
+        } else {
+            forwardLater(name);
         }
+    }
+
+    private void forwardLater(String name) {
+        CompletableFuture.delayedExecutor(FORWARDING_DELAY_MS, TimeUnit.MILLISECONDS)
+                .execute(() -> forwardUnlessSentToGroup(name));
+    }
+
+    private synchronized void forwardUnlessSentToGroup(String name) {
+        handleGroupSignals();
+        Long groupSignalNs = lastGroupSignalNs.get(name);
+        if (groupSignalNs == null || System.nanoTime() - groupSignalNs > DUPLICATE_WINDOW_NS) {
+            forward(name);
+        }
+    }
+
+    private void handleGroupSignals() {
+        for (String name : detector.takeSignals()) {
+            SignalDispatcher.exitCodeToEndBy(name);
+            recordStop(name, StopScope.GROUP);
+            target.signalCommandGroup(name);
+            lastGroupSignalNs.put(name, System.nanoTime());
+        }
+    }
+
+    private void forward(String name) {
         target.recordDescendants();
-        // A terminal sends Ctrl-C to the command too, and many programs skip their cleanup after a second one.
-        if (!(hasTerminal && name.equals("INT"))) {
-            target.signal(name);
+        if (target.signalCommandGroup(name)) {
+            recordStop(name, StopScope.GROUP);
+        } else {
+            recordStop(name, StopScope.COMMAND);
+            target.signalCommand(name);
+        }
+    }
+
+    private void recordStop(String name, StopScope scope) {
+        if (STOP_SIGNALS.contains(name) && stopScope != StopScope.GROUP) {
+            stopScope = scope;
         }
     }
 
     @Override
     public void close() {
         registration.close();
+        if (detector != null) {
+            detector.close();
+        }
     }
 }

@@ -8,16 +8,20 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Lists the processes in Linux's {@code /proc} file system. The grader searches for the processes of its nodes many
  * times per second, so a listing that closely follows another one reads the files of new processes only. Thread-safe.
  */
-final class ProcessTable {
+public final class ProcessTable {
     static final boolean IS_AVAILABLE = new File("/proc/self/stat").exists();
 
     /** The longest interval between two listings in which a pid is assumed not to be freed and used again. */
@@ -43,8 +47,44 @@ final class ProcessTable {
             long sessionId,
             @Nullable String variable) {}
 
-    ProcessTable(String variableName) {
+    public ProcessTable(String variableName) {
         this.variablePrefix = variableName + "=";
+    }
+
+    /**
+     * Adds the descendants of the given processes to the set. On Linux, this includes all processes in which the table's
+     * variable has the given value, so a descendant is found even if its parent has exited.
+     */
+    public void addDescendants(Set<ProcessHandle> members, String value) {
+        if (IS_AVAILABLE) {
+            addDescendants(members, value, list(), entry -> false);
+        } else {
+            members.addAll(members.stream().flatMap(ProcessHandle::descendants).toList());
+        }
+    }
+
+    /** Adds the candidates that descend from a member, have the given value, or satisfy {@code isRelated}. */
+    void addDescendants(Set<ProcessHandle> members, String value, List<Entry> candidates, Predicate<Entry> isRelated) {
+        Set<Long> pids = new HashSet<>();
+        members.forEach(member -> pids.add(member.pid()));
+        String variable = variablePrefix + value;
+        Predicate<Entry> isMember =
+                isRelated.or(entry -> variable.equals(entry.variable()) || pids.contains(entry.parentPid()));
+        for (int previousCount = -1; previousCount != pids.size(); ) {
+            previousCount = pids.size();
+            for (Entry candidate : candidates) {
+                if (!pids.contains(candidate.pid()) && isMember.test(candidate)) {
+                    // The listing may be outdated, so the decision rests on an entry that is newer than the handle.
+                    ProcessHandle.of(candidate.pid())
+                            .filter(process ->
+                                    Stream.ofNullable(read(process.pid())).anyMatch(isMember))
+                            .ifPresent(process -> {
+                                pids.add(process.pid());
+                                members.add(process);
+                            });
+                }
+            }
+        }
     }
 
     synchronized List<Entry> list() {

@@ -9,8 +9,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Predicate;
-import java.util.stream.Stream;
 import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.process.ExternalProgramCommand;
 import kvctl.cluster.process.NodeLauncher;
@@ -65,7 +63,7 @@ final class ProgramProcessTree {
     /** The time after which {@link #pause} searches for new processes, which is too expensive to do on every call. */
     private static final long REFRESH_INTERVAL_NS = TimeUnit.SECONDS.toNanos(5);
 
-    private final String runIdEntry;
+    private final String runId = UUID.randomUUID().toString();
     private final Process guard;
     private final Process root;
 
@@ -83,13 +81,12 @@ final class ProgramProcessTree {
      */
     ProgramProcessTree(ExternalProgramCommand command, Map<String, String> environment, boolean mergesOutput)
             throws IOException {
-        String runId = UUID.randomUUID().toString();
-        this.runIdEntry = RUN_ID_VARIABLE + "=" + runId;
         ProcessBuilder program = processBuilderInNewSession(
                 "cd -- \"$1\" && exec /bin/sh -c \"$2\"", command.workingDir(), command.line());
         CallerEnvironment.restore(program).environment().putAll(environment);
         program.environment().put(RUN_ID_VARIABLE, runId);
-        this.guard = processBuilderInNewSession(GUARD_SCRIPT, runIdEntry).start();
+        this.guard = processBuilderInNewSession(GUARD_SCRIPT, RUN_ID_VARIABLE + "=" + runId)
+                .start();
         try {
             this.root = program.redirectErrorStream(mergesOutput).start();
             writeToGuard(Long.toString(root.pid()));
@@ -176,7 +173,7 @@ final class ProgramProcessTree {
         if (ProcessTable.IS_AVAILABLE) {
             addMembersFromProcFileSystem();
         } else {
-            members.addAll(members.stream().flatMap(ProcessHandle::descendants).toList());
+            PROCESS_TABLE.addDescendants(members, runId);
         }
         nextRefreshNs = System.nanoTime() + REFRESH_INTERVAL_NS;
     }
@@ -189,24 +186,9 @@ final class ProgramProcessTree {
         if (!pids.contains(root.pid()) && candidates.stream().anyMatch(each -> each.pid() == root.pid())) {
             forgetSession();
         }
-        Predicate<ProcessTable.Entry> isMember = entry -> runIdEntry.equals(entry.variable())
-                || pids.contains(entry.parentPid())
-                || (ownsSession && entry.sessionId() == root.pid());
-        for (int previousCount = -1; previousCount != pids.size(); ) {
-            previousCount = pids.size();
-            for (ProcessTable.Entry candidate : candidates) {
-                if (!pids.contains(candidate.pid()) && isMember.test(candidate)) {
-                    // The listing may be outdated, so the decision rests on an entry that is newer than the handle.
-                    ProcessHandle.of(candidate.pid())
-                            .filter(process -> Stream.ofNullable(PROCESS_TABLE.read(process.pid()))
-                                    .anyMatch(isMember))
-                            .ifPresent(process -> {
-                                pids.add(process.pid());
-                                members.add(process);
-                            });
-                }
-            }
-        }
+        PROCESS_TABLE.addDescendants(
+                members, runId, candidates, entry -> ownsSession && entry.sessionId() == root.pid());
+        members.forEach(member -> pids.add(member.pid()));
         if (!pids.contains(root.pid())
                 && candidates.stream().noneMatch(each -> pids.contains(each.pid()) && each.sessionId() == root.pid())) {
             forgetSession();
