@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -18,14 +19,16 @@ import java.util.TreeMap;
 import java.util.concurrent.Callable;
 import kvctl.Rounds;
 import kvctl.cluster.local.ProcessRef;
+import kvctl.cluster.process.NodeLauncher;
+import kvctl.protocol.Shards;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Lets {@code kvctl lock} processes contend for one lock while leaders and holders are killed and paused. Every holder
- * keeps appending its token to one file, so the order of the lines shows an overlap without the help of a clock.
+ * Lets {@code kvctl lock} processes contend for one lock over TLS, while leaders and holders are killed and paused,
+ * process groups are signalled and the lock's shard migrates. Every holder keeps appending its token to one file, so the order of the lines shows an overlap without the help of a clock.
  *
  * <p>With {@code -Dkvctl.rounds=full}, 50 processes contend for two minutes. Otherwise, 6 processes meet each fault
  * once.
@@ -35,22 +38,27 @@ final class LockContentionIT {
     private static final int CONTENDERS = Rounds.FULL ? 50 : 6;
     private static final Duration MIN_DURATION = Duration.ofMinutes(Rounds.FULL ? 2 : 0);
 
-    /** Writes from a descendant that ignores SIGTERM, until a file tells it to finish or two minutes have passed. */
-    private static final String JOB = """
+    private static final int SHARD_COUNT = 4;
+
+    /** Ignores SIGTERM, and writes until a file tells it to finish or two minutes have passed. */
+    private static final String WORKER = """
             trap '' TERM
-            (
-              for i in $(seq 2400); do
-                echo "$KVCTL_LOCK_TOKEN $PPID" >> "$1/writes"
-                [ -e "$1/finish-$KVCTL_LOCK_TOKEN" ] && break
-                sleep 0.05
-              done
-            ) &
-            wait
+            for i in $(seq 2400); do
+              echo "$KVCTL_LOCK_TOKEN $2" >> "$1/writes"
+              [ -e "$1/finish-$KVCTL_LOCK_TOKEN" ] && break
+              sleep 0.05
+            done
             """;
+
+    /** Runs the worker in another session, so that a signal to kvctl's process group leaves it as an orphan. */
+    private static final String JOB = "sh -c \"$1\" sh sh -c \"$2\" sh \"$3\" $PPID & wait";
 
     private enum Fault {
         NONE,
         KILL_HOLDER,
+        TERMINATE_PROCESS_GROUP,
+        KILL_PROCESS_GROUP,
+        MIGRATE_SHARD,
         PAUSE_HOLDER_BRIEFLY,
         KILL_LEADER,
         PAUSE_HOLDER_BEYOND_TTL,
@@ -81,8 +89,9 @@ final class LockContentionIT {
     @Test
     void tokensOnlyRiseAndHoldersDoNotOverlap() throws Exception {
         kvctl = new KvctlRunner(temp.resolve("home"));
-        kvctl.startCluster("--nodes", "3", "--groups", "1");
-        smallHeapKvctl = kvctl.withHomeAndEnvironment(".", List.of(), Map.of("JAVA_TOOL_OPTIONS", "-Xmx32m"));
+        startClusterWithTls();
+        List<String> inNewSession = List.of("sh", "-c", NodeLauncher.NEW_SESSION_SCRIPT, "sh");
+        smallHeapKvctl = kvctl.withHomeAndEnvironment(".", inNewSession, Map.of("JAVA_TOOL_OPTIONS", "-Xmx32m"));
         Files.createFile(temp.resolve("writes"));
         replaceExitedContenders();
 
@@ -108,7 +117,16 @@ final class LockContentionIT {
         assertThat(holders.stream().map(Write::pid)).doesNotHaveDuplicates();
         assertThat(overlapping).isSubsetOf(pausedBeyondTtl);
         // Code 7 means that a process stalled between acquiring the lock and starting its command.
-        assertThat(exitCodes.keySet()).contains(0, 6).isSubsetOf(0, 6, 7, 137);
+        assertThat(exitCodes.keySet()).contains(0, 6).isSubsetOf(0, 6, 7, 137, 143);
+    }
+
+    private void startClusterWithTls() throws Exception {
+        String settings = "nodes: 3\ngroups: 2\nshards: " + SHARD_COUNT + "\nbase_port: " + kvctl.basePort() + "\n";
+        Path topology = Files.writeString(temp.resolve("topology.yaml"), settings);
+        kvctl.run("cluster", "certs", "-f", topology.toString()).assertSuccess();
+        Files.writeString(topology, settings + "tls: certs\n");
+        kvctl.startCluster("-f", topology.toString());
+        kvctl.run("migrate", "slow", "300ms").assertSuccess();
     }
 
     /** Injects a fault that ends the holder's tenure, or lets the holder finish during the fault. */
@@ -120,6 +138,13 @@ final class LockContentionIT {
                 awaitMoreWrites(holder, 10);
                 process.destroyForcibly();
             }
+            case TERMINATE_PROCESS_GROUP -> {
+                signalGroup("TERM", process);
+                awaitMoreWrites(holder, 20);
+                finish(holder);
+            }
+            case KILL_PROCESS_GROUP -> signalGroup("KILL", process);
+            case MIGRATE_SHARD -> handOverDuringMigration(holder);
             case PAUSE_HOLDER_BRIEFLY -> {
                 signal("STOP", process);
                 awaitMoreWrites(holder, 5);
@@ -150,6 +175,22 @@ final class LockContentionIT {
         kvctl.run("-e", repair, "-e", "wait healthy").assertSuccess();
     }
 
+    /** Moves the lock's shard to the other group, and lets one holder after another finish until it has arrived. */
+    private void handOverDuringMigration(Write first) throws Exception {
+        String shard = Integer.toString(Shards.forKey("job".getBytes(StandardCharsets.UTF_8), SHARD_COUNT));
+        String target = kvctl.run("locate", "job").assertSuccess().out().contains("g1") ? "g2" : "g1";
+        KvctlRunner.RunningCommand move = kvctl.startCommand("move", shard, target, "--wait");
+        Write holder = first;
+        while (move.process().isAlive()) {
+            finish(holder);
+            holder = awaitHolderAfter(holder.token());
+            replaceExitedContenders();
+        }
+        move.awaitExit().assertSuccess();
+        finish(holder);
+        awaitHolderAfter(holder.token());
+    }
+
     private void assertLockWasLost(Write holder) throws InterruptedException {
         assertThat(contenders.get(holder.pid()).awaitExit().assertExitCode(6).err())
                 .contains("The command was terminated");
@@ -161,6 +202,13 @@ final class LockContentionIT {
 
     /** Sends a signal to kvctl only, so that its command continues to write, as during a long garbage collection. */
     private static void signal(String name, Process process) throws IOException {
+        new ProcessBuilder("sh", "-c", "kill -s " + name + " " + process.pid())
+                .start()
+                .onExit()
+                .join();
+    }
+
+    private static void signalGroup(String name, Process process) throws IOException {
         ProcessRef ref = ProcessRef.of(process.pid()).orElse(null);
         if (ref != null) {
             ref.signalGroup(name);
@@ -173,7 +221,18 @@ final class LockContentionIT {
                 .count();
         for (; running < CONTENDERS; running++) {
             KvctlRunner.RunningCommand contender = smallHeapKvctl.startCommand(
-                    "lock", "job", "--ttl", "3s", "--", "sh", "-c", JOB, "sh", temp.toString());
+                    "lock",
+                    "job",
+                    "--ttl",
+                    "3s",
+                    "--",
+                    "sh",
+                    "-c",
+                    JOB,
+                    "sh",
+                    NodeLauncher.NEW_SESSION_SCRIPT,
+                    WORKER,
+                    temp.toString());
             contenders.put(contender.process().pid(), contender);
         }
     }
