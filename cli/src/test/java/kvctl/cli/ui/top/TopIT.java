@@ -127,7 +127,7 @@ final class TopIT {
     @Order(5)
     void quittingRestoresTerminal() throws Exception {
         terminal.typeText("q");
-        assertTerminalRestored("0");
+        assertTerminalRestored("code 0");
     }
 
     @Test
@@ -138,7 +138,7 @@ final class TopIT {
         ProcessHandle shell = ProcessHandle.of(Long.parseLong(terminal.queryVariable("pane_pid")))
                 .orElseThrow();
         assertThat(shell.children()).hasSize(1).allMatch(ProcessHandle::destroy);
-        assertTerminalRestored("143");
+        assertTerminalRestored("Terminated\ncode 143");
     }
 
     @Test
@@ -230,8 +230,8 @@ final class TopIT {
                 + "; echo code $?; stty -a | cmp - " + home + "/modes && echo same modes");
     }
 
-    private void assertTerminalRestored(String code) throws Exception {
-        terminal.awaitText("was here\ncode " + code + "\nsame modes\nshell>");
+    private void assertTerminalRestored(String shellOutput) throws Exception {
+        terminal.awaitText("was here\n" + shellOutput + "\nsame modes\nshell>");
         assertThat(terminal.queryVariable("alternate_on")).isEqualTo("0");
         assertThat(terminal.queryVariable("cursor_flag")).isEqualTo("1");
     }
