@@ -19,6 +19,11 @@
     <spotless.skip>false</spotless.skip>
     <!-- 2.42.0 is the last version of Error Prone that runs on JDK 17. -->
     <errorprone.version>2.42.0</errorprone.version>
+    <!-- With a release option, javac's warning about sun.misc.Signal cannot be suppressed. The modules' own builds still
+         check that only the API of Java 17 is used. -->
+    <maven.compiler.release/>
+    <maven.compiler.source>17</maven.compiler.source>
+    <maven.compiler.target>17</maven.compiler.target>
     <!-- The files that the compiler checks; .ci/check selects the changed ones. -->
     <checked.files>**/*.java</checked.files>
   </properties>
@@ -131,12 +136,17 @@
               <!-- Other files are read only for their declarations. -->
               <implicit>none</implicit>
               <showWarnings>true</showWarnings>
+              <!-- The javax.tools API disregards -XDignore.symbol.file. -->
+              <forceLegacyJavacApi>true</forceLegacyJavacApi>
               <compilerArgs>
-                <!-- Three lint categories are disabled. "processing" warns that no processor claimed a library's
+                <!-- Five lint categories are disabled. "processing" warns that no processor claimed a library's
                      annotations. "serial" requires a serialVersionUID in every exception, but kvctl never uses Java
                      serialization. "classfile" reports annotations that libraries were compiled with but do not
-                     ship. -->
-                <arg>-Xlint:all,-processing,-serial,-classfile</arg>
+                     ship. "options" asks for the release option on newer JDKs. "path" reports that this module has no
+                     classes of its own. -->
+                <arg>-Xlint:all,-processing,-serial,-classfile,-options,-path</arg>
+                <!-- Java has no supported API for signals, so SignalDispatcher uses sun.misc.Signal. -->
+                <arg>-XDignore.symbol.file</arg>
                 <arg>-Werror</arg>
                 <arg>-XDcompilePolicy=byfile</arg>
                 <arg>--should-stop=ifError=FLOW</arg>
