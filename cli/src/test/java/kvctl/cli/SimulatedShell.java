@@ -9,6 +9,8 @@ import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.random.RandomGenerator;
+import kvctl.cli.core.diagnosis.Diagnosis;
+import kvctl.cli.core.diagnosis.DiagnosisText;
 import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.shell.GlobalSettings;
@@ -85,13 +87,27 @@ public final class SimulatedShell implements AutoCloseable {
         return cluster;
     }
 
+    public Diagnosis diagnose() {
+        return shell.connection().diagnose();
+    }
+
+    public DiagnosisText describeDiagnosis() {
+        return shell.describe(diagnose());
+    }
+
     public CommandResult run(String line) {
         List<String> args = List.of(Tokenizer.tokenize(line).args());
         assertThat(args).as("arguments must work on virtual time").doesNotContainAnyElementsOf(REAL_TIME_ARGUMENTS);
         kv.outBytes.reset();
         kv.errBytes.reset();
         int code = 0;
-        if (PROCESS_COMMANDS.contains(args.get(0))) {
+        if (line.equals("mend")) {
+            List<String> nodes =
+                    cluster.map().nodes().stream().map(ShardMap.Node::name).toList();
+            cluster.resume(nodes);
+            cluster.start(nodes);
+            code = commands.run("heal");
+        } else if (PROCESS_COMMANDS.contains(args.get(0))) {
             emulateProcessCommand(args.get(0), args.subList(1, args.size()));
         } else {
             code = commands.run(addSeedIfMissing(args));

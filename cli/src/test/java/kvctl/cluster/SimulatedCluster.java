@@ -17,6 +17,7 @@ import kvctl.node.sim.SimServer;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.ShardMap;
+import kvctl.sim.SimNetwork;
 import kvctl.sim.Simulation;
 
 /**
@@ -148,6 +149,15 @@ public final class SimulatedCluster implements Cluster {
 
     private Stream<SimServer> servers(Collection<String> nodes) {
         return nodes.stream().map(map::nodeId).map(cluster::server);
+    }
+
+    /** Returns the network, whose failures the nodes do not know as faults. */
+    public SimNetwork<?> network() {
+        return cluster.network();
+    }
+
+    public void runFor(long ms) {
+        cluster.runFor(ms);
     }
 
     // --- final checks ---

@@ -40,6 +40,15 @@ public final class AdminClient {
                 .thenApply(result -> ((Response.MapReply) result.response()).map());
     }
 
+    /**
+     * Fetches the shard map from one node, waiting at most {@code timeout}. A node that is cut off from the controller
+     * may have an old map. If the client already has a newer one, it returns that.
+     */
+    public CompletableFuture<ShardMap> shardMapAsync(int nodeId, Duration timeout) {
+        return sendToNode("map", nodeId, new Request.GetMap(), timeout)
+                .thenApply(response -> ((Response.MapReply) response).map());
+    }
+
     /** Fetches the status of a node and its replicas. Fails immediately if the node is unreachable. */
     public CompletableFuture<NodeStatus> statusAsync(int nodeId) {
         return statusAsync(nodeId, Duration.ofMillis(calls.requestTimeoutMs));

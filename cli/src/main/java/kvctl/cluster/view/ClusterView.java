@@ -100,7 +100,22 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> acti
                     }
                     return fallbackMap;
                 })
-                .thenCompose(map -> fetchStatuses(client, map, nodeTimeoutMs));
+                .thenCompose(map -> fetchStatuses(client, map, nodeTimeoutMs))
+                .thenCompose(view -> view.refetchIfMapIsStale(client, nodeTimeoutMs));
+    }
+
+    /** Asks the controller's leader for the map if the cluster is unhealthy, because a node that is cut off has an old one. */
+    private CompletableFuture<ClusterView> refetchIfMapIsStale(KvClient client, long nodeTimeoutMs) {
+        int leaderId = leaderId(ShardMap.CONTROLLER);
+        if (leaderId == 0 || isHealthy()) {
+            return CompletableFuture.completedFuture(this);
+        }
+        return client.admin()
+                .shardMapAsync(leaderId, Duration.ofMillis(nodeTimeoutMs))
+                .exceptionally(error -> map)
+                .thenCompose(latest -> latest.revision() > map.revision()
+                        ? fetchStatuses(client, latest, nodeTimeoutMs)
+                        : CompletableFuture.completedFuture(this));
     }
 
     private static CompletableFuture<ClusterView> fetchStatuses(KvClient client, ShardMap map, long nodeTimeoutMs) {

@@ -109,7 +109,7 @@ public final class SimKvCluster {
         this.diskFailureHandler = SimServer::start;
         ServerListener listener = new ServerListener();
         for (Topology.Node node : topology.nodes()) {
-            SimServer server = new SimServer(topology, node.id(), limits, simulation, this::sendPacket, listener);
+            SimServer server = new SimServer(topology, node.id(), limits, simulation, new NetworkSender(), listener);
             servers.put(node.id(), server);
             byAddress.put(node.address(), server);
         }
@@ -119,13 +119,18 @@ public final class SimKvCluster {
         this.admin = newClient();
     }
 
-    /**
-     * Sends a packet over the simulated network. Nodes that were added to the cluster later are not simulated, so
-     * packets to them are dropped.
-     */
-    private void sendPacket(int from, int to, PeerPacket envelope) {
-        if (servers.containsKey(to)) {
-            network.send(from, to, envelope);
+    /** The simulated network. Nodes that were added to the cluster later are not simulated, and cannot be reached. */
+    private final class NetworkSender implements SimServer.PacketSender {
+        @Override
+        public void send(int from, int to, PeerPacket envelope) {
+            if (servers.containsKey(to)) {
+                network.send(from, to, envelope);
+            }
+        }
+
+        @Override
+        public boolean areConnected(int from, int to) {
+            return servers.get(to).isUp() && !network.isCut(from, to) && !network.isCut(to, from);
         }
     }
 

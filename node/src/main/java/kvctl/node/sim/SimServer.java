@@ -23,6 +23,7 @@ import kvctl.protocol.HelloReply;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
+import kvctl.protocol.Vitals;
 import kvctl.raft.Message;
 import kvctl.sim.SimProcess;
 import kvctl.sim.Simulation;
@@ -68,6 +69,9 @@ public final class SimServer extends SimProcess {
     /** Passes the node's outgoing packets to the simulated network. */
     interface PacketSender {
         void send(int from, int to, PeerPacket envelope);
+
+        /** Returns whether a real connection between the nodes would work. */
+        boolean areConnected(int from, int to);
     }
 
     /** One in this many lookups in the tables is overtaken by a step of the background thread, if it has work. */
@@ -310,11 +314,21 @@ public final class SimServer extends SimProcess {
             scheduleBackgroundTask(0, () -> faults.handleRequest(request, pending::respond));
         } else if (pending.request() instanceof Request.NoteBackup) {
             scheduleBackgroundTask(0, () -> pending.respond(new Response.Ok()));
+        } else if (pending.request() instanceof Request.GetVitals) {
+            scheduleBackgroundTask(0, () -> pending.respond(new Response.VitalsReply(reportLinks())));
         } else if (inbox.offer(pending)) {
             wakeForInput();
         } else {
             pending.respond(INBOX_FULL);
         }
+    }
+
+    private Vitals reportLinks() {
+        List<Vitals.Link> links = topology.nodes().stream()
+                .filter(peer -> peer.id() != self.id())
+                .map(peer -> new Vitals.Link(peer.name(), sender.areConnected(self.id(), peer.id()), ""))
+                .toList();
+        return new Vitals(nowMs(), 0, 0, 0, null, links, List.of());
     }
 
     /**

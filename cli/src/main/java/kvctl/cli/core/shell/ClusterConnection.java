@@ -9,10 +9,11 @@ import java.util.function.Function;
 import java.util.function.IntPredicate;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import kvctl.cli.core.diagnosis.Diagnosis;
 import kvctl.cli.core.output.KeyTextCodec;
+import kvctl.cli.core.shell.FailureExplanation.FailedRequest;
+import kvctl.cli.core.shell.FailureExplanation.Kind;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.cli.core.syntax.InvisibleCharacters;
 import kvctl.cli.program.host.ExternalProgramDiagnostic;
@@ -28,16 +29,13 @@ import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.KvctlHome;
 import kvctl.cluster.local.ProgramHostDir;
 import kvctl.cluster.view.ClusterView;
-import kvctl.cluster.view.NetworkPartitions;
 import kvctl.cluster.view.Poll;
 import kvctl.cluster.view.QuorumLoss;
 import kvctl.protocol.Change;
-import kvctl.protocol.FaultStatus;
 import kvctl.protocol.KeyEvent;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
-import kvctl.protocol.Shards;
 import kvctl.protocol.Txn;
 import kvctl.text.Bytes;
 import kvctl.text.ExitCode;
@@ -49,12 +47,6 @@ import org.jspecify.annotations.Nullable;
  * resolves ids to names.
  */
 public final class ClusterConnection implements AutoCloseable {
-    /**
-     * Matches the reason that a leader gives for rejecting a write when a node's disk is full. It is compiled only when
-     * needed, because loading the regular expression classes would slow down every command.
-     */
-    private static final String FULL_DISK_REGEX = "the disk of (\\S+) is nearly full";
-
     private static final int MAX_SIMILAR_KEYS = 3;
     private static final long POLL_INTERVAL_MS = 20;
 
@@ -71,8 +63,6 @@ public final class ClusterConnection implements AutoCloseable {
      * request.
      */
     private static final long MAX_WARNING_AGE_MS = 60_000;
-
-    private static final Function<ShardMap, ShardMap.Group> CONTROLLER = known -> known.group(ShardMap.CONTROLLER);
 
     /** The time at which the last request started. */
     private long requestStartNs;
@@ -130,7 +120,7 @@ public final class ClusterConnection implements AutoCloseable {
      * @param reads the read mode, or null for the default of the cluster's topology
      */
     public Result get(byte[] key, @Nullable Reads reads) {
-        return awaitResult(key, getAsync(key, reads));
+        return awaitResult(Kind.READ, key, getAsync(key, reads));
     }
 
     /** Sends a read without waiting. Use {@link #await} to wait for the response. */
@@ -204,25 +194,30 @@ public final class ClusterConnection implements AutoCloseable {
 
     /** Waits for a future like {@link Shell#await}, and adds the likely cause to the message of a failed request. */
     public <T> T await(CompletableFuture<T> future) {
-        return await(future, null);
+        return await(future, FailedRequest.ANY);
     }
 
-    /**
-     * Waits for a future, and adds the likely cause to the message of a failed request.
-     *
-     * @param groupOf finds the group that has to serve the request; null if that is unknown
-     */
-    private <T> T await(CompletableFuture<T> future, @Nullable Function<ShardMap, ShardMap.Group> groupOf) {
+    private <T> T await(CompletableFuture<T> future, FailedRequest request) {
         try {
             return shell.await(future);
         } catch (KvException e) {
-            throw explainFailure(e, groupOf);
+            throw explainFailure(e, request);
         }
     }
 
     /** Queries the status of all nodes and returns the combined view. */
     public ClusterView fetchClusterView(@Nullable ShardMap known) {
         return await(ClusterView.fetch(client(), known));
+    }
+
+    /** Queries all nodes, and diagnoses the cluster. */
+    public Diagnosis diagnose() {
+        return diagnose(fetchClusterView(map));
+    }
+
+    /** Diagnoses the cluster from a view that the caller has just fetched. */
+    public Diagnosis diagnose(ClusterView view) {
+        return await(shell.diagnoser(target).diagnose(client(), view));
     }
 
     /**
@@ -290,7 +285,7 @@ public final class ClusterConnection implements AutoCloseable {
      * 0.
      */
     public Response.ConfigurationReply fetchShardConfiguration(long number) {
-        return await(client().admin().configurationAsync(number), CONTROLLER);
+        return await(client().admin().configurationAsync(number), FailedRequest.CONTROLLER);
     }
 
     /**
@@ -337,7 +332,7 @@ public final class ClusterConnection implements AutoCloseable {
     /** Performs a dry run of a change to the cluster's configuration and returns what the change would do. */
     public Response.Reconfigured planReconfiguration(Change change, long expectedNumber) {
         return callWithConflictAsUserError(
-                () -> await(client().admin().reconfigureAsync(change, expectedNumber, true), CONTROLLER));
+                () -> await(client().admin().reconfigureAsync(change, expectedNumber, true), FailedRequest.CONTROLLER));
     }
 
     /** Applies a change to the cluster's configuration of nodes, groups and shards. */
@@ -347,7 +342,8 @@ public final class ClusterConnection implements AutoCloseable {
         return callWithConflictAsUserError(() -> runTrackingInFlightWrite(
                 description,
                 "kvctl query",
-                () -> await(client().admin().reconfigureAsync(change, expectedNumber, false), CONTROLLER)));
+                () -> await(
+                        client().admin().reconfigureAsync(change, expectedNumber, false), FailedRequest.CONTROLLER)));
     }
 
     private static Response.Reconfigured callWithConflictAsUserError(Supplier<Response.Reconfigured> change) {
@@ -375,7 +371,7 @@ public final class ClusterConnection implements AutoCloseable {
         runTrackingInFlightWrite(
                 description,
                 "kvctl migrations",
-                () -> await(client().admin().updateMigrationSettingsAsync(settings), CONTROLLER));
+                () -> await(client().admin().updateMigrationSettingsAsync(settings), FailedRequest.CONTROLLER));
     }
 
     /** Fetches the latest shard map and caches it. */
@@ -435,8 +431,13 @@ public final class ClusterConnection implements AutoCloseable {
         return reads == null ? client() : client().with(reads);
     }
 
-    private Result awaitResult(byte[] key, CompletableFuture<Result> future) {
-        Result result = await(future, known -> known.owner(Shards.forKey(key, known.shardGroups().length)));
+    private Result awaitResult(Kind kind, byte[] key, CompletableFuture<Result> future) {
+        Result result;
+        try {
+            result = shell.await(future);
+        } catch (KvException e) {
+            throw explainFailure(e, new FailedRequest(kind, key));
+        }
         shell.recordRequestResult(result, (shell.clock().nowNs() - requestStartNs) / 1e6);
         return result;
     }
@@ -449,7 +450,7 @@ public final class ClusterConnection implements AutoCloseable {
         String description = verb + " " + KeyTextCodec.formatForMessage(key);
         shell.setInFlightWrite(description);
         try {
-            return awaitResult(key, future);
+            return awaitResult(Kind.WRITE, key, future);
         } catch (Shell.CancelledException e) {
             throw cancelledWriteError(description, CliText.commandForHint("get", Bytes.toText(key), ""), e);
         } finally {
@@ -480,11 +481,11 @@ public final class ClusterConnection implements AutoCloseable {
     }
 
     /**
-     * Adds the likely cause to a request failure: a stopped cluster, a full disk, active faults, or warnings about a user's external
-     * program that runs as the nodes. A stopped cluster is reported as such, instead of as a list of nodes that refuse
+     * Adds the likely cause to a request failure: a stopped cluster, the cluster's diagnosis, or warnings about a user's
+     * external program that runs as the nodes. A stopped cluster is reported as such, instead of as a list of nodes that refuse
      * connections.
      */
-    private RuntimeException explainFailure(KvException error, Function<ShardMap, ShardMap.Group> groupOf) {
+    private RuntimeException explainFailure(KvException error, FailedRequest request) {
         KvException.Code code = error.code();
         stale = code == KvException.Code.WRONG_CLUSTER
                 || code == KvException.Code.FORBIDDEN
@@ -497,22 +498,14 @@ public final class ClusterConnection implements AutoCloseable {
                     ? none
                     : new UserException(none.code(), none.getMessage() + "\n" + warnings, none.hint(), error);
         }
-        Matcher fullDisk = Pattern.compile(FULL_DISK_REGEX).matcher(error.getMessage());
-        if (code == KvException.Code.BUSY && target.dir() != null && fullDisk.find()) {
-            String node = fullDisk.group(1);
-            return error.because(node + " stores its data in " + target.dir().dataDir(node)
-                    + "; free up space on that disk, or delete keys");
-        }
-        boolean mayBePartitioned = code == KvException.Code.NO_LEADER
-                || code == KvException.Code.NO_QUORUM
-                || code == KvException.Code.TIMED_OUT
-                || code == KvException.Code.UNKNOWN;
-        String faultDescription = mayBePartitioned && !isExplaining
-                ? describeUnavailability(groupOf, code == KvException.Code.TIMED_OUT)
-                : "";
-        KvException explainedError = faultDescription.isEmpty() ? error : error.because(faultDescription);
         String warnings = code == KvException.Code.BAD_REQUEST ? "" : recentProgramWarnings();
-        return warnings.isEmpty() ? explainedError : explainedError.because(warnings);
+        KvException withWarnings = warnings.isEmpty() ? error : error.because(warnings);
+        boolean isUnavailable = switch (code) {
+            case NO_LEADER, NO_QUORUM, TIMED_OUT, UNKNOWN, BUSY -> true;
+            case UNREACHABLE -> request.key() != null;
+            default -> false;
+        };
+        return isUnavailable && !isExplaining ? explainWithDiagnosis(withWarnings, request) : withWarnings;
     }
 
     /** Returns the recent warnings about the user's external program that the cluster's nodes run, one per line. */
@@ -527,31 +520,22 @@ public final class ClusterConnection implements AutoCloseable {
                         .collect(Collectors.joining("\n"));
     }
 
-    /**
-     * Describes the active faults or lost disks that keep a group from reaching a quorum, or returns an empty string if
-     * neither explains the failure.
-     *
-     * @param includeDelays whether to include faults that only slow the cluster down
-     */
-    private String describeUnavailability(@Nullable Function<ShardMap, ShardMap.Group> groupOf, boolean includeDelays) {
+    private KvException explainWithDiagnosis(KvException error, FailedRequest request) {
         isExplaining = true;
         try {
             ClusterView view = fetchClusterView(map);
-            ShardMap.Group requestGroup = groupOf == null ? null : groupOf.apply(view.map());
-            List<FaultStatus> blockingFaults = view.groups().stream()
-                    .filter(group -> requestGroup == null || group.equals(requestGroup))
-                    .flatMap(group -> view.partitioningFaults(group, includeDelays).stream())
-                    .toList();
-            if (!blockingFaults.isEmpty()) {
-                return NetworkPartitions.describeActiveFaults(blockingFaults);
-            }
+            Diagnosis diagnosis = diagnose(view);
             // A node of a local cluster that does not respond has usually been stopped on purpose.
-            QuorumLoss lost = target.dir() == null ? view.detectPossibleQuorumLoss() : view.detectQuorumLoss();
-            return lost.hasNoAffectedGroups()
-                    ? ""
-                    : lost.referToDoctor(shell.settings().commandPrefix());
+            QuorumLoss lost = shell.diagnoser(target).controlsProcesses()
+                    ? view.detectQuorumLoss()
+                    : view.detectPossibleQuorumLoss();
+            return new FailureExplanation(error, request, diagnosis, shell.describe(diagnosis))
+                    .explain(
+                            lost.hasNoAffectedGroups()
+                                    ? null
+                                    : lost.referToDoctor(shell.settings().commandPrefix()));
         } catch (KvException | UserException | Shell.CancelledException e) {
-            return ""; // A failure to build the hint must not hide the original error.
+            return error; // A failure to diagnose the cluster must not hide the original error.
         } finally {
             isExplaining = false;
         }

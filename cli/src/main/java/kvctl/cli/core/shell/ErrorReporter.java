@@ -128,7 +128,7 @@ public final class ErrorReporter {
         if (error instanceof KvException kv) {
             return new UserException(
                     ExitCode.of(kv.code().exitCode()),
-                    kv.getMessage(),
+                    shell.settings().outputFormat().isJson() ? kv.getMessage() : FailureExplanation.messageOf(kv),
                     kv.hint().orElse(null),
                     kv);
         }

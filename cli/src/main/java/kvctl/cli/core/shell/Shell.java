@@ -8,6 +8,8 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import kvctl.cli.core.diagnosis.Diagnosis;
+import kvctl.cli.core.diagnosis.DiagnosisText;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Console;
@@ -344,6 +346,16 @@ public final class Shell implements AutoCloseable {
             connection.close();
             connection = null;
         }
+    }
+
+    /** Returns the source of diagnoses for a cluster. */
+    public ClusterDiagnoser diagnoser(Target target) {
+        return new ClusterDiagnoser(target.dir(), injectedCluster != null);
+    }
+
+    /** Returns the text of a diagnosis, with commands as the user would type them here. */
+    public DiagnosisText describe(Diagnosis diagnosis) {
+        return new DiagnosisText(diagnosis, isRepl ? "" : settings.commandPrefix());
     }
 
     /**

@@ -1,0 +1,317 @@
+package kvctl.cli.core.diagnosis;
+
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collection;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import kvctl.cli.core.diagnosis.GroupDiagnosis.State;
+import kvctl.cluster.local.NodeRun;
+import kvctl.protocol.FaultStatus;
+import kvctl.protocol.ShardMap;
+import kvctl.text.Bytes;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Puts a {@link Diagnosis} into sentences. They name the effect first, then its cause, and then a command. Nodes and
+ * groups in the same situation share a sentence.
+ */
+public final class DiagnosisText {
+    private static final int MAX_LISTED_NAMES = 6;
+    private static final int MAX_LISTED_REMEDIES = 3;
+
+    private final Diagnosis diagnosis;
+    private final String commandPrefix;
+
+    /**
+     * Creates the text of a diagnosis.
+     *
+     * @param commandPrefix {@code kvctl} with the options that are needed to reach the cluster, or an empty string in
+     *     the REPL
+     */
+    public DiagnosisText(Diagnosis diagnosis, String commandPrefix) {
+        this.diagnosis = diagnosis;
+        this.commandPrefix = commandPrefix.isEmpty() ? "" : commandPrefix + " ";
+    }
+
+    /** Joins names as in {@code n1, n2 and n3}, and abbreviates a long list. */
+    public static String list(List<String> names, String conjunction) {
+        int count = names.size();
+        if (count > MAX_LISTED_NAMES) {
+            int shown = MAX_LISTED_NAMES - 1;
+            return String.join(", ", names.subList(0, shown)) + " " + conjunction + " " + (count - shown) + " others";
+        }
+        return count < 2
+                ? String.join("", names)
+                : String.join(", ", names.subList(0, count - 1)) + " " + conjunction + " " + names.get(count - 1);
+    }
+
+    /** Lists nodes by their names, as in {@code n1 and n2}. */
+    public String nodeNames(Collection<Integer> nodeIds, String conjunction) {
+        return list(nodeIds.stream().map(diagnosis.map()::nodeName).toList(), conjunction);
+    }
+
+    /** Returns the command that injected a fault, in quotes, or its id if the client did not describe it. */
+    public static String faultName(FaultStatus fault) {
+        String command = Bytes.toPrintable(Bytes.fromText(fault.description()), false)
+                .replaceFirst(" --seed -?\\d+", "")
+                .replace("'", "");
+        return command.isEmpty() ? "fault " + fault.id() : "'" + command + "'";
+    }
+
+    // --- the effect on the keys ---
+
+    /** Says which keys are available and how many more nodes may fail, as {@code status} shows it. */
+    public String availability() {
+        String outage = describeOutage(false);
+        if (outage != null) {
+            return outage;
+        }
+        List<GroupDiagnosis> electing = dataGroups(group -> group.state() == State.ELECTING);
+        if (!electing.isEmpty()) {
+            return "Requests wait while " + groupNames(electing) + (electing.size() == 1 ? " elects" : " elect")
+                    + " a leader." + describeController();
+        }
+        List<GroupDiagnosis> all = dataGroups(group -> true);
+        int margin = all.stream().mapToInt(GroupDiagnosis::margin).min().orElse(0);
+        List<Integer> critical = all.stream()
+                .filter(group -> group.margin() == 0)
+                .flatMap(group -> group.working().stream())
+                .distinct()
+                .sorted()
+                .toList();
+        boolean isDegraded = all.stream()
+                .anyMatch(group -> group.working().size() < group.members().size());
+        String more = isDegraded ? " too" : "";
+        return (margin == 0
+                        ? "All keys are available, but would not be if " + nodeNames(critical, "or") + " failed" + more
+                        : "All keys are available, and would still be if "
+                                + (margin == 1 ? "any one" : "any " + margin) + (isDegraded ? " more" : "")
+                                + (margin == 1 ? " node" : " nodes") + " failed")
+                + "." + describeController();
+    }
+
+    /** Says what a fault that has just been injected does to reads and writes. */
+    public String effect() {
+        String outage = describeOutage(true);
+        if (outage != null) {
+            return outage;
+        }
+        List<GroupDiagnosis> all = dataGroups(group -> true);
+        String verb = all.stream().anyMatch(group -> group.state() == State.ELECTING)
+                ? "Reads and writes continue after an election"
+                : "Reads and writes continue";
+        List<Integer> working = all.get(0).working().stream().sorted().toList();
+        boolean isSameMajority = all.stream()
+                .allMatch(group -> group.working().size() == working.size() && working.containsAll(group.working()));
+        String reason;
+        if (all.stream()
+                .allMatch(group -> group.working().size() == group.members().size())) {
+            reason = "";
+        } else if (isSameMajority && working.size() > 1) {
+            reason = ", because " + nodeNames(working, "and") + " are a majority";
+        } else {
+            reason = ", because every group keeps a majority";
+        }
+        return verb + reason + "." + describeController();
+    }
+
+    /** Describes the keys that cannot be written, or returns null if all can once the elections have ended. */
+    private @Nullable String describeOutage(boolean isPrediction) {
+        List<GroupDiagnosis> all = dataGroups(group -> true);
+        if (all.isEmpty()) {
+            return "No group stores keys yet." + describeController();
+        }
+        if (all.get(0).state() == State.UNKNOWN) {
+            return all.get(0).working().size() + " of " + all.get(0).members().size()
+                    + " nodes are running and connected; the program does not report roles.";
+        }
+        List<String> sentences = new ArrayList<>();
+        int brokenCount = 0;
+        for (State state : List.of(State.NO_MAJORITY, State.FULL)) {
+            List<GroupDiagnosis> broken = dataGroups(group -> group.state() == state);
+            brokenCount += broken.size();
+            if (!broken.isEmpty()) {
+                sentences.add(describeBrokenGroups(broken, broken.size() == all.size(), isPrediction));
+            }
+        }
+        if (brokenCount == 0) {
+            return null;
+        }
+        return String.join(" ", sentences)
+                + (brokenCount < all.size() ? " The other keys are available." + describeController() : "");
+    }
+
+    private String describeBrokenGroups(List<GroupDiagnosis> broken, boolean isAll, boolean isPrediction) {
+        boolean isFull = broken.get(0).state() == State.FULL;
+        String effect = (isFull ? "Writes" : "Reads and writes")
+                + (isPrediction ? " will fail" : " fail")
+                + (isAll ? "" : " for the keys of " + groupNames(broken));
+        String subject = isAll && broken.size() > 1
+                ? "no group has a majority"
+                : (isAll ? groupNames(broken) : broken.size() == 1 ? "it" : "they")
+                        + (broken.size() == 1 ? " has" : " have") + " no majority";
+        return effect + ": " + describeMissingMembers(broken) + ", so " + subject + (isFull ? " with space." : ".");
+    }
+
+    private String describeController() {
+        GroupDiagnosis controller = diagnosis.group(ShardMap.CONTROLLER);
+        return controller != null
+                        && controller.needsRepair()
+                        && !diagnosis.map().isOfPrograms()
+                ? " Shards can't move, because the controller has no majority."
+                : "";
+    }
+
+    /** Says why members of the groups do not count, as in {@code n1 is down and n3 is cut off}. */
+    public String describeMissingMembers(Collection<GroupDiagnosis> groups) {
+        List<NodeDiagnosis> members = diagnosis.nodes().stream()
+                .filter(node ->
+                        groups.stream().anyMatch(group -> group.members().contains(node.nodeId())))
+                .toList();
+        List<String> clauses = new ArrayList<>();
+        groupBy(members, node -> node.condition() == NodeCondition.UP ? null : node.condition())
+                .forEach((condition, nodes) -> clauses.add(subjectAndVerb(nodes, "is", "are") + condition.word()));
+        // A member that is up but recovering, or that could not win an election, has no condition of its own.
+        if (clauses.isEmpty()) {
+            return "too few replicas are up to date";
+        }
+        boolean needsCommas = clauses.size() == 2 && String.join("", clauses).contains(" and ");
+        return needsCommas ? String.join(", and ", clauses) : list(clauses, "and");
+    }
+
+    /** Returns the commands that let the groups accept writes again, as a hint, or null if none is known. */
+    public @Nullable String remedyHint(Collection<GroupDiagnosis> broken) {
+        List<String> commands = diagnosis.remediesFor(broken).stream()
+                .limit(MAX_LISTED_REMEDIES)
+                .map(this::quoteCommand)
+                .toList();
+        return commands.isEmpty() ? null : list(commands, "or") + " restores the majority.";
+    }
+
+    /** Returns a command as the user would type it. */
+    public String command(String arguments) {
+        return commandPrefix + arguments;
+    }
+
+    /** Returns a command as the user would type it, in quotes for use within a sentence. */
+    public String quoteCommand(String arguments) {
+        return "'" + command(arguments) + "'";
+    }
+
+    // --- the causes ---
+
+    /** Returns one line for each cause of a problem, which ends with the command that removes it if there is one. */
+    public List<String> causes() {
+        List<String> lines = new ArrayList<>();
+        groupBy(diagnosis.nodes(), node -> node.condition() == NodeCondition.UP ? null : causeKey(node))
+                .values()
+                .forEach(nodes -> lines.add(describeCause(nodes)));
+        diagnosis.otherFaults().forEach(fault -> lines.add(faultName(fault) + " is active." + undo(List.of(fault))));
+        for (NodeDiagnosis node : diagnosis.nodes()) {
+            List<Integer> peers = node.unreachablePeers().stream()
+                    .filter(peer -> peer > node.nodeId()
+                            && diagnosis.network().isBroken(node.nodeId(), peer)
+                            && diagnosis.node(peer).condition() != NodeCondition.CUT_OFF)
+                    .toList();
+            if (!peers.isEmpty() && node.condition() != NodeCondition.CUT_OFF) {
+                lines.add(node.name() + " has no connection to " + nodeNames(peers, "and") + ". Check the network.");
+            }
+        }
+        return lines;
+    }
+
+    private static List<Object> causeKey(NodeDiagnosis node) {
+        return Arrays.asList(node.condition(), node.condition().responds() ? null : node.process(), node.causes());
+    }
+
+    /** Describes nodes that have the same condition for the same reason. */
+    public String describeCause(List<NodeDiagnosis> nodes) {
+        NodeDiagnosis first = nodes.get(0);
+        String state = subjectAndVerb(nodes, "is", "are") + first.condition().word();
+        String names = nodes.stream().map(NodeDiagnosis::name).collect(Collectors.joining(" "));
+        if (!first.causes().isEmpty()) {
+            String faults =
+                    list(first.causes().stream().map(DiagnosisText::faultName).toList(), "and");
+            return state + " because of " + faults + "." + undo(first.causes());
+        }
+        String logs = first.process() == null
+                ? nodes.size() == 1 ? " Check its process and its log." : " Check their processes and their logs."
+                : " " + quoteCommand("cluster logs " + first.name()) + " shows what happened.";
+        return switch (first.condition()) {
+            case CUT_OFF ->
+                state + " from " + describePeers(nodes) + ", and no fault is active there. Check the network.";
+            case FULL -> state + ". Free up space, or delete keys.";
+            case WIPED -> state + ", and the others have not accepted the empty disk yet.";
+            case NEW -> state + ", with an empty disk. A new cluster starts once all its nodes are running.";
+            case PAUSED -> state + ". undo: " + command("resume " + names);
+            case DOWN ->
+                first.process() == null ? state + "." + logs : describeExit(nodes, logs) + command("start " + names);
+            case NOT_RESPONDING -> state + "." + logs;
+            default -> state + ".";
+        };
+    }
+
+    private String describePeers(List<NodeDiagnosis> nodes) {
+        List<Integer> others = nodes.stream()
+                .flatMap(node -> node.unreachablePeers().stream())
+                .filter(peer -> nodes.stream().noneMatch(node -> node.nodeId() == peer))
+                .distinct()
+                .toList();
+        return others.isEmpty() ? "each other" : nodeNames(others, "and");
+    }
+
+    private String describeExit(List<NodeDiagnosis> nodes, String logs) {
+        NodeRun.State process = nodes.get(0).process();
+        if (process == NodeRun.State.KILLED || process == NodeRun.State.STOPPED) {
+            return subjectAndVerb(nodes, "was", "were") + process.text() + ". undo: ";
+        }
+        return process == NodeRun.State.DIED
+                ? subjectAndVerb(nodes, "has", "have") + "crashed." + logs + " hint: "
+                : subjectAndVerb(nodes, "is", "are") + "down. hint: ";
+    }
+
+    private String undo(List<FaultStatus> faults) {
+        return " undo: "
+                + command("heal " + faults.stream().map(FaultStatus::id).collect(Collectors.joining(" ")));
+    }
+
+    // --- helpers ---
+
+    /** Returns the groups that store keys. A group that has just joined or is leaving may have no shard. */
+    private List<GroupDiagnosis> dataGroups(Predicate<GroupDiagnosis> filter) {
+        ShardMap map = diagnosis.map();
+        return diagnosis.groups().stream()
+                .filter(group -> map.isOfPrograms()
+                        || !group.isController()
+                                && Arrays.stream(map.shardGroups())
+                                        .anyMatch(id -> id == group.group().groupId()))
+                .filter(filter)
+                .toList();
+    }
+
+    private static String groupNames(List<GroupDiagnosis> groups) {
+        return list(groups.stream().map(GroupDiagnosis::name).toList(), "and");
+    }
+
+    private static String subjectAndVerb(List<NodeDiagnosis> nodes, String singular, String plural) {
+        return list(nodes.stream().map(NodeDiagnosis::name).toList(), "and") + " "
+                + (nodes.size() == 1 ? singular : plural) + " ";
+    }
+
+    /** Groups items by a key in the order of their first occurrence, and leaves out those whose key is null. */
+    public static <K, T> Map<K, List<T>> groupBy(List<T> items, Function<T, @Nullable K> keyOf) {
+        Map<K, List<T>> byKey = new LinkedHashMap<>();
+        for (T item : items) {
+            K key = keyOf.apply(item);
+            if (key != null) {
+                byKey.computeIfAbsent(key, unused -> new ArrayList<>()).add(item);
+            }
+        }
+        return byKey;
+    }
+}

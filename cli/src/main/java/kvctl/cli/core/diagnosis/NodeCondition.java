@@ -1,0 +1,37 @@
+package kvctl.cli.core.diagnosis;
+
+/** The state of a node, with the one word that all output for people uses for it. */
+public enum NodeCondition {
+    UP("up"),
+    /** The node responds, but cannot reach the main side of a partition, or the leader of one of its groups. */
+    CUT_OFF("cut off"),
+    /** The node has no space for writes. */
+    FULL("full"),
+    /** The node has lost its data, and its peers have not readmitted it. */
+    WIPED("wiped"),
+    /** The node has no data, and waits for its peers to start. */
+    NEW("new"),
+    /** The node has a new process that has not responded yet. */
+    STARTING("starting"),
+    /** A command has suspended the node's process. */
+    PAUSED("paused"),
+    /** Requests to the node time out for an unknown reason. */
+    NOT_RESPONDING("not responding"),
+    /** The node does not accept connections. */
+    DOWN("down");
+
+    private final String word;
+
+    NodeCondition(String word) {
+        this.word = word;
+    }
+
+    public String word() {
+        return word;
+    }
+
+    /** Returns whether the node answers requests. */
+    public boolean responds() {
+        return ordinal() <= NEW.ordinal();
+    }
+}

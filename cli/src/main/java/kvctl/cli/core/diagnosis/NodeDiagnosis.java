@@ -1,0 +1,29 @@
+package kvctl.cli.core.diagnosis;
+
+import java.util.List;
+import kvctl.cluster.local.NodeRun;
+import kvctl.protocol.FaultStatus;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The state of a node, and its cause.
+ *
+ * @param process the state of the node's process, or null if the commands on this machine do not control it
+ * @param unreachablePeers the responding nodes to which it is not connected
+ * @param causes the injected faults that have cut it off or filled its disk
+ */
+public record NodeDiagnosis(
+        int nodeId,
+        String name,
+        NodeCondition condition,
+        NodeRun.@Nullable State process,
+        List<Integer> unreachablePeers,
+        List<FaultStatus> causes) {
+    /** Returns the command that brings the node's process back, without {@code kvctl}, or null if there is none. */
+    public @Nullable String processRemedy() {
+        if (condition == NodeCondition.PAUSED) {
+            return "resume " + name;
+        }
+        return condition == NodeCondition.DOWN && process != null ? "start " + name : null;
+    }
+}

@@ -1,0 +1,187 @@
+package kvctl.cli.core.shell;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import kvctl.cli.core.diagnosis.Diagnosis;
+import kvctl.cli.core.diagnosis.DiagnosisText;
+import kvctl.cli.core.diagnosis.GroupDiagnosis;
+import kvctl.cli.core.diagnosis.NodeCondition;
+import kvctl.cli.core.output.KeyTextCodec;
+import kvctl.client.KvException;
+import kvctl.protocol.ShardMap;
+import kvctl.protocol.Shards;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Explains a failed request with the diagnosis of the cluster: whether it took effect, what is broken, and which command
+ * repairs it. The client's own error knows only the responses that it has received.
+ */
+final class FailureExplanation {
+    /**
+     * The request that has failed.
+     *
+     * @param key the key that it reads or writes, or null if it concerns the controller or several groups
+     */
+    record FailedRequest(Kind kind, byte @Nullable [] key) {
+        static final FailedRequest ANY = new FailedRequest(Kind.ANY, null);
+        static final FailedRequest CONTROLLER = new FailedRequest(Kind.CONTROLLER, null);
+    }
+
+    /** What a request needs from the cluster. */
+    enum Kind {
+        READ,
+        WRITE,
+        CONTROLLER,
+        /** A request for which any group may be needed, such as a scan. */
+        ANY
+    }
+
+    /** The message for people. It is attached to the client's error, which commands catch, as a suppressed exception. */
+    private static final class Message extends RuntimeException {
+        private static final long serialVersionUID = 1;
+
+        Message(String text) {
+            super(text, null, false, false);
+        }
+    }
+
+    private final KvException error;
+    private final FailedRequest request;
+    private final Diagnosis diagnosis;
+    private final DiagnosisText text;
+
+    /** The groups that the request needs. A key that is migrating needs two. */
+    private final List<GroupDiagnosis> needed = new ArrayList<>();
+
+    private final List<GroupDiagnosis> broken;
+
+    FailureExplanation(KvException error, FailedRequest request, Diagnosis diagnosis, DiagnosisText text) {
+        this.error = error;
+        this.request = request;
+        this.diagnosis = diagnosis;
+        this.text = text;
+        for (GroupDiagnosis group : diagnosis.groups()) {
+            if (isNeeded(group.group())) {
+                needed.add(group);
+            }
+        }
+        this.broken = needed.stream()
+                .filter(group -> group.state() == GroupDiagnosis.State.NO_MAJORITY
+                        || group.needsRepair() && request.kind() != Kind.READ)
+                .toList();
+    }
+
+    /** Returns the message for people that has been attached to an error, or else the error's own message. */
+    static String messageOf(KvException error) {
+        for (Throwable attached : error.getSuppressed()) {
+            if (attached instanceof Message) {
+                return attached.getMessage();
+            }
+        }
+        return error.getMessage();
+    }
+
+    private int shardId() {
+        return Shards.forKey(request.key(), diagnosis.map().shardGroups().length);
+    }
+
+    private boolean isNeeded(ShardMap.Group group) {
+        ShardMap map = diagnosis.map();
+        if (map.isOfPrograms() || request.kind() == Kind.ANY) {
+            return true;
+        }
+        int id = group.groupId();
+        return request.kind() == Kind.CONTROLLER || id == ShardMap.CONTROLLER
+                ? request.kind() == Kind.CONTROLLER && id == ShardMap.CONTROLLER
+                : id == map.shardGroups()[shardId()] || id == map.movingTo()[shardId()];
+    }
+
+    /**
+     * Returns the error with the explanation.
+     *
+     * @param furtherHint advice to add to that of the diagnosis, or null
+     */
+    KvException explain(@Nullable String furtherHint) {
+        List<String> hints = new ArrayList<>(findHints());
+        hints.add(furtherHint);
+        hints.removeIf(Objects::isNull);
+        KvException explained = hints.isEmpty() ? error : error.because(String.join("\n", hints));
+        if (!diagnosis.map().isOfPrograms()) {
+            explained.addSuppressed(new Message(describeOutcome() + describeCause()));
+        }
+        return explained;
+    }
+
+    private List<String> findHints() {
+        String remedy = broken.isEmpty() || diagnosis.map().isOfPrograms() ? null : text.remedyHint(broken);
+        if (remedy != null) {
+            return List.of(remedy);
+        }
+        boolean isMigrationPaused = request.key() != null
+                && diagnosis.map().taker(shardId()) != null
+                && diagnosis.map().steering().needsResume();
+        if (broken.isEmpty() && isMigrationPaused) {
+            return List.of(text.quoteCommand("migrate resume") + " lets the move finish.");
+        }
+        return broken.isEmpty() && error.code() == KvException.Code.BUSY ? List.of() : text.causes();
+    }
+
+    private String describeOutcome() {
+        if (error.outcome() == KvException.Outcome.UNKNOWN) {
+            return "Outcome unknown: the " + (request.kind() == Kind.WRITE ? "write" : "change")
+                    + " may still take effect. ";
+        }
+        return switch (request.kind()) {
+            case WRITE -> "Not written. ";
+            case READ -> "Not read. ";
+            default -> "";
+        };
+    }
+
+    private String describeCause() {
+        List<GroupDiagnosis> electing = needed.stream()
+                .filter(group -> group.state() == GroupDiagnosis.State.ELECTING)
+                .toList();
+        if (!broken.isEmpty()) {
+            boolean isFull = broken.stream().allMatch(group -> group.state() == GroupDiagnosis.State.FULL);
+            return describeGroups(broken, "has", "have") + " no majority" + (isFull ? " with space: " : ": ")
+                    + text.describeMissingMembers(broken) + ".";
+        }
+        if (!electing.isEmpty()) {
+            return describeGroups(electing, "has", "have") + " not elected a leader yet.";
+        }
+        if (request.key() == null || needed.isEmpty() || error.code() == KvException.Code.BUSY) {
+            return error.getMessage();
+        }
+        if (needed.size() > 1 && error.outcome() == KvException.Outcome.NOT_APPLIED) {
+            return describeKey() + ", and is unavailable until it has arrived.";
+        }
+        boolean hasMissingMembers = needed.get(0).members().stream()
+                .map(diagnosis::node)
+                .anyMatch(node -> node != null && node.condition() != NodeCondition.UP);
+        return describeGroups(needed, "did", "did") + " not confirm the request in time"
+                + (hasMissingMembers ? ": " + text.describeMissingMembers(needed) : "") + ".";
+    }
+
+    /** Returns the start of a sentence about groups, up to its verb. */
+    private String describeGroups(List<GroupDiagnosis> groups, String singular, String plural) {
+        List<String> names = groups.stream()
+                .map(group -> group.isController() ? "the controller" : group.name())
+                .toList();
+        String subject = DiagnosisText.list(names, "and") + " " + (names.size() == 1 ? singular : plural);
+        if (request.key() == null) {
+            return subject.replaceFirst("^the ", "The ");
+        }
+        return describeKey() + (needed.size() == 1 ? ", which " + singular : ", and " + subject);
+    }
+
+    private String describeKey() {
+        ShardMap map = diagnosis.map();
+        String key = KeyTextCodec.formatForMessage(request.key());
+        return needed.size() == 1
+                ? key + " is stored by " + needed.get(0).name()
+                : key + " is moving from " + map.owner(shardId()).name() + " to "
+                        + map.taker(shardId()).name();
+    }
+}
