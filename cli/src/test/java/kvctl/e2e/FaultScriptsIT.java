@@ -68,7 +68,7 @@ final class FaultScriptsIT {
         KvctlRunner.CommandResult result =
                 kvctl.runScript(FaultScript.DIRECTORY.resolve("full-disk.sh")).assertSuccess();
         assertThat(result.out()).contains("\n2000\n", "\tfull\t", "== The disk has free space again\n3\n");
-        assertThat(result.err()).contains("the disk of n", "is nearly full", "stores its data in ");
+        assertThat(result.err()).contains("Not written. ", "no majority with space: n", "stores its data in ");
     }
 
     private static boolean canMountUnprivileged() throws Exception {

@@ -1,5 +1,6 @@
 package kvctl.cli.core.shell;
 
+import kvctl.cli.core.diagnosis.NodeCondition;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
@@ -529,16 +530,26 @@ public final class ClusterConnection implements AutoCloseable {
             QuorumLoss lost = shell.diagnoser(target).controlsProcesses()
                     ? view.detectQuorumLoss()
                     : view.detectPossibleQuorumLoss();
+            String furtherHint = lost.hasNoAffectedGroups()
+                    ? locateFullDisk(diagnosis)
+                    : lost.referToDoctor(shell.settings().commandPrefix());
             return new FailureExplanation(error, request, diagnosis, shell.describe(diagnosis))
-                    .explain(
-                            lost.hasNoAffectedGroups()
-                                    ? null
-                                    : lost.referToDoctor(shell.settings().commandPrefix()));
+                    .explain(furtherHint, !shell.console().isStderrTty());
         } catch (KvException | UserException | Shell.CancelledException e) {
             return error; // A failure to diagnose the cluster must not hide the original error.
         } finally {
             isExplaining = false;
         }
+    }
+
+    /** Names the directory of a local node whose disk has really filled up, or returns null if there is none. */
+    private @Nullable String locateFullDisk(Diagnosis diagnosis) {
+        return diagnosis.nodes().stream()
+                .filter(node -> node.condition() == NodeCondition.FULL && node.causes().isEmpty())
+                .filter(node -> target.dir() != null)
+                .map(node -> node.name() + " stores its data in " + target.dir().dataDir(node.name()) + ".")
+                .findFirst()
+                .orElse(null);
     }
 
     /** Creates the error for a key that does not exist. On a terminal, its hint lists similar keys. */

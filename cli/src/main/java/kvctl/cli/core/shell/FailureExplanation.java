@@ -101,14 +101,18 @@ final class FailureExplanation {
      * Returns the error with the explanation.
      *
      * @param furtherHint advice to add to that of the diagnosis, or null
+     * @param isForScript whether the message repeats the request id of the hint, where scripts look for it
      */
-    KvException explain(@Nullable String furtherHint) {
+    KvException explain(@Nullable String furtherHint, boolean isForScript) {
         List<String> hints = new ArrayList<>(findHints());
         hints.add(furtherHint);
         hints.removeIf(Objects::isNull);
         KvException explained = hints.isEmpty() ? error : error.because(String.join("\n", hints));
-        if (!diagnosis.map().isOfPrograms()) {
-            explained.addSuppressed(new Message(describeOutcome() + describeCause()));
+        String cause = diagnosis.map().isOfPrograms() ? null : describeCause();
+        if (cause != null) {
+            explained.addSuppressed(new Message(describeOutcome(isForScript) + cause));
+        } else if (error.outcome() == KvException.Outcome.NOT_APPLIED) {
+            explained.addSuppressed(new Message(describeOutcome(isForScript) + error.getMessage()));
         }
         return explained;
     }
@@ -127,10 +131,13 @@ final class FailureExplanation {
         return broken.isEmpty() && error.code() == KvException.Code.BUSY ? List.of() : text.causes();
     }
 
-    private String describeOutcome() {
+    private String describeOutcome(boolean isForScript) {
         if (error.outcome() == KvException.Outcome.UNKNOWN) {
-            return "Outcome unknown: the " + (request.kind() == Kind.WRITE ? "write" : "change")
-                    + " may still take effect. ";
+            String id = error.requestId()
+                    .filter(unused -> isForScript)
+                    .map(requestId -> " (request " + requestId + ")")
+                    .orElse("");
+            return "Outcome unknown: it may still be applied" + id + ". ";
         }
         return switch (request.kind()) {
             case WRITE -> "Not written. ";
@@ -139,7 +146,8 @@ final class FailureExplanation {
         };
     }
 
-    private String describeCause() {
+    /** Returns what has kept the request from completing, or null if the diagnosis does not show it. */
+    private @Nullable String describeCause() {
         List<GroupDiagnosis> electing = needed.stream()
                 .filter(group -> group.state() == GroupDiagnosis.State.ELECTING)
                 .toList();
@@ -152,7 +160,7 @@ final class FailureExplanation {
             return describeGroups(electing, "has", "have") + " not elected a leader yet.";
         }
         if (request.key() == null || needed.isEmpty() || error.code() == KvException.Code.BUSY) {
-            return error.getMessage();
+            return null;
         }
         if (needed.size() > 1 && error.outcome() == KvException.Outcome.NOT_APPLIED) {
             return describeKey() + ", and is unavailable until it has arrived.";
