@@ -99,7 +99,7 @@ final class NewcomerHintsTest extends FakeNodeTestBase {
 
     @Test
     void emptyPercentageIsAUsageError() {
-        assertError(2, "'drop' needs links, followed by a percentage.", "drop", "n1-n2", "");
+        assertError(2, "'drop' needs nodes or links, followed by a percentage.", "drop", "n1-n2", "");
     }
 
     @ParameterizedTest

@@ -190,7 +190,7 @@ final class LessonIT {
             KvctlRunner.RunningCommand lesson =
                     terminal.startCommand(new KvctlRunner(temp.resolve("home")), "lesson", file.toString());
             try {
-                assertThat(terminal.awaitOutput("Enter: next")).contains("Draft", "OLD PID");
+                assertThat(terminal.awaitOutput("Enter: next")).contains("Draft", " was killed.");
                 Files.writeString(file, text.replace("Draft", "Edited"));
                 terminal.enter("a");
                 terminal.awaitOutput("Edited.*Enter: next");

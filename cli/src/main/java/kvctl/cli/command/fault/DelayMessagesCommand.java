@@ -1,5 +1,6 @@
 package kvctl.cli.command.fault;
 
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.options.LiveClusterInfo;
@@ -18,6 +19,8 @@ import picocli.CommandLine.Parameters;
         name = "delay",
         header = "Delay the messages on links, keeping their order.",
         footer = {
+            "  Delay all messages to and from n1:",
+            "    kvctl delay n1 200ms",
             "  Delay what n1 sends to n2:",
             "    kvctl delay 'n1>n2' 80ms --jitter 20ms",
             "  Delay all messages for a minute:",
@@ -29,7 +32,7 @@ public final class DelayMessagesCommand implements Callable<Integer> {
     @Parameters(
             arity = "1..*",
             paramLabel = "LINK TIME",
-            description = "The links, as for 'cut', followed by the " + "delay, such as 80ms.")
+            description = "The nodes or links, as for 'cut', followed by the " + "delay, such as 80ms.")
     private List<String> args;
 
     @Option(names = "--jitter", paramLabel = "TIME", description = "Vary the delay by up to this time (default 0).")
@@ -44,15 +47,20 @@ public final class DelayMessagesCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
+        return delay(args);
+    }
+
+    /** Injects the delay that the arguments, which are links and a time, describe. */
+    int delay(List<String> linksAndTime) {
         LiveClusterInfo resolver = new LiveClusterInfo(shell);
-        String amount = LinkFaultCommand.requireFaultMagnitudeArgument("delay", args, "80ms");
+        List<String> links = new ArrayList<>(linksAndTime);
+        String amount = LinkFaultCommand.removeAmount("delay", links, "80ms");
         int delayMs = parseDurationMs(amount);
         int jitterMs = jitter == null ? 0 : parseDurationMs(jitter);
         if (jitterMs > delayMs) {
             throw UserException.usage("--jitter can't be longer than the delay, " + amount + ".", null);
         }
         String argsText = amount + (jitter == null ? "" : " --jitter " + jitter);
-        List<String> links = args.subList(0, args.size() - 1);
         return new FaultInjector(shell, resolver, options)
                 .inject(selector -> LinkFaultCommand.createLinkFault(
                         "delay",

@@ -30,6 +30,8 @@ import picocli.CommandLine.Parameters;
             "    kvctl disk n2 error"
         })
 public final class DiskFaultCommand implements Callable<Integer> {
+    private static final List<String> KINDS = List.of("slow", "full", "error");
+
     private final Shell shell;
 
     @Parameters(
@@ -61,6 +63,14 @@ public final class DiskFaultCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
+        if (KINDS.contains(nodeArg) && !KINDS.contains(kind)) {
+            // The fault precedes the node, as in 'disk full n1', 'disk slow n1 50ms' and 'disk slow 50ms n1'.
+            boolean isNodeLast = time != null && kind.matches("[0-9].*");
+            String node = isNodeLast ? time : kind;
+            time = isNodeLast ? kind : time;
+            kind = nodeArg;
+            nodeArg = node;
+        }
         IntFunction<Fault> ruleFactory = parseDiskFault();
         LiveClusterInfo resolver = new LiveClusterInfo(shell);
         String argsText = kind + (time == null ? "" : " " + time);
@@ -106,7 +116,7 @@ public final class DiskFaultCommand implements Callable<Integer> {
     static final class FaultKindCompletions implements Iterable<String> {
         @Override
         public Iterator<String> iterator() {
-            return List.of("slow", "full", "error").iterator();
+            return KINDS.iterator();
         }
     }
 }

@@ -4,19 +4,21 @@ import java.util.List;
 import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.function.Function;
-import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
+import kvctl.cli.core.diagnosis.FaultText;
 import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
-import kvctl.cli.core.shell.HelpPrinter;
+import kvctl.cli.core.shell.FaultReporter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.FaultSpec;
 import kvctl.cluster.RunningFaults;
 import kvctl.cluster.RunningFaults.Question;
 import kvctl.cluster.view.NetworkPartitions;
+import kvctl.protocol.Fault;
 import kvctl.protocol.Request;
+import kvctl.text.Durations;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 
@@ -31,12 +33,17 @@ final class FaultInjector {
     private final LiveClusterInfo resolver;
     private final RunningFaults faults;
     private final FaultOptions options;
+    private final FaultReporter reporter;
+
+    /** Whether the seed has chosen any of the fault's nodes. */
+    private boolean hasRandomNodes;
 
     FaultInjector(Shell shell, LiveClusterInfo resolver, FaultOptions options) {
         this.shell = shell;
         this.resolver = resolver;
         this.faults = resolver.faultController();
         this.options = options;
+        this.reporter = new FaultReporter(shell);
     }
 
     /**
@@ -46,14 +53,13 @@ final class FaultInjector {
     int inject(Function<LinkSelector, FaultSpec> faultFactory) {
         long durationMs = options.durationMs();
         FaultSpec spec = createFaultWithResolvedNodes(faultFactory);
-        ActiveFaults active = ActiveFaults.fetch(resolver);
-        String id = FaultIdAllocator.allocate(shell, active);
+        String id = FaultIdAllocator.allocate(shell, ActiveFaults.fetch(resolver));
         if (!options.shouldMoveFaultOnRoleChange()) {
-            injectAndReport(id, spec, active, durationMs);
+            injectAndReport(id, spec, durationMs);
             return 0;
         }
         try {
-            injectAndReport(id, spec, active, durationMs);
+            injectAndReport(id, spec, durationMs);
         } catch (Shell.CancelledException e) {
             healIgnoringCancellation(id);
             throw e;
@@ -69,7 +75,7 @@ final class FaultInjector {
         }
     }
 
-    private void injectAndReport(String id, FaultSpec spec, ActiveFaults active, long durationMs) {
+    private void injectAndReport(String id, FaultSpec spec, long durationMs) {
         long injectedNs = shell.clock().nowNs();
         Set<String> unresponsive = sendToNodes(id, spec, durationMs);
         RunningFaults.Proof probeResult = faults.prove(spec, unresponsive, injectedNs);
@@ -79,12 +85,23 @@ final class FaultInjector {
             // sent.
             probeResult = new RunningFaults.Proof(0, 0);
         }
-        printResult(id, spec, durationMs, unresponsive, probeResult);
-        if (probeResult.open() == 0) {
-            printPartitionSummary(id, spec, () -> active);
+        if (!shell.isTableOutput()) {
+            printRow(id, spec, durationMs, probeResult);
+        } else if (probeResult.open() == 0) {
+            printSentences(spec, durationMs);
+            if (hasRandomNodes || FaultText.isRandom(spec.rules())) {
+                shell.printInfo("--seed " + options.seed() + " repeats the random choices.");
+            }
+        }
+        for (String node : unresponsive) {
+            shell.printInfo(node + " does not respond; the fault works only at the other ends of its links.");
         }
         if (!options.shouldMoveFaultOnRoleChange()) {
-            shell.printInfo("undo: kvctl heal " + id);
+            // Healing a failing disk does not start the node that it has stopped.
+            reporter.printUndo(
+                    spec.rules().get(0) instanceof Fault.FailingDisk
+                            ? "mend " + String.join(" ", faults.concerned(spec))
+                            : "heal " + id);
         }
         if (probeResult.open() > 0) {
             throw new UserException(
@@ -101,7 +118,12 @@ final class FaultInjector {
      */
     private FaultSpec createFaultWithResolvedNodes(Function<LinkSelector, FaultSpec> faultFactory) {
         RandomGenerator random = new SplittableRandom(options.seed());
-        return faultFactory.apply(new LinkSelector(resolver.nodeNames(), new NodeSelector(resolver, random)));
+        LinkSelector selector = new LinkSelector(resolver.nodeNames(), new NodeSelector(resolver, random));
+        FaultSpec spec = faultFactory.apply(selector);
+        // A generator that has been used no longer returns its first number.
+        hasRandomNodes =
+                selector.hasShuffledNodes() || random.nextLong() != new SplittableRandom(options.seed()).nextLong();
+        return spec;
     }
 
     private Set<String> sendToNodes(String id, FaultSpec spec, long durationMs) {
@@ -112,8 +134,7 @@ final class FaultInjector {
                 options.seed());
     }
 
-    private void printResult(
-            String id, FaultSpec spec, long durationMs, Set<String> unresponsive, RunningFaults.Proof probeResult) {
+    private void printRow(String id, FaultSpec spec, long durationMs, RunningFaults.Proof probeResult) {
         try (RowWriter rows = shell.openSingleRowWriter(
                 "fault",
                 Column.ofText("id"),
@@ -130,17 +151,14 @@ final class FaultInjector {
             rows.writeRow(
                     id, spec.text(), spec.rules().size(), options.seed(), durationMs == 0 ? null : durationMs, probed);
         }
-        for (String node : unresponsive) {
-            shell.printInfo(node + " does not respond; the fault works only at the other ends of its links.");
-        }
     }
 
-    /** Prints the sides and who keeps the majority, if the fault blocks a link and the output is for a person. */
-    private void printPartitionSummary(String id, FaultSpec spec, Supplier<ActiveFaults> active) {
-        if (shell.isTableOutput() && spec.rules().stream().anyMatch(NetworkPartitions::blocksAllMessages)) {
-            new PartitionSummary(resolver.initialShardMap(), id, spec.rules(), active.get())
-                    .describe()
-                    .forEach(line -> shell.printInfo(HelpPrinter.wrapForTerminal(shell, line, 2)));
+    private void printSentences(FaultSpec spec, long durationMs) {
+        reporter.print(new FaultText(resolver.initialShardMap(), spec.rules()).describe()
+                + (durationMs == 0 ? "" : " The fault ends after " + Durations.format(durationMs) + "."));
+        Fault rule = spec.rules().get(0);
+        if (NetworkPartitions.blocksAllMessages(rule) || rule instanceof Fault.FullDisk) {
+            reporter.printEffect(resolver.initialShardMap());
         }
     }
 
@@ -163,7 +181,9 @@ final class FaultInjector {
                             .toList());
                     sendToNodes(id, next, durationMs);
                     shell.printInfo(id + " is now " + next.text());
-                    printPartitionSummary(id, next, () -> ActiveFaults.fetch(resolver));
+                    if (shell.isTableOutput()) {
+                        printSentences(next, 0);
+                    }
                     current = next;
                 }
             }

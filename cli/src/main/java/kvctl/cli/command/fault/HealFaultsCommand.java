@@ -3,31 +3,37 @@ package kvctl.cli.command.fault;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
+import kvctl.cli.core.diagnosis.DiagnosisText;
 import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.FaultReporter;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.syntax.CliText;
+import kvctl.cluster.RunningFaults;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
-/** The {@code heal} command, which removes all injected faults or only those with the given ids. */
+/** The {@code heal} command, which removes all injected faults or only those with the given ids or nodes. */
 @Command(
         name = "heal",
-        header = "Remove faults: all of them, or only those named.",
+        header = "Remove faults: all of them, or only those named or of a node.",
         description = "%nFaults injected from other terminals are removed, too. Nodes that were killed or paused are"
                 + " not affected; to undo everything that was broken, use 'mend'.",
-        footer = {"  Remove all faults:", "    kvctl heal", "  Remove a single one:", "    kvctl heal f3"})
+        footer = {
+            "  Remove all faults:", "    kvctl heal",
+            "  Remove a single one:", "    kvctl heal f3",
+            "  Remove those that affect n1 or one of its links:", "    kvctl heal n1"
+        })
 public final class HealFaultsCommand implements Callable<Integer> {
     private final Shell shell;
 
     @Parameters(
             arity = "0..*",
             paramLabel = "ID",
-            description = "The ids of the faults, as 'faults' shows them (default: all faults).")
-    private List<String> ids = List.of();
+            description = "The ids of the faults, as 'faults' shows them, or nodes (default: all faults).")
+    private List<String> args = List.of();
 
     public HealFaultsCommand(Shell shell) {
         this.shell = shell;
@@ -37,32 +43,61 @@ public final class HealFaultsCommand implements Callable<Integer> {
     public Integer call() {
         LiveClusterInfo resolver = new LiveClusterInfo(shell);
         ActiveFaults before = ActiveFaults.fetch(resolver);
-        List<ActiveFaults.Entry> healed = new ArrayList<>(before.entries());
-        boolean healAll = ids.isEmpty() || ids.equals(List.of("all"));
-        if (!healAll) {
-            healed.removeIf(entry -> !ids.contains(entry.id()));
-            for (String id : ids) {
-                if (before.paused().isEmpty()
-                        && healed.stream().noneMatch(entry -> entry.id().equals(id))
-                        && !FaultIdAllocator.wasAllocated(shell, id)) {
-                    throw new UserException(ExitCode.CONFLICT, "There is no fault '" + id + "'.", "kvctl faults");
-                }
+        List<String> nodes = new ArrayList<>();
+        boolean healAll = args.isEmpty() || args.equals(List.of("all"));
+        List<String> ids = healAll ? List.of("") : selectIds(resolver, before, nodes);
+        List<ActiveFaults.Entry> healed = before.entries().stream()
+                .filter(entry -> healAll || ids.contains(entry.id()))
+                .toList();
+        List<String> unresponsive = resolver.faultController().heal(ids);
+        FaultReporter reporter = new FaultReporter(shell);
+        if (!shell.isTableOutput()) {
+            try (RowWriter rows = shell.openRowWriter(
+                    "healed", Column.ofText("id"), Column.ofText("fault"), Column.ofDurationMs("age_ms", "AGE"))) {
+                healed.forEach(entry -> rows.writeRow(entry.id(), entry.command(), entry.ageMs()));
             }
-        }
-        List<String> unresponsive = resolver.faultController().heal(healAll ? List.of("") : ids);
-        try (RowWriter rows = shell.openRowWriter(
-                "healed", Column.ofText("id"), Column.ofText("fault"), Column.ofDurationMs("age_ms", "AGE"))) {
-            healed.forEach(entry -> rows.writeRow(entry.id(), entry.command(), entry.ageMs()));
+        } else if (!healed.isEmpty()) {
+            List<String> names = healed.stream()
+                    .map(entry -> DiagnosisText.faultName(entry.id(), entry.command()))
+                    .toList();
+            reporter.print("Healed " + DiagnosisText.list(names, "and") + ".");
+        } else if (unresponsive.isEmpty()) {
+            reporter.print(
+                    nodes.isEmpty()
+                            ? "There was no fault to heal."
+                            : "No fault affects " + DiagnosisText.list(nodes, "or") + ".");
         }
         if (!unresponsive.isEmpty()) {
             throw ActiveFaults.nodesTimedOutError(unresponsive, "kvctl heal");
         }
-        if (shell.console().isStdoutTty()) {
-            shell.printInfo(
-                    healed.isEmpty()
-                            ? "There were no active faults. If nodes are down, 'mend' starts them."
-                            : "Healed " + CliText.formatCount(healed.size(), "fault") + ".");
+        if (shell.isTableOutput()) {
+            reporter.printRemainingProblems();
         }
         return 0;
+    }
+
+    /** Returns the ids of the faults that the arguments select, and adds the nodes that they name to {@code nodes}. */
+    private List<String> selectIds(LiveClusterInfo resolver, ActiveFaults active, List<String> nodes) {
+        LinkSelector selector = new LinkSelector(resolver);
+        List<String> ids = new ArrayList<>();
+        for (String arg : args) {
+            boolean isId =
+                    active.entries().stream().anyMatch(entry -> entry.id().equals(arg))
+                            || FaultIdAllocator.wasAllocated(shell, arg);
+            if (!isId && selector.isNodeList(arg)) {
+                nodes.addAll(selector.resolveNodes(arg));
+            } else if (isId || !active.paused().isEmpty()) {
+                ids.add(arg);
+            } else {
+                String kind = RunningFaults.number(arg) > 0 ? "fault" : "fault or node";
+                throw new UserException(ExitCode.CONFLICT, "There is no " + kind + " '" + arg + "'.", "kvctl faults");
+            }
+        }
+        List<Integer> nodeIds = nodes.stream().map(resolver::nodeId).toList();
+        active.entries().stream()
+                .filter(entry ->
+                        entry.rules().stream().anyMatch(rule -> nodeIds.stream().anyMatch(rule::concerns)))
+                .forEach(entry -> ids.add(entry.id()));
+        return ids;
     }
 }

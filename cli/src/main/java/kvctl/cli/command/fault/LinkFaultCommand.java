@@ -30,9 +30,10 @@ final class LinkFaultCommand implements Callable<Integer> {
     @Parameters(
             arity = "1..*",
             paramLabel = "LINK",
-            description = "The links: 'A>B' one way, A-B both ways, or all. A and B are nodes, separated by commas: "
-                    + "names, leader:GROUP, leader-of:KEY, random or all. For drop and duplicate, a percentage "
-                    + "follows, such as 10%%.")
+            description =
+                    "A for all links of a node, A B or A-B for the link between two, 'A>B' for one direction, or all. A and B are"
+                            + " nodes, separated by commas: names, leader, leader:GROUP, leader-of:KEY or random. For drop and"
+                            + " duplicate, a percentage follows, such as 10%%.")
     private List<String> args;
 
     @Mixin
@@ -53,10 +54,9 @@ final class LinkFaultCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         LiveClusterInfo resolver = new LiveClusterInfo(shell);
-        String amount =
-                faultType.takesProbability() ? requireFaultMagnitudeArgument(faultType.commandName(), args, "10%") : "";
+        List<String> links = new ArrayList<>(args);
+        String amount = faultType.takesProbability() ? removeAmount(faultType.commandName(), links, "10%") : "";
         int probability = faultType.takesProbability() ? parsePercentage(amount) : 0;
-        List<String> links = faultType.takesProbability() ? args.subList(0, args.size() - 1) : args;
         return new FaultInjector(shell, resolver, options)
                 .inject(selector -> createLinkFault(
                         faultType.commandName(),
@@ -66,19 +66,17 @@ final class LinkFaultCommand implements Callable<Integer> {
                         (from, to) -> faultType.createRule(resolver.nodeId(from), resolver.nodeId(to), probability)));
     }
 
-    /**
-     * Returns the last argument of a fault command, which is the percentage, rate or duration that follows the network
-     * links.
-     */
-    static String requireFaultMagnitudeArgument(String commandName, List<String> args, String example) {
-        String last = args.get(args.size() - 1);
-        if (args.size() < 2 || last.isEmpty() || !Character.isDigit(last.charAt(0))) {
-            String expected = example.endsWith("%") ? "a percentage." : example.endsWith("/s") ? "a rate." : "a time.";
-            throw UserException.usage(
-                    "'" + commandName + "' needs links, followed by " + expected,
-                    "kvctl " + commandName + " n1-n2 " + example);
+    /** Removes and returns the percentage, rate or duration, which follows or precedes the links in {@code args}. */
+    static String removeAmount(String commandName, List<String> args, String example) {
+        for (int at : List.of(args.size() - 1, 0)) {
+            if (args.size() > 1 && args.get(at).matches("[0-9].*")) {
+                return args.remove(at);
+            }
         }
-        return last;
+        String expected = example.endsWith("%") ? "a percentage." : example.endsWith("/s") ? "a rate." : "a time.";
+        throw UserException.usage(
+                "'" + commandName + "' needs nodes or links, followed by " + expected,
+                "kvctl " + commandName + " n1 " + example);
     }
 
     /** Parses a percentage such as {@code 0.5%} into hundredths of a percent. */
@@ -102,9 +100,13 @@ final class LinkFaultCommand implements Callable<Integer> {
             List<String> args,
             String amount,
             BiFunction<String, String, Fault> ruleFactory) {
-        List<Fault> rules = new ArrayList<>();
-        Set<LinkSelector.Link> links = selector.parse(args);
-        links.forEach(link -> rules.add(ruleFactory.apply(link.from(), link.to())));
-        return new FaultSpec((commandName + " " + selector.format(links) + " " + amount).trim(), rules);
+        boolean isNodes = args.size() == 1 && !args.get(0).equals("all") && selector.namesNodes(args.get(0));
+        List<String> resolved = isNodes ? List.of(String.join(",", selector.resolveNodes(args.get(0)))) : args;
+        Set<LinkSelector.Link> links = selector.parse(resolved);
+        return new FaultSpec(
+                (commandName + " " + (isNodes ? resolved.get(0) : selector.format(links)) + " " + amount).trim(),
+                links.stream()
+                        .map(link -> ruleFactory.apply(link.from(), link.to()))
+                        .toList());
     }
 }

@@ -14,8 +14,8 @@ enum LinkFaultType {
             List.of(
                     "  Cut what n1 sends to n2:",
                     "    kvctl cut 'n1>n2'",
-                    "  Cut two links, in both directions:",
-                    "    kvctl cut n1-n2,n3",
+                    "  Cut the link between n1 and n2, in both directions:",
+                    "    kvctl cut n1 n2",
                     "  Cut everything that the leader of g1 sends:",
                     "    kvctl cut 'leader:g1>all'")),
     CLOG(
@@ -28,8 +28,8 @@ enum LinkFaultType {
     DROP(
             "Drop some of the messages on links.",
             List.of(
-                    "  Drop 10 percent of the messages between n1 and n2:",
-                    "    kvctl drop n1-n2 10%%",
+                    "  Drop 10 percent of the messages to and from n2:",
+                    "    kvctl drop n2 10%%",
                     "  Drop 5 percent of all messages, for a minute:",
                     "    kvctl drop all 5%% --seed 42 --for 1m")),
     DUPLICATE(

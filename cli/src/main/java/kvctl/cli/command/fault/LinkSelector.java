@@ -9,20 +9,23 @@ import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 import java.util.SplittableRandom;
+import java.util.stream.IntStream;
+import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.options.NodeSelector;
 import kvctl.text.UserException;
 
 /**
  * Resolves link expressions and partition shapes to sets of directed network links. {@code A>B} is the link from A to
  * B, and {@code A-B} is both directions. A and B are comma-separated lists of nodes in the syntax of
- * {@link NodeSelector}. A node has no link to itself.
+ * {@link NodeSelector}. {@code A} alone is all links of A, and {@code A B} is {@code A-B}. A node has no link to itself.
  */
 final class LinkSelector {
     private static final String LINK_SYNTAX_HINT =
-            "a link is 'A>B' (one way) or A-B (both ways); in a shell it needs the quotes";
+            "write A for all links of a node, A-B for one link, or 'A>B' (with the quotes) for one direction";
 
     private final List<String> nodes;
     private final NodeSelector selector;
+    private boolean hasShuffledNodes;
 
     /** A directed link between two nodes, identified by their names. */
     record Link(String from, String to) {}
@@ -37,26 +40,38 @@ final class LinkSelector {
         this.selector = selector;
     }
 
+    /** Creates a selector whose random choices need not be repeatable. */
+    LinkSelector(LiveClusterInfo cluster) {
+        this(cluster.nodeNames(), new NodeSelector(cluster, new SplittableRandom()));
+    }
+
     /**
-     * Parses link expressions such as {@code n1>n2,n3} or {@code leader:g1-all}. The expression {@code all} on its own
-     * selects every link.
+     * Parses link expressions such as {@code n1>n2,n3} or {@code leader:g1-all}. A single list of nodes selects all
+     * their links, and several lists select the links between the lists.
      *
      * @throws UserException if an argument is not a valid link expression
      */
     Set<Link> parse(List<String> args) {
         Set<Link> links = new LinkedHashSet<>();
+        List<List<String>> nodeLists = new ArrayList<>();
         for (String token : args) {
-            if (token.equals("all")) {
-                links.addAll(linksBetween(nodes, nodes));
+            if (namesNodes(token)) {
+                nodeLists.add(resolveNodes(token));
             } else if (token.indexOf('>') >= 0) {
                 int at = token.indexOf('>');
                 links.addAll(linksBetween(resolveNodes(token.substring(0, at)), resolveNodes(token.substring(at + 1))));
             } else {
                 int at = findSeparatorHyphen(token);
-                List<String> left = resolveNodes(token.substring(0, at));
-                List<String> right = resolveNodes(token.substring(at + 1));
-                links.addAll(linksBetween(left, right));
-                links.addAll(linksBetween(right, left));
+                links.addAll(
+                        linksBothWays(resolveNodes(token.substring(0, at)), resolveNodes(token.substring(at + 1))));
+            }
+        }
+        if (nodeLists.size() == 1) {
+            nodeLists.add(nodes);
+        }
+        for (int i = 0; i < nodeLists.size(); i++) {
+            for (List<String> earlier : nodeLists.subList(0, i)) {
+                links.addAll(linksBothWays(earlier, nodeLists.get(i)));
             }
         }
         if (links.isEmpty()) {
@@ -64,6 +79,13 @@ final class LinkSelector {
                     "'" + String.join(" ", args) + "' is not a link between two nodes.", LINK_SYNTAX_HINT);
         }
         return links;
+    }
+
+    /** Returns whether an argument is meant as a list of nodes instead of a link. The nodes may not exist. */
+    boolean namesNodes(String token) {
+        return token.indexOf('>') < 0
+                && (token.indexOf('-') < 0
+                        || isNodeList(token) && findSeparatorHyphens(token).isEmpty());
     }
 
     /** Resolves one side of a link or partition, a list separated by commas or spaces, to node names. */
@@ -79,12 +101,7 @@ final class LinkSelector {
      * the separator is the only hyphen with valid nodes on both sides.
      */
     private int findSeparatorHyphen(String token) {
-        List<Integer> found = new ArrayList<>();
-        for (int at = token.indexOf('-'); at >= 0; at = token.indexOf('-', at + 1)) {
-            if (isNodeList(token.substring(0, at)) && isNodeList(token.substring(at + 1))) {
-                found.add(at);
-            }
-        }
+        List<Integer> found = findSeparatorHyphens(token);
         if (found.size() == 1) {
             return found.get(0);
         }
@@ -95,14 +112,29 @@ final class LinkSelector {
                 LINK_SYNTAX_HINT);
     }
 
-    private boolean isNodeList(String text) {
+    private List<Integer> findSeparatorHyphens(String token) {
+        return IntStream.range(0, token.length())
+                .filter(at -> token.charAt(at) == '-'
+                        && isNodeList(token.substring(0, at))
+                        && isNodeList(token.substring(at + 1)))
+                .boxed()
+                .toList();
+    }
+
+    /** Returns whether the text consists only of node names and selectors. */
+    boolean isNodeList(String text) {
         List<String> items = NodeSelector.splitSelectors(text);
         return !items.isEmpty()
                 && items.stream()
                         .allMatch(token -> nodes.contains(token)
-                                || token.equals("all")
-                                || token.equals("random")
+                                || List.of("all", "random", "leader").contains(token)
                                 || NodeSelector.isRoleSelector(token));
+    }
+
+    private static Set<Link> linksBothWays(List<String> left, List<String> right) {
+        Set<Link> links = linksBetween(left, right);
+        links.addAll(linksBetween(right, left));
+        return links;
     }
 
     private static Set<Link> linksBetween(List<String> from, List<String> to) {
@@ -206,8 +238,7 @@ final class LinkSelector {
         int half = (order.size() - 1) / 2;
         List<String> left = order.subList(0, half);
         List<String> right = order.subList(half, order.size() - 1);
-        Set<Link> links = linksBetween(left, right);
-        links.addAll(linksBetween(right, left));
+        Set<Link> links = linksBothWays(left, right);
         if (links.isEmpty()) {
             throw UserException.usage("A bridge needs at least 3 nodes.", null);
         }
@@ -238,7 +269,12 @@ final class LinkSelector {
         return links;
     }
 
+    boolean hasShuffledNodes() {
+        return hasShuffledNodes;
+    }
+
     private List<String> shuffledNodes(long seed) {
+        hasShuffledNodes = true;
         List<String> order = new ArrayList<>(nodes);
         Collections.shuffle(order, new Random(new SplittableRandom(seed).nextLong()));
         return order;

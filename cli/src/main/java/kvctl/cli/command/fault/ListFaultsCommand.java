@@ -4,11 +4,15 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.Callable;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import kvctl.cli.core.diagnosis.FaultText;
 import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.FaultReporter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.protocol.Fault;
 import picocli.CommandLine.Command;
@@ -69,24 +73,31 @@ public final class ListFaultsCommand implements Callable<Integer> {
                 Long remainingMs = entry.remainingMs() == 0 ? null : entry.remainingMs();
                 rows.writeRow(
                         entry.id(),
-                        entry.command(),
+                        shell.isTableOutput() ? omitUnusedSeed(entry) : entry.command(),
                         entry.ageMs(),
                         remainingMs,
                         entry.hits(),
-                        String.join(" ", entry.nodes()));
+                        shell.isTableOutput() ? null : String.join(" ", entry.nodes()));
             }
-        }
-        if (faults.entries().isEmpty() && faults.paused().isEmpty() && console.isStdoutTty()) {
-            shell.printInfo("There are no active faults.");
         }
         if (shell.isTableOutput()) {
-            printLinkMatrix(resolver, faults, console);
-        }
-        for (String node : faults.unresponsive()) {
-            if (!faults.paused().contains(node)) {
-                shell.printInfo(node + " does not respond; it has no faults.");
+            FaultReporter reporter = new FaultReporter(shell);
+            if (faults.entries().isEmpty() && faults.paused().isEmpty()) {
+                reporter.print("There are no active faults.");
             }
+            printLinkMatrix(resolver, faults, console);
+            reporter.printRemainingProblems();
+        } else {
+            faults.unresponsive().stream()
+                    .filter(node -> !faults.paused().contains(node))
+                    .forEach(node -> shell.printInfo(node + " does not respond; it has no faults."));
         }
+    }
+
+    /** Returns a fault's command, with its seed only if repeating the fault needs it. */
+    private static String omitUnusedSeed(ActiveFaults.Entry entry) {
+        boolean isRandom = FaultText.isRandom(entry.rules()) || entry.command().matches("partition (bridge|ring) .*");
+        return isRandom ? entry.command() : entry.command().replaceFirst(" --seed -?\\d+", "");
     }
 
     private void printLinkMatrix(LiveClusterInfo resolver, ActiveFaults faults, Console console) {
@@ -120,7 +131,12 @@ public final class ListFaultsCommand implements Callable<Integer> {
             }
             console.println(line.toString().stripTrailing());
         }
-        console.flush();
+        String legend = Stream.of(
+                        "x cut", "o held back", "% some lost", "~ delayed", "^ reordered", "2 some duplicated")
+                .filter(each -> symbols.containsValue(each.charAt(0)))
+                .collect(Collectors.joining(", "));
+        console.println(console.colorize(Color.DIM, "Rows send to columns: " + legend));
+        console.println("");
     }
 
     private static char linkMatrixSymbolFor(Fault.OfLink rule) {

@@ -7,7 +7,6 @@ import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
 import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.syntax.CliText;
 import kvctl.cluster.FaultSpec;
 import kvctl.protocol.Fault;
 import kvctl.text.UserException;
@@ -81,14 +80,12 @@ public final class NetworkPartitionCommand implements Callable<Integer> {
                 sides.add(links.resolveNodes(side));
             }
         }
+        if (sides.size() == 1 && args.size() > 1 && links.includesAllNodes(sides.get(0))) {
+            // A single side with all nodes is no partition, so the spaces in 'n1 n2,n3' must separate the sides.
+            sides = args.stream().map(links::resolveNodes).toList();
+        }
         String sidesText = sides.stream().map(side -> String.join(",", side)).collect(Collectors.joining(" | "));
         String command = "partition '" + sidesText + "'" + (oneWay ? " --one-way" : "");
-        if (sides.size() == 1 && args.size() > 1 && links.includesAllNodes(sides.get(0))) {
-            throw UserException.usage(
-                    "All nodes are on the same side of the partition.",
-                    "separate the sides with |: kvctl partition " + CliText.quoteForHint(String.join(" | ", args))
-                            + (oneWay ? " --one-way" : ""));
-        }
         return createLinkCutFault(command, links.linksToCutForPartition(sides, oneWay), resolver);
     }
 

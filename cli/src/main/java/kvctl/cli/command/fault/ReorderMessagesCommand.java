@@ -1,5 +1,6 @@
 package kvctl.cli.command.fault;
 
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.options.LiveClusterInfo;
@@ -28,7 +29,8 @@ public final class ReorderMessagesCommand implements Callable<Integer> {
     @Parameters(
             arity = "1..*",
             paramLabel = "LINK PERCENT",
-            description = "The links, as for 'cut', followed by the percentage of messages to hold back, such as 20%%.")
+            description =
+                    "The nodes or links, as for 'cut', followed by the percentage of messages to hold back, such as 20%%.")
     private List<String> args;
 
     @Option(
@@ -48,10 +50,10 @@ public final class ReorderMessagesCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         LiveClusterInfo resolver = new LiveClusterInfo(shell);
-        String amount = LinkFaultCommand.requireFaultMagnitudeArgument("reorder", args, "20%");
+        List<String> links = new ArrayList<>(args);
+        String amount = LinkFaultCommand.removeAmount("reorder", links, "20%");
         int probability = LinkFaultCommand.parsePercentage(amount);
         int withinMs = DelayMessagesCommand.parseDurationMs(within);
-        List<String> links = args.subList(0, args.size() - 1);
         String argsText = amount + " --within " + within;
         return new FaultInjector(shell, resolver, options)
                 .inject(selector -> LinkFaultCommand.createLinkFault(

@@ -1,11 +1,15 @@
 package kvctl.cli.command.fault;
 
+import java.util.List;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.FaultReporter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.SlowMotion;
+import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
@@ -17,17 +21,21 @@ import picocli.CommandLine.Parameters;
         header = "Run the cluster in slow motion, so that you can follow an election.",
         description = "%nThe clocks of all nodes run slower, and each message between nodes takes 150 ms. Nodes"
                 + " that are started later are slowed down, too. It is listed as the fault 'slow'; 'heal'"
-                + " and 'mend' remove it.",
+                + " and 'mend' remove it. 'slow n1' slows down only one node, and means 'delay n1 200ms'.",
         footer = {"  Run ten times slower:", "    kvctl slow", "  Go back to normal speed:", "    kvctl slow off"})
 public final class SlowMotionCommand implements Callable<Integer> {
     private final Shell shell;
 
     @Parameters(
+            index = "0",
             arity = "0..1",
             paramLabel = "FACTOR",
             defaultValue = "10",
             description = "How many times slower, up to 1000 (default 10); or off.")
     private String factorArg;
+
+    @Parameters(index = "1", arity = "0..1", paramLabel = "TIME", hidden = true)
+    private @Nullable String nodeDelay;
 
     public SlowMotionCommand(Shell shell) {
         this.shell = shell;
@@ -35,13 +43,25 @@ public final class SlowMotionCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
+        if (!factorArg.matches("on|off|[0-9].*")
+                && new LinkSelector(new LiveClusterInfo(shell)).isNodeList(factorArg)) {
+            return new DelayMessagesCommand(shell).delay(List.of(factorArg, nodeDelay == null ? "200ms" : nodeDelay));
+        }
         int factor = SlowMotion.factor(factorArg);
+        if (nodeDelay != null) {
+            throw UserException.usage("'slow' takes only one factor.", "kvctl slow " + factorArg);
+        }
         SlowMotion.set(new LiveClusterInfo(shell).faultController(), factor);
-        try (RowWriter rows = shell.openConfirmationRowWriter("slow", Column.ofInteger("times_slower"))) {
-            rows.writeRow(factor);
+        FaultReporter reporter = new FaultReporter(shell);
+        if (!shell.isTableOutput()) {
+            try (RowWriter rows = shell.openConfirmationRowWriter("slow", Column.ofInteger("times_slower"))) {
+                rows.writeRow(factor);
+            }
+        } else if (!shell.settings().isQuiet()) {
+            reporter.print("The cluster runs " + (factor == 1 ? "at its normal speed." : factor + " times slower."));
         }
         if (factor > 1) {
-            shell.printInfo("undo: kvctl slow off");
+            reporter.printUndo("slow off");
         }
         return 0;
     }

@@ -1,5 +1,6 @@
 package kvctl.cli.command.fault;
 
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.options.LiveClusterInfo;
@@ -30,7 +31,7 @@ public final class ThrottleLinksCommand implements Callable<Integer> {
     @Parameters(
             arity = "1..*",
             paramLabel = "LINK RATE",
-            description = "The links, as for 'cut', followed by the bytes per second, such as 64KiB/s.")
+            description = "The nodes or links, as for 'cut', followed by the bytes per second, such as 64KiB/s.")
     private List<String> args;
 
     @Mixin
@@ -43,7 +44,8 @@ public final class ThrottleLinksCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         LiveClusterInfo resolver = new LiveClusterInfo(shell);
-        String amount = LinkFaultCommand.requireFaultMagnitudeArgument("throttle", args, "64KiB/s");
+        List<String> links = new ArrayList<>(args);
+        String amount = LinkFaultCommand.removeAmount("throttle", links, "64KiB/s");
         long rate = RateParser.parse(amount);
         if (rate > Fault.BYTES_PER_S_MAX) {
             throw UserException.usage("'" + amount + "' is too fast; 1GiB/s is the limit.", null);
@@ -56,7 +58,6 @@ public final class ThrottleLinksCommand implements Callable<Integer> {
                             + " kvctl nodes.",
                     "kvctl delay n1-n2 80ms slows down a link of any cluster");
         }
-        List<String> links = args.subList(0, args.size() - 1);
         return new FaultInjector(shell, resolver, options)
                 .inject(selector -> LinkFaultCommand.createLinkFault(
                         "throttle",

@@ -15,11 +15,13 @@ import java.util.stream.Collectors;
 import kvctl.cli.command.launch.ClusterLock;
 import kvctl.cli.command.launch.LocalNodeStarter;
 import kvctl.cli.command.topology.UnappliedChanges;
+import kvctl.cli.core.diagnosis.DiagnosisText;
 import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.options.TopologyFiles;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.FaultReporter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CommandTable;
 import kvctl.cluster.SlowMotion;
@@ -33,6 +35,7 @@ import kvctl.cluster.process.OutageImpact;
 import kvctl.cluster.view.Survey;
 import kvctl.node.topology.Topology;
 import kvctl.node.topology.TopologyException;
+import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
@@ -115,9 +118,12 @@ public final class NodeProcessCommand implements Callable<Integer> {
         return ClusterLock.withLock(shell, dir, () -> {
             List<Topology.Node> nodes = filterNodesToChange(dir, selection.nodes());
             if (nodes.isEmpty()) {
-                openResultWriter().close();
-                shell.printInfo(
-                        "Nothing to " + action.commandName() + ": " + describeNodeStates(dir, selection.nodes()) + ".");
+                if (!shell.isTableOutput()) {
+                    openResultWriter().close();
+                }
+                new FaultReporter(shell)
+                        .print("Nothing to " + action.commandName() + ": " + describeNodeStates(dir, selection.nodes())
+                                + ".");
                 return 0;
             }
             List<String> names = nodes.stream().map(Topology.Node::name).toList();
@@ -130,24 +136,17 @@ public final class NodeProcessCommand implements Callable<Integer> {
             if (!action.isDisruptive() || action == ProcessAction.RESTART) {
                 applySlowMotionToRejoinedNodes(before, nodes);
             }
-            OutageImpact impact = OutageImpact.NONE;
-            Map<String, List<String>> ledGroups = new TreeMap<>();
-            if (action.isDisruptive()) {
-                boolean hasLeadersAfterwards = action == ProcessAction.RESTART
-                        && (!restartOptions.shouldRestartAllAtOnce() || topology.program() != null);
-                impact = hasLeadersAfterwards
-                        ? impact
-                        : OutageImpact.compute(
-                                topology, before, Set.copyOf(names), runningNodes, action != ProcessAction.RESTART);
-                names.forEach(node -> ledGroups.put(node, before.leads(node)));
+            List<String> withoutQuorum = action.inverse() == null
+                    ? List.of()
+                    : OutageImpact.groupsLosingQuorum(topology, before, Set.copyOf(names), runningNodes);
+            if (!shell.isTableOutput()) {
+                printRows(manager, oldPids, before, withoutQuorum);
             }
-            printResult(manager, oldPids, ledGroups, impact);
+            printSentences(names, before.mapOr(topology), !withoutQuorum.isEmpty(), waitMs);
             if (action == ProcessAction.RESTART || action == ProcessAction.START) {
                 UnappliedChanges.warnIfAny(shell, dir, action == ProcessAction.RESTART && selectors.contains("all"));
             }
-            if (topology.isInMemory()
-                    && action != ProcessAction.PAUSE
-                    && !impact.groupsLosingQuorum().isEmpty()) {
+            if (topology.isInMemory() && action != ProcessAction.PAUSE && !withoutQuorum.isEmpty()) {
                 shell.printInfo("Their data was in memory and is lost. To start again empty: kvctl cluster down, then "
                         + "kvctl cluster up.");
             }
@@ -363,11 +362,8 @@ public final class NodeProcessCommand implements Callable<Integer> {
                 Column.ofText("without_quorum"));
     }
 
-    private void printResult(
-            NodeProcessManager manager,
-            Map<String, Long> oldPids,
-            Map<String, List<String>> ledGroups,
-            OutageImpact impact) {
+    private void printRows(
+            NodeProcessManager manager, Map<String, Long> oldPids, Survey before, List<String> withoutQuorum) {
         try (RowWriter rows = openResultWriter()) {
             oldPids.forEach((name, old) -> {
                 long now = manager.pid(name);
@@ -376,20 +372,26 @@ public final class NodeProcessCommand implements Callable<Integer> {
                         action.pastTense(),
                         old == 0 ? null : old,
                         now == 0 ? null : (Object) now,
-                        ledGroups.getOrDefault(name, List.of()),
-                        impact.groupsLosingQuorum());
+                        action.isDisruptive() ? before.leads(name) : List.of(),
+                        withoutQuorum);
             });
         }
-        if (!impact.groupsLosingLeader().isEmpty()) {
-            shell.printInfo("The leader of " + String.join(", ", impact.groupsLosingLeader())
-                    + " is gone: a new one must be elected.");
-        }
-        if (!impact.groupsLosingQuorum().isEmpty()) {
-            shell.printInfo("No majority is left in " + String.join(", ", impact.groupsLosingQuorum())
-                    + ": writes there will block.");
+    }
+
+    /** Reports the action and its effect. A program that reads the rows is only warned of a lost majority. */
+    private void printSentences(List<String> names, ShardMap map, boolean hasLostMajority, long waitMs) {
+        FaultReporter reporter = new FaultReporter(shell);
+        if (shell.isTableOutput()) {
+            reporter.print(DiagnosisText.list(names, "and") + (names.size() == 1 ? " was " : " were ")
+                    + action.pastTense() + ".");
         }
         if (action.inverse() != null) {
-            shell.printInfo("undo: kvctl " + action.inverse().commandName() + " " + String.join(" ", oldPids.keySet()));
+            if (shell.isTableOutput() || hasLostMajority) {
+                reporter.printEffect(map);
+            }
+            reporter.printUndo(action.inverse().commandName() + " " + String.join(" ", names));
+        } else if (shell.isTableOutput() && action != ProcessAction.RESTART && waitMs > 0) {
+            reporter.printRemainingProblems();
         }
     }
 }

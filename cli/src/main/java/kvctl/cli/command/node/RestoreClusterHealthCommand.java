@@ -7,11 +7,16 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.Callable;
+import java.util.function.Predicate;
+import java.util.random.RandomGenerator;
 import kvctl.cli.command.launch.ClusterLock;
 import kvctl.cli.command.launch.LocalNodeStarter;
+import kvctl.cli.core.diagnosis.DiagnosisText;
 import kvctl.cli.core.options.LiveClusterInfo;
+import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.FaultReporter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.KvException;
 import kvctl.cluster.RunningFaults;
@@ -27,6 +32,7 @@ import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
 
 /**
  * Implements {@code kvctl mend}, which returns a cluster to a healthy state by removing all injected faults, resuming
@@ -38,11 +44,22 @@ import picocli.CommandLine.Option;
         description = "%nReturns when the cluster is healthy. It also ends 'migrate pause --at' and 'migrate slow'."
                 + " Keys and groups are not changed. Nodes on"
                 + " other machines can't be resumed or started from here; only their faults are removed.",
-        footer = {"  Repair the cluster after an experiment with faults:", "    kvctl mend"})
+        footer = {
+            "  Repair the cluster after an experiment with faults:",
+            "    kvctl mend",
+            "  Repair only n1 and its links:",
+            "    kvctl mend n1"
+        })
 public final class RestoreClusterHealthCommand implements Callable<Integer> {
     private static final long POLL_INTERVAL_MS = 50;
 
     private final Shell shell;
+
+    @Parameters(
+            arity = "0..*",
+            paramLabel = "NODE",
+            description = "Repair only these nodes, and remove only the faults that affect them (default: all).")
+    private List<String> selectors = List.of();
 
     @Option(
             names = "--wait",
@@ -52,7 +69,11 @@ public final class RestoreClusterHealthCommand implements Callable<Integer> {
 
     /** One row of the output: the affected node or fault id, the action taken and, for a fault, its description. */
     private record CompletedRepair(
-            String target, String action, @Nullable String fault) {}
+            String target, String action, @Nullable String fault) {
+        String name() {
+            return fault == null ? target : DiagnosisText.faultName(target, fault);
+        }
+    }
 
     public RestoreClusterHealthCommand(Shell shell) {
         this.shell = shell;
@@ -63,44 +84,78 @@ public final class RestoreClusterHealthCommand implements Callable<Integer> {
         long waitMs = LocalNodeStarter.startTimeoutMs(shell, wait);
         ClusterDir dir = shell.connection().targetCluster().dir();
         List<CompletedRepair> repairs = new ArrayList<>();
+        boolean isAll = selectors.isEmpty() || selectors.contains("all");
+        Predicate<String> isSelected = isAll ? node -> true : selectNodes(dir)::contains;
         if (dir == null) {
-            removeAllFaults(repairs);
+            removeFaults(repairs, isAll, isSelected);
         } else {
             ClusterLock.withLock(shell, dir, () -> {
-                reviveNodesAndRemoveFaults(dir, repairs, waitMs);
+                reviveNodesAndRemoveFaults(dir, repairs, isAll, isSelected, waitMs);
                 return null;
             });
         }
-        releaseMigrations(repairs);
-        try (RowWriter rows =
-                shell.openRowWriter("mend", Column.ofText("what"), Column.ofText("done"), Column.ofText("fault"))) {
-            repairs.forEach(each -> rows.writeRow(each.target(), each.action(), each.fault()));
+        if (isAll) {
+            releaseMigrations(repairs);
         }
-        String problem = waitMs == 0
-                ? null
-                : shell.pollUntil(waitMs, POLL_INTERVAL_MS, this::findHealthProblem, Objects::isNull);
+        printRepairs(repairs);
+        if (waitMs > 0 && isAll) {
+            awaitHealth(waitMs);
+            new FaultReporter(shell).print("The cluster is healthy.");
+        } else if (waitMs > 0) {
+            new FaultReporter(shell).printRemainingProblems();
+        }
+        return 0;
+    }
+
+    private List<String> selectNodes(@Nullable ClusterDir dir) {
+        return dir == null
+                ? new NodeSelector(new LiveClusterInfo(shell), RandomGenerator.getDefault()).select(selectors)
+                : NodeProcessCommand.selectNodes(shell, dir, selectors).nodes().stream()
+                        .map(Topology.Node::name)
+                        .toList();
+    }
+
+    private void printRepairs(List<CompletedRepair> repairs) {
+        if (!shell.isTableOutput()) {
+            try (RowWriter rows =
+                    shell.openRowWriter("mend", Column.ofText("what"), Column.ofText("done"), Column.ofText("fault"))) {
+                repairs.forEach(each -> rows.writeRow(each.target(), each.action(), each.fault()));
+            }
+            return;
+        }
+        List<String> clauses = new ArrayList<>();
+        DiagnosisText.groupBy(repairs, CompletedRepair::action)
+                .forEach((action, same) -> clauses.add(action + " "
+                        + DiagnosisText.list(
+                                same.stream().map(CompletedRepair::name).toList(), "and")));
+        String text = repairs.isEmpty() ? "there was nothing to mend" : String.join(", and ", clauses);
+        new FaultReporter(shell).print(Character.toUpperCase(text.charAt(0)) + text.substring(1) + ".");
+    }
+
+    private void awaitHealth(long waitMs) {
+        String problem = shell.pollUntil(waitMs, POLL_INTERVAL_MS, this::findHealthProblem, Objects::isNull);
         if (problem != null) {
             throw new UserException(
                     ExitCode.EXPECTATION,
                     "The cluster is not healthy after " + Durations.format(waitMs) + ": " + problem,
                     "kvctl status");
         }
-        if (waitMs > 0) {
-            shell.printInfo(repairs.isEmpty() ? "Nothing was broken." : "The cluster is healthy.");
-        }
-        return 0;
     }
 
     /**
-     * Resumes paused nodes, removes all faults and then starts the nodes that are down. The order matters: a paused
+     * Resumes paused nodes, removes the faults and then starts the nodes that are down. The order matters: a paused
      * node cannot remove its faults, and a starting node needs working links to the others.
      */
-    private void reviveNodesAndRemoveFaults(ClusterDir dir, List<CompletedRepair> repairs, long waitMs)
+    private void reviveNodesAndRemoveFaults(
+            ClusterDir dir, List<CompletedRepair> repairs, boolean isAll, Predicate<String> isSelected, long waitMs)
             throws IOException {
         Topology topology = NodeProcessCommand.readTopology(dir);
         NodeProcessManager manager = new NodeProcessManager(dir);
         List<Topology.Node> down = new ArrayList<>();
         for (Topology.Node node : topology.present()) {
+            if (!isSelected.test(node.name())) {
+                continue;
+            }
             if (manager.state(node.name()) == State.PAUSED) {
                 manager.resume(node.name());
                 repairs.add(new CompletedRepair(node.name(), "resumed", null));
@@ -109,8 +164,9 @@ public final class RestoreClusterHealthCommand implements Callable<Integer> {
                 repairs.add(new CompletedRepair(node.name(), "started", null));
             }
         }
-        if (down.size() < topology.present().size()) {
-            removeAllFaults(repairs);
+        if (topology.present().stream()
+                .anyMatch(node -> manager.state(node.name()).alive())) {
+            removeFaults(repairs, isAll, isSelected);
         }
         if (!down.isEmpty()) {
             new LocalNodeStarter(shell, dir, topology).start(down, waitMs);
@@ -134,11 +190,22 @@ public final class RestoreClusterHealthCommand implements Callable<Integer> {
         }
     }
 
-    private void removeAllFaults(List<CompletedRepair> repairs) {
-        RunningFaults faults = new LiveClusterInfo(shell).faultController();
+    private void removeFaults(List<CompletedRepair> repairs, boolean isAll, Predicate<String> isSelected) {
+        LiveClusterInfo cluster = new LiveClusterInfo(shell);
+        RunningFaults faults = cluster.faultController();
+        List<Integer> nodeIds = cluster.nodeNames().stream()
+                .filter(isSelected)
+                .map(cluster::nodeId)
+                .toList();
         Map<String, String> descriptions = new LinkedHashMap<>();
-        faults.inForce().forEach(fault -> descriptions.putIfAbsent(fault.id(), fault.description()));
-        List<String> unresponsive = faults.heal(List.of(""));
+        faults.inForce().stream()
+                .filter(fault -> isAll
+                        || fault.rules().stream()
+                                .anyMatch(rule -> nodeIds.stream().anyMatch(rule.fault()::concerns)))
+                .forEach(fault -> descriptions.putIfAbsent(fault.id(), fault.description()));
+        List<String> unresponsive = faults.heal(isAll ? List.of("") : descriptions.keySet()).stream()
+                .filter(isSelected)
+                .toList();
         if (!unresponsive.isEmpty()) {
             throw new UserException(
                     ExitCode.UNREACHABLE,

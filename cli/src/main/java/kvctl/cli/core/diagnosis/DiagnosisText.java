@@ -57,10 +57,15 @@ public final class DiagnosisText {
 
     /** Returns the command that injected a fault, in quotes, or its id if the client did not describe it. */
     public static String faultName(FaultStatus fault) {
-        String command = Bytes.toPrintable(Bytes.fromText(fault.description()), false)
+        return faultName(fault.id(), fault.description());
+    }
+
+    /** Returns the name of the fault that has the given id and description. */
+    public static String faultName(String id, String description) {
+        String command = Bytes.toPrintable(Bytes.fromText(description), false)
                 .replaceFirst(" --seed -?\\d+", "")
                 .replace("'", "");
-        return command.isEmpty() ? "fault " + fault.id() : "'" + command + "'";
+        return command.isEmpty() ? "fault " + id : "'" + command + "'";
     }
 
     // --- the effect on the keys ---

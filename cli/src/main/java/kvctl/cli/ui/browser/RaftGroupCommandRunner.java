@@ -47,8 +47,7 @@ final class RaftGroupCommandRunner extends SimulatedCommandRunner {
                         parseNodeId(args.operands(2, 2, "a group and a node").get(1)), timeoutMs);
             case "campaign" -> startElections(args.operands(2, Integer.MAX_VALUE, "a group and a node"));
             case "clog" -> {
-                String link = args.operand("a link such as n1-n2");
-                injectFault("clog " + link, parseLinkFaults(link, Fault.Clog::new));
+                injectLinkFault(args, Fault.Clog::new);
                 yield () -> SUCCESS;
             }
             case "drop-message" -> dropMessage(args.operand("the number of a message"));

@@ -138,28 +138,24 @@ abstract class SimulatedCommandRunner {
                 injectFault(
                         "isolate " + joinNodeNames(isolated), createLinkFaultsBetween(isolated, all, Fault.Cut::new));
             }
-            case "partition" -> {
-                List<Integer> side = parseNodeIds(args);
-                List<Integer> rest =
-                        all.stream().filter(id -> !side.contains(id)).toList();
-                injectFault(
-                        "partition '" + joinNodeNames(side) + "'", createLinkFaultsBetween(side, rest, Fault.Cut::new));
-            }
-            case "cut" -> {
-                String link = args.operand("a link such as n1-n2");
-                injectFault("cut " + link, parseLinkFaults(link, Fault.Cut::new));
-            }
-            case "delay" -> delayLink(args.operands(2, 2, "a link and a time"));
+            case "partition" -> partition(args.operands(1, Integer.MAX_VALUE, "a node such as n1"));
+            case "cut" -> injectLinkFault(args, Fault.Cut::new);
+            case "delay" -> delayLinks(args.operands(2, 3, "a node or a link, and a time"));
             case "heal" -> healFaults(args.operands(0, Integer.MAX_VALUE, ""));
             case "slow" -> {
                 List<String> factor = args.operands(0, 1, "");
-                setSlowMotionFactor(SlowMotion.factor(factor.isEmpty() ? "on" : factor.get(0)));
+                if (!factor.isEmpty() && factor.get(0).matches("n[0-9]")) {
+                    delayLinks(List.of(factor.get(0), "200ms"));
+                } else {
+                    setSlowMotionFactor(SlowMotion.factor(factor.isEmpty() ? "on" : factor.get(0)));
+                }
             }
             default -> {
-                args.requireNoOperands();
-                healFaults(List.of());
-                all.forEach(id -> cluster.setProcessState(id, NodeState.UP));
-                return finishRepair(timeoutMs);
+                List<String> names = args.operands(0, Integer.MAX_VALUE, "");
+                List<Integer> nodeIds = names.isEmpty() ? all : parseNodeIds(names);
+                healFaults(names);
+                nodeIds.forEach(id -> cluster.setProcessState(id, NodeState.UP));
+                return names.isEmpty() || names.contains("all") ? finishRepair(timeoutMs) : () -> SUCCESS;
             }
         }
         return () -> SUCCESS;
@@ -179,14 +175,46 @@ abstract class SimulatedCommandRunner {
 
     // --- Fault commands ---
 
-    private void delayLink(List<String> linkAndTime) {
-        int ms = (int) Math.min(Fault.MS_MAX, Durations.parseMs(linkAndTime.get(1)));
+    private void partition(List<String> operands) {
+        List<List<Integer>> sides =
+                parseSides(Arrays.asList(String.join(",", operands).split("[ ,]*\\|[ ,]*")));
+        if (sides.size() == 1 && sides.get(0).containsAll(cluster.nodeIds())) {
+            sides = parseSides(operands);
+        }
+        List<Fault> rules = new ArrayList<>();
+        for (List<Integer> side : sides) {
+            List<Integer> rest =
+                    cluster.nodeIds().stream().filter(id -> !side.contains(id)).toList();
+            rules.addAll(createLinkFaultsBetween(side, rest, Fault.Cut::new));
+        }
+        injectFault(
+                "partition '" + sides.stream().map(this::joinNodeNames).collect(Collectors.joining(" | ")) + "'",
+                rules.stream().distinct().toList());
+    }
+
+    private List<List<Integer>> parseSides(List<String> sides) {
+        return sides.stream()
+                .map(side -> parseNodeIds(Arrays.asList(side.split(" "))))
+                .toList();
+    }
+
+    /** Injects a fault whose only operands are a node, two nodes or a link. */
+    final void injectLinkFault(CommandArguments args, BiFunction<Integer, Integer, Fault> rule) {
+        String link = String.join("-", args.operands(1, 2, "a node, or a link such as n1-n2"));
+        injectFault(args.command() + " " + link, parseLinkFaults(link, rule));
+    }
+
+    private void delayLinks(List<String> linkAndTime) {
+        int last = linkAndTime.size() - 1;
+        int ms = (int) Math.min(Fault.MS_MAX, Durations.parseMs(linkAndTime.get(last)));
         if (ms == 0) {
             throw usageError("A delay must be at least 1ms.");
         }
         injectFault(
                 "delay " + String.join(" ", linkAndTime),
-                parseLinkFaults(linkAndTime.get(0), (from, to) -> new Fault.Delay(from, to, ms, 0)));
+                parseLinkFaults(
+                        String.join("-", linkAndTime.subList(0, last)),
+                        (from, to) -> new Fault.Delay(from, to, ms, 0)));
     }
 
     final void injectFault(String text, List<Fault> rules) {
@@ -196,15 +224,25 @@ abstract class SimulatedCommandRunner {
         cluster.injectFault("f" + ++lastFaultNumber, text, rules);
     }
 
-    /** Removes the faults with the given ids, or all faults if the list is empty. */
-    private void healFaults(List<String> ids) {
+    /** Removes the faults with the given ids and those that affect the given nodes, or all if the list is empty. */
+    private void healFaults(List<String> idsOrNodes) {
         List<String> activeIds = cluster.faults().stream().map(FaultStatus::id).toList();
-        for (String id : ids) {
-            if (!activeIds.contains(id)) {
-                throw usageError("There is no fault '" + id + "'. 'heal' alone heals all.");
+        List<String> ids = new ArrayList<>(idsOrNodes.isEmpty() ? activeIds : List.of());
+        for (String arg : idsOrNodes) {
+            if (activeIds.contains(arg)) {
+                ids.add(arg);
+            } else if (arg.matches("f[0-9]+")) {
+                throw usageError("There is no fault '" + arg + "'. 'heal' alone heals all.");
+            } else {
+                for (int nodeId : parseNodeIds(List.of(arg))) {
+                    cluster.faults().stream()
+                            .filter(fault -> fault.rules().stream()
+                                    .anyMatch(rule -> rule.fault().concerns(nodeId)))
+                            .forEach(fault -> ids.add(fault.id()));
+                }
             }
         }
-        (ids.isEmpty() ? activeIds : ids).forEach(cluster::healFault);
+        ids.stream().distinct().forEach(cluster::healFault);
     }
 
     private void setSlowMotionFactor(int factor) {
@@ -216,8 +254,8 @@ abstract class SimulatedCommandRunner {
         }
     }
 
-    final List<Fault> parseLinkFaults(String arg, BiFunction<Integer, Integer, Fault> rule) {
-        String[] sides = arg.equals("all") ? new String[] {arg, arg} : arg.split("[->]");
+    private List<Fault> parseLinkFaults(String arg, BiFunction<Integer, Integer, Fault> rule) {
+        String[] sides = arg.contains("-") || arg.contains(">") ? arg.split("[->]") : new String[] {arg, "all"};
         if (sides.length != 2) {
             throw usageError("'" + arg + "' is not a link such as n1-n2.");
         }

@@ -31,6 +31,9 @@ class LinkSelectorTest {
                 "n1>all; n1>n2 n1>n3",
                 "all; n1>n2 n1>n3 n2>n1 n2>n3 n3>n1 n3>n2",
                 "n1>n2 n3>n1; n1>n2 n3>n1",
+                "n1; n1>n2 n1>n3 n2>n1 n3>n1",
+                "n1 n2; n1>n2 n2>n1",
+                "n1 n2,n3; n1>n2 n1>n3 n2>n1 n3>n1",
             })
     void linksAreDirectedAndExcludeSelfLinks(String expressions, String expected) {
         assertThat(formatEachLink(selectorFor("n1", "n2", "n3").parse(List.of(expressions.split(" ")))))
@@ -68,7 +71,7 @@ class LinkSelectorTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"n1", "n1-n9", "n1-", "-n1", "n1>", ">n2", "n1>n1", "n1>n9", ">", "-", ","})
+    @ValueSource(strings = {"n9", "n1-n9", "n1-", "-n1", "n1>", ">n2", "n1>n1", "n1>n9", ">", "-", ","})
     void invalidLinkIsUsageError(String expression) {
         assertThatThrownBy(() -> selectorFor("n1", "n2").parse(List.of(expression)))
                 .isInstanceOfSatisfying(

@@ -205,18 +205,14 @@ class NodeSelectorTest {
     }
 
     @Test
-    void outageImpactListsLostLeadersAndQuorums() {
+    void outageImpactListsLostQuorums() {
         Set<String> all = Set.of("n1", "n2", "n3", "n4", "n5");
-        assertThat(OutageImpact.compute(FIVE_NODES, survey, Set.of("n2"), all, true))
-                .isEqualTo(new OutageImpact(List.of("g1"), List.of()));
-        assertThat(OutageImpact.compute(FIVE_NODES, survey, Set.of("n1"), all, true))
-                .isEqualTo(OutageImpact.NONE);
-        assertThat(OutageImpact.compute(FIVE_NODES, survey, Set.of("n3"), Set.of("n1", "n2", "n3", "n5"), true))
-                .isEqualTo(new OutageImpact(List.of(), List.of("g2")));
-        assertThat(OutageImpact.compute(FIVE_NODES, survey, all, all, true))
-                .isEqualTo(new OutageImpact(List.of("g1", "g2"), List.of("controller", "g1", "g2")));
-        assertThat(OutageImpact.compute(FIVE_NODES, survey, all, all, false))
-                .isEqualTo(new OutageImpact(List.of("g1", "g2"), List.of()));
+        assertThat(OutageImpact.groupsLosingQuorum(FIVE_NODES, survey, Set.of("n2"), all))
+                .isEmpty();
+        assertThat(OutageImpact.groupsLosingQuorum(FIVE_NODES, survey, Set.of("n3"), Set.of("n1", "n2", "n3", "n5")))
+                .containsExactly("g2");
+        assertThat(OutageImpact.groupsLosingQuorum(FIVE_NODES, survey, all, all))
+                .containsExactly("controller", "g1", "g2");
     }
 
     @Test
@@ -229,8 +225,7 @@ class NodeSelectorTest {
                 .hasMessage("There is no group 'g1'.")
                 .satisfies(e -> assertThat(((UserException) e).hint()).startsWith("groups: controller, g2, g3;"));
         Set<String> all = Set.of("n1", "n2", "n3", "n4", "n5");
-        assertThat(OutageImpact.compute(FIVE_NODES, later, Set.of("n1", "n2"), all, true)
-                        .groupsLosingQuorum())
+        assertThat(OutageImpact.groupsLosingQuorum(FIVE_NODES, later, Set.of("n1", "n2"), all))
                 .containsExactly("controller");
     }
 

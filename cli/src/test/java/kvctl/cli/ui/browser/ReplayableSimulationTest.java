@@ -16,6 +16,7 @@ import kvctl.text.ExitCode;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -164,6 +165,22 @@ final class ReplayableSimulationTest {
         List<Integer> codes = new ArrayList<>();
         simulation.submitCommand(line, 2_000, result -> codes.add(result.exitCode()));
         assertThat(codes).containsExactly(2);
+        assertThat(simulation.cluster().faults()).isEmpty();
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = ';', textBlock = """
+            cut n1;                   8;  heal n2
+            cut n1 n2;                2;  heal n2
+            delay n1 200ms;           8;  mend n1
+            partition n1 | n2 n3;     16; heal n1
+            partition n1,n2 n3,n4,n5; 12; heal f1
+            """)
+    void faultsAndRepairsAcceptNodes(String fault, int ruleCount, String repair) {
+        ReplayableSimulation simulation = ReplayableSimulation.ofRaftGroup(1, List.of());
+        simulation.submitCommand(fault, 2_000, result -> {});
+        assertThat(simulation.cluster().faults().get(0).rules()).hasSize(ruleCount);
+        simulation.submitCommand(repair, 2_000, result -> {});
         assertThat(simulation.cluster().faults()).isEmpty();
     }
 

@@ -1,0 +1,150 @@
+package kvctl.cli.core.diagnosis;
+
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
+import kvctl.protocol.Fault;
+import kvctl.protocol.ShardMap;
+import kvctl.text.Durations;
+
+/** Says what one injected fault does to nodes and links. Its rules differ only in the nodes that they apply to. */
+public final class FaultText {
+    private final ShardMap map;
+    private final List<Fault> rules;
+    private final List<Integer> nodeIds;
+    private final Set<List<Integer>> links = new LinkedHashSet<>();
+
+    public FaultText(ShardMap map, List<Fault> rules) {
+        this.map = map;
+        this.rules = rules;
+        this.nodeIds = map.nodes().stream().map(ShardMap.Node::nodeId).toList();
+        for (Fault rule : rules) {
+            if (rule instanceof Fault.OfLink link) {
+                links.add(List.of(link.from(), link.to()));
+            }
+        }
+    }
+
+    /** Returns whether the rules decide at random what happens to a message, so that their seed matters. */
+    public static boolean isRandom(Collection<Fault> rules) {
+        return rules.stream()
+                .anyMatch(rule -> rule instanceof Fault.Reorder
+                        || rule instanceof Fault.Delay delay && delay.jitterMs() > 0
+                        || rule instanceof Fault.Drop drop && drop.chance() < Fault.CERTAIN
+                        || rule instanceof Fault.Duplicate duplicate && duplicate.chance() < Fault.CERTAIN);
+    }
+
+    /** Returns the description as a sentence. */
+    public String describe() {
+        Fault rule = rules.get(0);
+        if (rule instanceof Fault.Cut) {
+            return describeCut();
+        } else if (rule instanceof Fault.Delay delay) {
+            return "Messages " + describeLinks() + " are delayed by " + Durations.format(delay.delayMs())
+                    + (delay.jitterMs() == 0 ? "." : ", give or take " + Durations.format(delay.jitterMs()) + ".");
+        } else if (rule instanceof Fault.Drop drop) {
+            return describeShare(drop.chance()) + " are dropped.";
+        } else if (rule instanceof Fault.Duplicate duplicate) {
+            return describeShare(duplicate.chance()) + " arrive twice.";
+        } else if (rule instanceof Fault.Reorder reorder) {
+            return describeShare(reorder.chance()) + " arrive out of order.";
+        } else if (rule instanceof Fault.Throttle throttle) {
+            return "Traffic " + describeLinks() + " is limited to " + throttle.bytesPerS() + " bytes per second.";
+        } else if (rule instanceof Fault.Clog) {
+            return "Messages " + describeLinks() + " are held back until the fault is healed.";
+        }
+        return describeNodeFault(rule);
+    }
+
+    private String describeNodeFault(Fault rule) {
+        String nodes = names(nodeIds.stream()
+                .filter(id -> rules.stream().anyMatch(each -> each.concerns(id)))
+                .toList());
+        boolean isOne = rules.size() == 1;
+        String clocks = (isOne ? "The clock of " : "The clocks of ") + nodes;
+        if (rule instanceof Fault.SlowDisk slow) {
+            return "Each disk sync of " + nodes + " takes " + Durations.format(slow.syncMs()) + " longer.";
+        } else if (rule instanceof Fault.ClockJump jump) {
+            return clocks + (jump.offsetMs() < 0 ? " jumped back by " : " jumped forward by ")
+                    + Durations.format(Math.abs(jump.offsetMs())) + ".";
+        } else if (rule instanceof Fault.ClockRate rate) {
+            return clocks + (isOne ? " runs at " : " run at ") + formatPercent(rate.permille() * 10)
+                    + " of the normal speed.";
+        } else if (rule instanceof Fault.FullDisk) {
+            return isOne ? "The disk of " + nodes + " is full." : "The disks of " + nodes + " are full.";
+        }
+        return nodes + " will crash at the next write, because " + (isOne ? "its disk fails." : "their disks fail.");
+    }
+
+    /** Names the sides of a partition. A one-way cut, a bridge and a ring have none, and are described by links. */
+    private String describeCut() {
+        List<List<Integer>> sides = nodeIds.stream()
+                .map(from -> nodeIds.stream()
+                        .filter(to -> !links.contains(List.of(from, to)))
+                        .toList())
+                .distinct()
+                .sorted(Comparator.comparingInt(List::size))
+                .toList();
+        if (sides.stream().mapToInt(List::size).sum() != nodeIds.size()) {
+            return "Messages " + describeLinks() + " are blocked.";
+        } else if (sides.size() == 2) {
+            return names(sides.get(0)) + (sides.get(0).size() == 1 ? " is" : " are") + " cut off from "
+                    + names(sides.get(1)) + ".";
+        }
+        return "The cluster is split into " + sides.size() + " sides: "
+                + sides.stream().map(this::commaSeparated).collect(Collectors.joining(" | ")) + ".";
+    }
+
+    private String describeShare(int chance) {
+        return formatPercent(chance) + " of the messages " + describeLinks();
+    }
+
+    private static String formatPercent(int hundredths) {
+        return Double.toString(hundredths / 100.0).replaceFirst("\\.0$", "") + "%";
+    }
+
+    /** Describes the links, as in {@code to and from n1}, {@code between n1 and n2} or {@code from n1 to n2}. */
+    private String describeLinks() {
+        List<Integer> hubs = nodeIds.stream()
+                .filter(id -> nodeIds.stream().allMatch(peer -> peer.equals(id) || has(links, id, peer, true)))
+                .toList();
+        if (links.stream().allMatch(link -> link.stream().anyMatch(hubs::contains))) {
+            return hubs.size() == nodeIds.size() ? "between all nodes" : "to and from " + names(hubs);
+        }
+        List<String> phrases = new ArrayList<>();
+        Set<List<Integer>> remaining = new LinkedHashSet<>(links);
+        while (!remaining.isEmpty()) {
+            List<Integer> first = remaining.iterator().next();
+            boolean isTwoWay = has(remaining, first.get(0), first.get(1), true);
+            List<Integer> targets = nodeIds.stream()
+                    .filter(to -> has(remaining, first.get(0), to, isTwoWay))
+                    .toList();
+            List<Integer> sources = nodeIds.stream()
+                    .filter(from -> targets.stream().allMatch(to -> has(remaining, from, to, isTwoWay)))
+                    .toList();
+            remaining.removeIf(link -> sources.contains(link.get(0)) && targets.contains(link.get(1))
+                    || isTwoWay && sources.contains(link.get(1)) && targets.contains(link.get(0)));
+            phrases.add(
+                    isTwoWay
+                            ? "between " + commaSeparated(sources) + " and " + commaSeparated(targets)
+                            : "from " + names(sources) + " to " + names(targets));
+        }
+        return DiagnosisText.list(phrases, "and");
+    }
+
+    private static boolean has(Set<List<Integer>> links, int from, int to, boolean isTwoWay) {
+        return links.contains(List.of(from, to)) && (!isTwoWay || links.contains(List.of(to, from)));
+    }
+
+    private String names(List<Integer> ids) {
+        return DiagnosisText.list(ids.stream().map(map::nodeName).toList(), "and");
+    }
+
+    private String commaSeparated(List<Integer> ids) {
+        return ids.stream().map(map::nodeName).collect(Collectors.joining(","));
+    }
+}

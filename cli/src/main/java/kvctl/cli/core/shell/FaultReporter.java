@@ -1,0 +1,69 @@
+package kvctl.cli.core.shell;
+
+import kvctl.cli.core.diagnosis.Diagnosis;
+import kvctl.cli.core.diagnosis.DiagnosisText;
+import kvctl.cli.core.diagnosis.NodeCondition;
+import kvctl.cli.core.diagnosis.NodeReport;
+import kvctl.cli.core.output.MessageWrapper;
+import kvctl.client.KvException;
+import kvctl.protocol.ShardMap;
+import kvctl.text.UserException;
+
+/**
+ * Prints the reports of the commands that break and repair a cluster: what happened, its effect on reads and writes, and
+ * the command that undoes it.
+ */
+public record FaultReporter(Shell shell) {
+    private static final long POLL_INTERVAL_MS = 50;
+
+    /** Prints a sentence in place of a table, or as a note if standard output is for a program. */
+    public void print(String sentence) {
+        if (shell.isTableOutput()) {
+            shell.console().println(MessageWrapper.wrap(shell.console(), sentence, 0));
+        } else {
+            shell.printInfo(sentence);
+        }
+    }
+
+    /** Prints what the faults do to reads and writes, now that one has been added. */
+    public void printEffect(ShardMap map) {
+        try {
+            ClusterConnection connection = shell.connection();
+            print(shell.describe(connection.diagnose(connection.fetchClusterView(map)))
+                    .effect());
+        } catch (KvException | UserException e) {
+            print("Reads and writes will fail: no node responds.");
+        }
+    }
+
+    /** Prints the command, given without {@code kvctl}, that undoes what has just been done. */
+    public void printUndo(String command) {
+        shell.printInfo("undo: " + (shell.isRepl() ? "kvctl" : shell.settings().commandPrefix()) + " " + command);
+    }
+
+    /** Prints what is still broken after a repair, or that nothing is. */
+    public void printRemainingProblems() {
+        Diagnosis diagnosis;
+        try {
+            // Until the nodes have reconnected, a link that has just been healed looks like a failure of the network.
+            diagnosis = shell.pollUntil(
+                    NodeReport.CONNECT_TIME_MS,
+                    POLL_INTERVAL_MS,
+                    () -> shell.connection().diagnose(),
+                    FaultReporter::hasReconnected);
+        } catch (KvException | UserException e) {
+            print("No node responds.");
+            return;
+        }
+        DiagnosisText text = shell.describe(diagnosis);
+        print(diagnosis.isHealthy() ? "The cluster is healthy." : text.availability());
+        text.causes().forEach(this::print);
+    }
+
+    private static boolean hasReconnected(Diagnosis diagnosis) {
+        return diagnosis.nodes().stream()
+                .noneMatch(node -> node.condition() == NodeCondition.STARTING
+                        || node.unreachablePeers().stream()
+                                .anyMatch(peer -> diagnosis.network().isBroken(node.nodeId(), peer)));
+    }
+}
