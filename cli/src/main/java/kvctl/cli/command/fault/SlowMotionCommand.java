@@ -8,8 +8,6 @@ import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.FaultReporter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.SlowMotion;
-import kvctl.text.UserException;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
@@ -27,15 +25,11 @@ public final class SlowMotionCommand implements Callable<Integer> {
     private final Shell shell;
 
     @Parameters(
-            index = "0",
             arity = "0..1",
             paramLabel = "FACTOR",
             defaultValue = "10",
             description = "How many times slower, up to 1000 (default 10); or off.")
     private String factorArg;
-
-    @Parameters(index = "1", arity = "0..1", paramLabel = "TIME", hidden = true)
-    private @Nullable String nodeDelay;
 
     public SlowMotionCommand(Shell shell) {
         this.shell = shell;
@@ -45,12 +39,9 @@ public final class SlowMotionCommand implements Callable<Integer> {
     public Integer call() {
         if (!factorArg.matches("on|off|[0-9].*")
                 && new LinkSelector(new LiveClusterInfo(shell)).isNodeList(factorArg)) {
-            return new DelayMessagesCommand(shell).delay(List.of(factorArg, nodeDelay == null ? "200ms" : nodeDelay));
+            return new DelayMessagesCommand(shell).delay(List.of(factorArg, "200ms"));
         }
         int factor = SlowMotion.factor(factorArg);
-        if (nodeDelay != null) {
-            throw UserException.usage("'slow' takes only one factor.", "kvctl slow " + factorArg);
-        }
         SlowMotion.set(new LiveClusterInfo(shell).faultController(), factor);
         FaultReporter reporter = new FaultReporter(shell);
         if (!shell.isTableOutput()) {
