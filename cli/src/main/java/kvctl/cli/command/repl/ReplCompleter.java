@@ -8,6 +8,8 @@ import java.util.Locale;
 import java.util.Map;
 import kvctl.cli.core.monitor.NodeState;
 import kvctl.cli.core.options.TildeExpansion;
+import kvctl.cli.core.output.Color;
+import kvctl.cli.core.output.MessageWrapper;
 import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.shell.ConsistencyLevels;
 import kvctl.cli.core.shell.Shell;
@@ -39,8 +41,6 @@ import picocli.CommandLine.Model.OptionSpec;
 public final class ReplCompleter implements Completer {
     /** The group of the candidates that are files or directories. */
     public static final String FILES_GROUP = "files";
-
-    private static final int MAX_DESCRIPTION_LENGTH = 60;
 
     private static final Map<String, List<String>> FIXED_VALUES = Map.of(
             "WHEN", List.of("auto", "always", "never"),
@@ -90,6 +90,25 @@ public final class ReplCompleter implements Completer {
                 candidates.add(createCandidate("exit", "repl", "Quit."));
             }
         }
+        int nameWidth = candidates.stream()
+                .filter(each -> each.descr() != null && each.value().startsWith(partial))
+                .mapToInt(each -> each.displ().length())
+                .max()
+                .orElse(0);
+        candidates.replaceAll(each -> each.descr() == null ? each : inlineDescription(each, nameWidth));
+    }
+
+    /**
+     * Makes the description part of the displayed text, in a left-aligned column that wraps at words. JLine would align
+     * it to the right and truncate it.
+     */
+    private Candidate inlineDescription(Candidate candidate, int nameWidth) {
+        String name = candidate.displ()
+                + " ".repeat(Math.max(0, nameWidth - candidate.displ().length()) + 2);
+        String description = MessageWrapper.wrap(shell.console(), candidate.descr(), name.length())
+                .replace("\n", "\n" + " ".repeat(name.length()));
+        String text = name + shell.console().colorize(Color.DIM, description);
+        return new Candidate(candidate.value(), text, candidate.group(), null, null, null, candidate.complete());
     }
 
     /** Adds the commands that the help overview recommends to beginners. The full list would not fit on the screen. */
@@ -185,6 +204,11 @@ public final class ReplCompleter implements Completer {
                 .filter(each -> position > 0 || !each.paramLabel().equals("GROUP NODE"))
                 .findFirst()
                 .ifPresent(each -> addValueCandidates(each, partial, candidates));
+        if (position == 0 && spec.name().equals("partition")) {
+            candidates.add(createCandidate("halves", "shapes", "two random sides"));
+            candidates.add(createCandidate("bridge", "shapes", "two halves that share one node"));
+            candidates.add(createCandidate("ring", "shapes", "each node reaches a different majority"));
+        }
     }
 
     /** Adds the candidates for an argument of the form {@code --option=value}. */
@@ -209,7 +233,9 @@ public final class ReplCompleter implements Completer {
                 String group =
                         option.inherited() || spec == root.getCommandSpec() ? "options of all commands" : "options";
                 candidates.add(createCandidate(
-                        option.longestName(), group, descriptionLines.length == 0 ? null : descriptionLines[0]));
+                        option.longestName(),
+                        group,
+                        descriptionLines.length == 0 ? null : String.join(" ", descriptionLines)));
             }
         }
     }
@@ -226,7 +252,10 @@ public final class ReplCompleter implements Completer {
             // A step of the "txn" command can contain keys as well as keywords, so offer both as completions.
             addValueCandidates("KEY", partial, candidates);
         }
-        if (argument.completionCandidates() == null || argument.type().isEnum()) {
+        if (argument.isPositional() && argument.command().name().equals("heal")) {
+            addNodeCandidates(candidates);
+            addValueCandidates("ID", partial, candidates);
+        } else if (argument.completionCandidates() == null || argument.type().isEnum()) {
             addValueCandidates(valueLabelOf(argument), partial, candidates);
         } else {
             String prefix = partial.substring(0, partial.lastIndexOf(',') + 1);
@@ -280,6 +309,7 @@ public final class ReplCompleter implements Completer {
                         candidates,
                         view == null ? new String[0] : view.faultIds().toArray(String[]::new));
             }
+            case "SHARD" -> addShardCandidates(candidates);
             case "GROUP" -> addDataGroupCandidates(candidates);
             case "FILE" -> addFileCandidates(partial, candidates);
             case "DIR" -> {
@@ -409,6 +439,16 @@ public final class ReplCompleter implements Completer {
         }
     }
 
+    /** Adds the shard numbers in numerical order, under the name of the group that owns them. */
+    private void addShardCandidates(List<Candidate> candidates) {
+        ClusterView view = cluster.view();
+        for (int shard = 0; view != null && shard < view.map().shardGroups().length; shard++) {
+            ShardMap.Group owner = view.map().owner(shard);
+            String heading = owner == null ? "shards without a group" : "shards of " + owner.name();
+            candidates.add(new Candidate("" + shard, "" + shard, heading, null, null, null, true, shard + 1));
+        }
+    }
+
     private static void addFormatCandidates(List<Candidate> candidates) {
         for (OutputFormat format : OutputFormat.values()) {
             candidates.add(createCandidate(format.optionValue(), "formats", null));
@@ -443,15 +483,14 @@ public final class ReplCompleter implements Completer {
     }
 
     private static Candidate createCandidate(String value, @Nullable String group, @Nullable String description) {
-        String text = description == null ? null : shortenDescription(description);
+        String text = description == null ? null : firstSentence(description);
         return new Candidate(value, value, group, text, null, null, true);
     }
 
-    private static String shortenDescription(String description) {
+    private static String firstSentence(String description) {
         int end = description.indexOf(". ");
         String first = (end < 0 ? description : description.substring(0, end)).strip();
         String plain = first.endsWith(".") ? first.substring(0, first.length() - 1) : first;
-        plain = plain.length() > MAX_DESCRIPTION_LENGTH ? plain.substring(0, MAX_DESCRIPTION_LENGTH - 1) + "…" : plain;
         return plain.isEmpty() || plain.startsWith("*") ? plain : uncapitalize(plain);
     }
 

@@ -1,6 +1,7 @@
 package kvctl.cli.command.shard;
 
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -9,9 +10,12 @@ import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import kvctl.cli.core.diagnosis.Diagnosis;
+import kvctl.cli.core.diagnosis.DiagnosisText;
+import kvctl.cli.core.diagnosis.NodeCondition;
+import kvctl.cli.core.diagnosis.NodeDiagnosis;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
-import kvctl.cluster.view.ClusterView;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Change;
 import kvctl.protocol.Configuration;
@@ -28,11 +32,14 @@ import picocli.CommandLine.Parameters;
         name = "join",
         header = "Add a group of nodes; it takes over its share of the shards.",
         description = "%nThe first argument is the new group's name, the following ones are its nodes; any"
-                + " argument that is not a node of the cluster starts another group. Only as many shards"
-                + " move as the placement requires, and the old groups serve them while they are copied. Prints"
-                + " the number of the new configuration. On a terminal it then shows the progress; Ctrl-C"
+                + " argument that is not a node of the cluster starts another group. A name alone gets the least"
+                + " loaded nodes, as many as the other groups have. Only as many shards"
+                + " move as the placement requires, and the old groups serve them while they are copied. In a pipe, it"
+                + " prints the number of the new configuration. On a terminal it shows the progress; Ctrl-C"
                 + " stops only the display.",
         footer = {
+            "  Add group g3 on the least loaded nodes:",
+            "    kvctl join g3",
             "  Add group g3 on three nodes:",
             "    kvctl join g3 n1 n2 n3",
             "  Only show what would move:",
@@ -104,12 +111,50 @@ public final class JoinGroupCommand implements Callable<Integer> {
      */
     Change.Join parseJoinRequest(List<String> tokens) {
         ShardMap map = shell.connection().fetchShardMap();
-        List<Change.NewGroup> groups = parseGroups(
-                map, tokens.stream().flatMap(JoinGroupCommand::splitAtCommas).toList());
+        List<String> names =
+                tokens.stream().flatMap(JoinGroupCommand::splitAtCommas).toList();
+        List<Change.NewGroup> groups = names.size() == 1 && isGroupName(map, names.get(0))
+                ? List.of(new Change.NewGroup(names.get(0), chooseNodes(map, names.get(0)), weight))
+                : parseGroups(map, names);
         if (!skipQuorumCheck.yes && !runner.isPlanOnly()) {
-            requireQuorums(groups, shell.connection().fetchClusterView(map));
+            requireQuorums(groups, diagnose(map));
         }
         return new Change.Join(groups);
+    }
+
+    private Diagnosis diagnose(ShardMap map) {
+        return shell.connection().diagnose(shell.connection().fetchClusterView(map));
+    }
+
+    /** Returns whether a name can be meant for a group. In {@code join n4}, it is meant for a new node. */
+    private static boolean isGroupName(ShardMap map, String name) {
+        String stem = name.replaceAll("[0-9]", "");
+        return Topology.isName(name)
+                && map.nodes().stream()
+                        .noneMatch(node -> node.name().replaceAll("[0-9]", "").equals(stem));
+    }
+
+    /**
+     * Chooses as many nodes as the largest group has, preferring those that are up and then those with the fewest
+     * replicas. A group that exists keeps its nodes, so that the command can be repeated.
+     */
+    private List<Integer> chooseNodes(ShardMap map, String name) {
+        if (map.group(name) != null) {
+            return map.group(name).nodeIds();
+        }
+        int size = map.dataGroups().stream()
+                .mapToInt(group -> group.nodeIds().size())
+                .max()
+                .orElse(map.group(ShardMap.CONTROLLER).nodeIds().size());
+        return diagnose(map).nodes().stream()
+                .sorted(Comparator.comparing((NodeDiagnosis node) -> node.condition() != NodeCondition.UP)
+                        .thenComparingLong(node -> map.groups().stream()
+                                .filter(group -> group.nodeIds().contains(node.nodeId()))
+                                .count()))
+                .limit(size)
+                .map(NodeDiagnosis::nodeId)
+                .sorted()
+                .toList();
     }
 
     /** Splits an argument such as {@code n4,n5}. An argument without any name is kept, so that it is reported. */
@@ -133,20 +178,19 @@ public final class JoinGroupCommand implements Callable<Integer> {
      * Rejects a new group unless a majority of its nodes respond. Shards assigned to a group that cannot accept them
      * cannot be reassigned until that group is available.
      */
-    private static void requireQuorums(List<Change.NewGroup> groups, ClusterView view) {
+    private void requireQuorums(List<Change.NewGroup> groups, Diagnosis diagnosis) {
         for (Change.NewGroup group : groups) {
-            List<String> unresponsive = group.nodeIds().stream()
-                    .map(view::node)
-                    .filter(node -> !node.isUp())
-                    .map(node -> node.info().name())
+            List<NodeDiagnosis> unresponsive = diagnosis.nodes().stream()
+                    .filter(node -> group.nodeIds().contains(node.nodeId())
+                            && !node.condition().responds())
                     .toList();
             if (2 * unresponsive.size() >= group.nodeIds().size()) {
-                String nodeNames = String.join(", ", unresponsive);
+                DiagnosisText text = shell.describe(diagnosis);
                 throw new UserException(
                         ExitCode.UNSAFE,
-                        "Group '" + group.name() + "' would have no majority: " + nodeNames
-                                + (unresponsive.size() == 1 ? " does" : " do") + " not respond.",
-                        "kvctl start " + String.join(" ", unresponsive) + "; --yes joins anyway");
+                        "Not changed. " + group.name() + " would have no majority: "
+                                + text.describeConditions(unresponsive) + ".",
+                        String.join("\n", text.causes()) + "\n--yes joins anyway");
             }
         }
     }
@@ -180,7 +224,9 @@ public final class JoinGroupCommand implements Callable<Integer> {
                         names.size() == 1
                                 ? "Group '" + name + "' has no nodes."
                                 : CliText.unknownNodeMessage(names.get(1), nodes.keySet()),
-                        unknownNodeHint);
+                        names.size() == 1 && Topology.isName(name)
+                                ? "'join' adds a group; to add a node: kvctl node add " + name
+                                : unknownNodeHint);
             }
             validateGroup(name, groups.get(name), nodes, groups.get(name).isEmpty() ? unknownNodeHint : nodesHint);
         }

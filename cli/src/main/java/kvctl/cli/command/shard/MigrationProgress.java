@@ -4,9 +4,12 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Objects;
 import java.util.function.Supplier;
 import kvctl.cli.command.status.ShardStatusView;
+import kvctl.cli.core.diagnosis.Diagnosis;
+import kvctl.cli.core.diagnosis.DiagnosisText;
+import kvctl.cli.core.diagnosis.GroupDiagnosis;
+import kvctl.cli.core.output.MessageWrapper;
 import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.ProgressDisplay;
 import kvctl.cli.core.shell.Shell;
@@ -16,6 +19,7 @@ import kvctl.protocol.Configuration;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
 import kvctl.text.Durations;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Displays the progress of one configuration's shard migrations on standard error until all have finished. A terminal
@@ -63,12 +67,10 @@ final class MigrationProgress {
     /**
      * Displays progress until all migrations have finished.
      *
+     * @return the time that the migrations took, as text
      * @throws kvctl.client.KvException if the controller does not respond for {@code UNRESPONSIVE_TIMEOUT_MS}
      */
-    void displayUntilComplete() {
-        if (moves.isEmpty()) {
-            return;
-        }
+    String displayUntilComplete() {
         pollUntilDone(shell, POLL_INTERVAL_MS, () -> {
             int remaining = shell.connection()
                     .fetchShardConfiguration(configurationNumber)
@@ -78,8 +80,8 @@ final class MigrationProgress {
             }
             return remaining == 0;
         });
-        String time = Durations.format((shell.clock().nowNs() - startNs) / 1_000_000);
-        printProgressLine(ReconfigurationRunner.formatShardCount(moves.size()) + " moved in " + time);
+        display.eraseLine();
+        return Durations.format((shell.clock().nowNs() - startNs) / 1_000_000);
     }
 
     /**
@@ -102,12 +104,22 @@ final class MigrationProgress {
     }
 
     private void updateDisplay(int completed) {
+        if (completed != lastCompleted) {
+            lastCompleted = completed;
+            lastProgressNs = shell.clock().nowNs();
+        }
+        boolean isStalled = shell.clock().nowNs() - lastProgressNs >= STALL_REPORT_DELAY_MS * 1_000_000;
         if (!display.canRedraw()) {
             printProgressLine(completed + " of " + ReconfigurationRunner.formatShardCount(moves.size()) + " moved");
-            reportStallOnce(completed);
+            if (isStalled && !stallReported) {
+                reportStall(shell.connection().sendAndAwait(ShardStatusView::fetch));
+            }
             return;
         }
         ShardStatusView view = shell.connection().sendAndAwait(ShardStatusView::fetch);
+        if (isStalled && !stallReported) {
+            reportStall(view);
+        }
         double progress = completed;
         String waitsFor = "";
         for (Configuration.Move move : moves) {
@@ -136,31 +148,36 @@ final class MigrationProgress {
                 waitsFor));
     }
 
-    /**
-     * Reports, at most once, why the migrations have stalled. A migration that is paused or is waiting for a group
-     * without a leader may never finish.
-     */
-    private void reportStallOnce(int completed) {
-        if (completed != lastCompleted) {
-            lastCompleted = completed;
-            lastProgressNs = shell.clock().nowNs();
+    /** Reports why the migrations have stalled if they cannot finish without the user, and otherwise does nothing. */
+    private void reportStall(ShardStatusView view) {
+        String message = view.shardMap().steering().needsResume()
+                ? formatStallMessage(view, view.migrationWaitReason(moves.get(0).shardId()))
+                        + "; kvctl migrate resume continues them"
+                : describeOutage(view);
+        if (message != null && !shell.settings().isQuiet()) {
+            stallReported = true;
+            display.eraseLine();
+            lastLine = display.canRedraw() ? "" : lastLine;
+            shell.console().printErr(shell.formatHint(MessageWrapper.wrap(shell.console(), message, 0)));
         }
-        if (stallReported || shell.clock().nowNs() - lastProgressNs < STALL_REPORT_DELAY_MS * 1_000_000) {
-            return;
+    }
+
+    private @Nullable String describeOutage(ShardStatusView view) {
+        Diagnosis diagnosis = shell.connection().diagnose(view.cluster());
+        List<Configuration.Move> pending = moves.stream()
+                .filter(move -> view.shardMap().movingTo()[move.shardId()] != ShardMap.NO_GROUP)
+                .toList();
+        List<GroupDiagnosis> broken = QuorumPrecheck.findUnavailableGroups(diagnosis, pending).stream()
+                .filter(GroupDiagnosis::needsRepair)
+                .toList();
+        DiagnosisText text = shell.describe(diagnosis);
+        // A group that has just joined has no majority either, until its nodes have created their replicas.
+        if (broken.isEmpty() || text.causes().isEmpty()) {
+            return null;
         }
-        ShardStatusView view = shell.connection().sendAndAwait(ShardStatusView::fetch);
-        moves.stream()
-                .map(Configuration.Move::shardId)
-                .filter(shardId -> view.shardMap().movingTo()[shardId] != ShardMap.NO_GROUP)
-                .map(view::migrationBlockReason)
-                .filter(Objects::nonNull)
-                .findFirst()
-                .ifPresent(reason -> {
-                    stallReported = true;
-                    boolean isPaused = view.shardMap().steering().needsResume();
-                    shell.printInfo(formatStallMessage(view, reason)
-                            + (isPaused ? "; kvctl migrate resume continues them" : "; kvctl status " + "shows more"));
-                });
+        return "The shards are waiting, because " + QuorumPrecheck.describeProblem(text, broken) + "\nhint: "
+                + QuorumPrecheck.suggestRemedy(text, broken)
+                + "Ctrl-C stops only this display; the shards move once the majority is back.";
     }
 
     /** Returns a sentence for a reason from {@link ShardStatusView#migrationWaitReason}. */

@@ -1,16 +1,17 @@
 package kvctl.cli.command.shard;
 
 import java.util.List;
-import java.util.Set;
-import java.util.TreeSet;
-import kvctl.cli.command.status.GroupFaultTolerance;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import kvctl.cli.core.diagnosis.Diagnosis;
+import kvctl.cli.core.diagnosis.DiagnosisText;
+import kvctl.cli.core.diagnosis.GroupDiagnosis;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.KvException;
 import kvctl.cluster.view.ClusterView;
 import kvctl.protocol.Change;
 import kvctl.protocol.Configuration;
 import kvctl.protocol.Response;
-import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
@@ -39,24 +40,25 @@ final class QuorumPrecheck {
         if (plan == null) {
             return;
         }
-        Set<Integer> groupIds = new TreeSet<>();
-        for (Configuration.Move move : plan.before().movesTo(plan.after())) {
-            groupIds.add(move.fromGroupId());
-            groupIds.add(move.toGroupId());
-        }
-        groupIds.remove(ShardMap.NO_GROUP);
-        if (groupIds.isEmpty()) {
+        List<Configuration.Move> moves = plan.before().movesTo(plan.after());
+        if (moves.isEmpty()) {
             return;
         }
-        long timeoutMs = Math.max(ClusterView.ELECTION_WAIT_MS, shell.settings().requestTimeoutMs());
-        List<GroupFaultTolerance> unavailable = shell.pollUntil(
-                timeoutMs, POLL_INTERVAL_MS, () -> findUnavailableGroups(shell, groupIds), List::isEmpty);
+        Diagnosis diagnosis = shell.pollUntil(
+                Math.max(ClusterView.ELECTION_WAIT_MS, shell.settings().requestTimeoutMs()),
+                POLL_INTERVAL_MS,
+                () -> shell.connection()
+                        .diagnose(shell.connection()
+                                .fetchClusterView(shell.connection().shardMap())),
+                latest -> findUnavailableGroups(latest, moves).isEmpty());
+        List<GroupDiagnosis> unavailable = findUnavailableGroups(diagnosis, moves);
         if (!unavailable.isEmpty()) {
+            DiagnosisText text = shell.describe(diagnosis);
             throw new UserException(
                     ExitCode.UNSAFE,
-                    String.join(" ", GroupFaultTolerance.describe(unavailable))
-                            + " Until that is fixed, these shards could not move, and every other change would be refused.",
-                    "kvctl status shows the details, kvctl mend starts the nodes; --yes makes the change anyway");
+                    "Not changed. " + describeProblem(text, unavailable)
+                            + " The shards could not move, which would block all later changes.",
+                    suggestRemedy(text, unavailable) + "--yes makes the change anyway");
         }
     }
 
@@ -77,30 +79,37 @@ final class QuorumPrecheck {
         }
     }
 
-    /**
-     * Returns those of the given groups that cannot serve writes now. Groups that have not joined yet are not in the
-     * shard map and are therefore skipped.
-     */
-    private static List<GroupFaultTolerance> findUnavailableGroups(Shell shell, Set<Integer> groupIds) {
-        ClusterView view =
-                shell.connection().fetchClusterView(shell.connection().shardMap());
-        return view.map().dataGroups().stream()
-                .filter(group -> groupIds.contains(group.groupId()))
-                .filter(group -> view.leader(group.groupId()) == null || !hasReplicaCatchingUp(view, group))
-                .map(group -> GroupFaultTolerance.forGroup(view, group))
-                .filter(group -> !group.quorum().isServing())
+    /** Returns the sources and targets of the moves that cannot serve writes now. They must have joined already. */
+    static List<GroupDiagnosis> findUnavailableGroups(Diagnosis diagnosis, List<Configuration.Move> moves) {
+        return moves.stream()
+                .flatMap(move -> Stream.of(move.fromGroupId(), move.toGroupId()))
+                .filter(id -> id != ShardMap.NO_GROUP)
+                .distinct()
+                .sorted()
+                .map(diagnosis::group)
+                .filter(group -> group != null && group.state() != GroupDiagnosis.State.AVAILABLE)
                 .toList();
     }
 
-    /**
-     * Returns whether one of the group's assigned nodes is still copying its data. The shard map lists the target
-     * membership, and until the new replicas have caught up, the old ones vote in their place.
-     */
-    private static boolean hasReplicaCatchingUp(ClusterView view, ShardMap.Group group) {
-        return group.nodeIds().stream()
-                .map(view::node)
-                .filter(node -> node != null && node.isUp())
-                .map(node -> node.replica(group.groupId()))
-                .anyMatch(replica -> replica == null || replica.is(Role.LEARNER));
+    /** Says why groups are unavailable, as in {@code g2 has no majority: n4 and n5 are down.} */
+    static String describeProblem(DiagnosisText text, List<GroupDiagnosis> unavailable) {
+        List<GroupDiagnosis> broken =
+                unavailable.stream().filter(GroupDiagnosis::needsRepair).toList();
+        List<String> names = (broken.isEmpty() ? unavailable : broken)
+                .stream().map(GroupDiagnosis::name).toList();
+        String subject = DiagnosisText.list(names, "and") + (names.size() == 1 ? " has" : " have");
+        boolean isFull = broken.stream().allMatch(group -> group.state() == GroupDiagnosis.State.FULL);
+        return broken.isEmpty()
+                ? subject + " not elected a leader yet."
+                : subject + " no majority" + (isFull ? " with space: " : ": ") + text.describeMissingMembers(broken)
+                        + ".";
+    }
+
+    /** Returns the commands that repair the groups, or else the known causes. Each line ends with a line break. */
+    static String suggestRemedy(DiagnosisText text, List<GroupDiagnosis> unavailable) {
+        String remedy =
+                unavailable.stream().anyMatch(GroupDiagnosis::needsRepair) ? text.remedyHint(unavailable) : null;
+        return (remedy == null ? text.causes() : List.of(remedy))
+                .stream().map(line -> line + "\n").collect(Collectors.joining());
     }
 }

@@ -2,14 +2,17 @@ package kvctl.cli.command.shard;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.function.Function;
 import kvctl.cli.command.status.ShardStatusView;
 import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.MessageWrapper;
 import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
+import kvctl.client.KvException;
 import kvctl.cluster.view.Time;
 import kvctl.protocol.ByteSizeFormat;
 import kvctl.protocol.Change;
@@ -82,11 +85,14 @@ final class ReconfigurationRunner {
         if (!skipQuorumCheck && !plan) {
             QuorumPrecheck.requireQuorums(shell, change, number);
         }
-        return reportResult(
-                shell,
-                commandName,
-                planOrCommitChange(shell, commandName + " " + args, change, number),
-                isReplicaChange(change));
+        // Get the nodes' names first, because nothing that can fail should come between the change and its report.
+        ShardMap map = shell.connection().shardMap();
+        Response.Reconfigured result = planOrCommitChange(shell, commandName + " " + args, change, number);
+        if (plan || isReplicaChange(change) || !shell.isTableOutput()) {
+            return reportResult(shell, commandName, result, isReplicaChange(change));
+        }
+        narrateChange(shell, result, map);
+        return 0;
     }
 
     /**
@@ -162,15 +168,64 @@ final class ReconfigurationRunner {
             return replicaChange ? printReplicaPlan(shell, result) : printMigrationPlan(shell, result);
         }
         printCommittedChange(shell, commandName, result, replicaChange);
-        boolean terminal = shell.console().isStdoutTty() && shell.console().isStderrTty();
-        if (wait || terminal && !noWait) {
-            if (replicaChange) {
-                awaitReplicaPlacement(shell);
-            } else {
-                new MigrationProgress(shell, result).displayUntilComplete();
-            }
+        int moves = result.before().movesTo(result.after()).size();
+        if (waits(shell) && replicaChange) {
+            awaitReplicaPlacement(shell);
+        } else if (waits(shell) && moves > 0) {
+            shell.printInfo(formatShardCount(moves) + " moved in "
+                    + new MigrationProgress(shell, result).displayUntilComplete());
         }
         return 0;
+    }
+
+    private boolean waits(Shell shell) {
+        return wait
+                || !noWait && shell.console().isStdoutTty() && shell.console().isStderrTty();
+    }
+
+    /** Prints for people what a join, a leave or a move does, what has moved, and how to undo it. */
+    private void narrateChange(Shell shell, Response.Reconfigured result, ShardMap map) {
+        ReconfigurationText text = new ReconfigurationText(result, map);
+        List<Configuration.Move> moves = result.before().movesTo(result.after());
+        String prefix = shell.isRepl() ? "" : shell.settings().commandPrefix() + " ";
+        printWrapped(shell, text.effect());
+        if (!moves.isEmpty() && waits(shell)) {
+            String time = new MigrationProgress(shell, result).displayUntilComplete();
+            printWrapped(
+                    shell,
+                    "Moved " + formatShardCount(moves.size()) + describeMovedKeys(shell, moves) + " in " + time + ". "
+                            + text.distribution());
+        }
+        if (shell.settings().isQuiet()) {
+            return;
+        }
+        if (!moves.isEmpty() && !waits(shell)) {
+            printWrapped(shell, "'" + prefix + "migrations' shows the progress.");
+        }
+        text.undoCommands().forEach(command -> shell.console().println("undo: " + prefix + command));
+    }
+
+    /** Returns a phrase with the number of keys in the moved shards, or an empty string if not all are reported. */
+    private static String describeMovedKeys(Shell shell, List<Configuration.Move> moves) {
+        try {
+            ShardStatusView view = shell.connection().sendAndAwait(ShardStatusView::fetch);
+            long keys = 0;
+            for (Configuration.Move move : moves) {
+                ShardStatus status = view.statusInGroup(move.shardId(), move.toGroupId());
+                if (status == null) {
+                    return "";
+                }
+                keys += status.keys();
+            }
+            return String.format(Locale.ROOT, " with %,d %s", keys, keys == 1 ? "key" : "keys");
+        } catch (KvException e) {
+            return ""; // The change has succeeded, even if the cluster has failed since.
+        }
+    }
+
+    private static void printWrapped(Shell shell, String text) {
+        shell.console().println(MessageWrapper.wrap(shell.console(), text, 0));
+        shell.console().flush();
     }
 
     private static boolean isReplicaChange(Change change) {
@@ -227,6 +282,10 @@ final class ReconfigurationRunner {
             Shell shell, String commandName, Response.Reconfigured result, boolean replicaChange) {
         long number = result.after().number();
         int moves = result.before().movesTo(result.after()).size();
+        if (shell.isTableOutput()) {
+            printWrapped(shell, result.why());
+            return;
+        }
         if (shell.settings().outputFormat() == OutputFormat.AUTO) {
             String summary = replicaChange
                     ? result.why()
@@ -304,13 +363,13 @@ final class ReconfigurationRunner {
                         + ByteSizeFormat.format(
                                 statuses.stream().mapToLong(ShardStatus::bytes).sum());
         List<String> lines = new ArrayList<>();
-        lines.add("configuration " + plan.after().number() + ": " + total);
+        lines.add(table ? total : "configuration " + plan.after().number() + ": " + total);
         if (!plan.why().isEmpty()) {
             lines.add(plan.why());
         }
         for (String line : lines) {
             if (table) {
-                shell.console().println(line);
+                printWrapped(shell, line);
             } else {
                 shell.printInfo(line);
             }

@@ -2,10 +2,13 @@ package kvctl.cli.command.status;
 
 import java.util.List;
 import java.util.concurrent.Callable;
+import kvctl.cli.core.diagnosis.Diagnosis;
+import kvctl.cli.core.diagnosis.DiagnosisText;
+import kvctl.cli.core.diagnosis.GroupDiagnosis;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Console;
-import kvctl.cli.core.output.OutputFormat;
+import kvctl.cli.core.output.MessageWrapper;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.protocol.ShardMap;
@@ -38,9 +41,9 @@ public final class ShardsCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         ShardStatusView view = shell.connection().sendAndAwait(ShardStatusView::fetch);
-        OutputFormat format = shell.settings().outputFormat();
         Console console = shell.console();
-        if (console.isStdoutTty() && (format == OutputFormat.TABLE || format == OutputFormat.AUTO)) {
+        Diagnosis diagnosis = shell.isTableOutput() ? shell.connection().diagnose(view.cluster()) : null;
+        if (console.isStdoutTty() && shell.isTableOutput()) {
             new ShardGrid(console, view.shardMap()).draw();
         }
         try (RowWriter rows = shell.openRowWriter(
@@ -55,11 +58,15 @@ public final class ShardsCommand implements Callable<Integer> {
                 Column.ofInteger("writes"))) {
             for (int shard = 0; shard < view.shardMap().shardGroups().length; shard++) {
                 ShardStatus status = view.statusInOwningGroup(shard);
+                GroupDiagnosis outage =
+                        findUnavailableOwner(diagnosis, view.shardMap().owner(shard));
                 rows.writeRow(
-                        List.of(Color.PLAIN, Color.PLAIN, stateColor(view, shard, status)),
+                        List.of(Color.PLAIN, Color.PLAIN, outage == null ? stateColor(view, shard, status) : Color.RED),
                         shard,
                         view.groupName(view.shardMap().shardGroups()[shard]),
-                        stateLabel(view, shard, status),
+                        outage == null
+                                ? stateLabel(view, shard, status)
+                                : outage.state().word(),
                         view.groupName(view.shardMap().movingTo()[shard]),
                         status == null ? null : (Object) status.keys(),
                         status == null ? null : (Object) status.bytes(),
@@ -68,7 +75,27 @@ public final class ShardsCommand implements Callable<Integer> {
             }
             rows.writeTrailingField("configuration", view.shardMap().number());
         }
+        if (diagnosis != null) {
+            explainOutage(diagnosis);
+        }
         return 0;
+    }
+
+    private static @Nullable GroupDiagnosis findUnavailableOwner(
+            @Nullable Diagnosis diagnosis, ShardMap.@Nullable Group owner) {
+        GroupDiagnosis group = diagnosis == null || owner == null ? null : diagnosis.group(owner.groupId());
+        return group == null || group.state() == GroupDiagnosis.State.AVAILABLE ? null : group;
+    }
+
+    private void explainOutage(Diagnosis diagnosis) {
+        List<GroupDiagnosis> broken =
+                diagnosis.groups().stream().filter(GroupDiagnosis::needsRepair).toList();
+        if (!broken.isEmpty()) {
+            DiagnosisText text = shell.describe(diagnosis);
+            String remedy = text.remedyHint(broken);
+            String message = text.availability() + (remedy == null ? "" : "\nhint: " + remedy);
+            shell.console().println(MessageWrapper.wrap(shell.console(), message, 0));
+        }
     }
 
     private static String stateLabel(ShardStatusView view, int shard, @Nullable ShardStatus status) {

@@ -174,10 +174,14 @@ public final class DiagnosisText {
 
     /** Says why members of the groups do not count, as in {@code n1 is down and n3 is cut off}. */
     public String describeMissingMembers(Collection<GroupDiagnosis> groups) {
-        List<NodeDiagnosis> members = diagnosis.nodes().stream()
+        return describeConditions(diagnosis.nodes().stream()
                 .filter(node ->
                         groups.stream().anyMatch(group -> group.members().contains(node.nodeId())))
-                .toList();
+                .toList());
+    }
+
+    /** Names the condition of each of a group's members that is not up. */
+    public String describeConditions(List<NodeDiagnosis> members) {
         List<String> clauses = new ArrayList<>();
         groupBy(members, node -> node.condition() == NodeCondition.UP ? null : node.condition())
                 .forEach((condition, nodes) -> clauses.add(subjectAndVerb(nodes, "is", "are") + condition.word()));

@@ -10,6 +10,7 @@ import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import kvctl.cli.command.shard.PlanComparisonPrinter;
+import kvctl.cli.command.shard.ReconfigurationText;
 import kvctl.cli.command.status.ShardStatusView;
 import kvctl.cli.core.monitor.ClusterSnapshot;
 import kvctl.cli.core.output.JsonWriter;
@@ -123,19 +124,16 @@ record SimulatedShardCommands(SimulatedShardedCluster cluster, KvClient client, 
             return planned.thenCompose(plan -> output.isJson()
                     ? ShardStatusView.fetch(client)
                             .thenApply(view -> encodePlan(plan, view, comparesPlacements, options.vnodes))
-                    : CompletableFuture.completedFuture(summarize(plan, "would move")));
+                    : CompletableFuture.completedFuture(
+                            CliText.formatCount(
+                                            plan.before().movesTo(plan.after()).size(), "shard") + " would move"));
         }
         return planned.thenCompose(this::requireQuorums)
                 .thenCompose(ignored -> client.admin().reconfigureAsync(change, 0, false))
                 .thenCompose(result -> (options.waits
                                 ? awaitMigrations(result.after().number())
                                 : cluster.delay(0))
-                        .thenApply(ignored -> summarize(result, options.waits ? "moved" : "to move")));
-    }
-
-    private static String summarize(Response.Reconfigured result, String verb) {
-        int moves = result.before().movesTo(result.after()).size();
-        return "configuration " + result.after().number() + ": " + CliText.formatCount(moves, "shard") + " " + verb;
+                        .thenApply(ignored -> new ReconfigurationText(result, cluster.shardMap()).effect()));
     }
 
     /** Refuses a change whose shards could not move, as the CLI does, because it would block every later change. */

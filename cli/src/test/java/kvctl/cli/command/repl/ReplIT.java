@@ -90,7 +90,7 @@ final class ReplIT {
                 .atMost(TmuxTerminal.TIMEOUT)
                 .pollInterval(Duration.ofSeconds(1))
                 .until(() -> {
-                    boolean listed = terminal.captureScreen().contains("(* leads");
+                    boolean listed = terminal.captureScreen().contains("  * leads");
                     if (!listed) { // The completion list marks no leader yet, so request it again.
                         terminal.pressKey("C-c");
                         terminal.typeText("kill n");

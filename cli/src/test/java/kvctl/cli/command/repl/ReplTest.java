@@ -465,8 +465,22 @@ final class ReplTest {
             return shards.createReconfiguredResponse(new int[] {1, 2, 2, 2}, "");
         };
         assertThat(typeLines("move 1 g2 --yes", "\\q"))
-                .contains("1 shard moved in")
+                .contains("Moved 1 shard")
                 .doesNotContain("shard to move");
+    }
+
+    @Test
+    void completionOffersShardsShapesAndNodesForFaults() {
+        node.enableSharding();
+        try (ReplClusterPoller poller = startPoller()) {
+            assertThat(completionsFor(poller, "move ")).containsExactly("0", "1", "2", "3");
+            assertThat(completionsFor(poller, "move 1 ")).containsExactly("g1", "g2");
+            assertThat(completionsFor(poller, "partition ")).contains("halves", "bridge", "ring", "n2");
+            assertThat(completionsFor(poller, "partition n2 ")).doesNotContain("ring");
+            for (String command : List.of("heal ", "cut ", "cut solo ", "delay ", "drop ")) {
+                assertThat(completionsFor(poller, command)).as(command).contains("n2");
+            }
+        }
     }
 
     @Test

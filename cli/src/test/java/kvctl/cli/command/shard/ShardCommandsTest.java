@@ -135,9 +135,9 @@ final class ShardCommandsTest extends FakeNodeTestBase {
 
     @Test
     void joinRejectsGroupWithoutQuorumUnlessForced() {
-        assertError(9, "Group 'g3' would have no majority: n2 does not respond.", "join", "g3", "solo", "n2");
-        assertThat(kv.err()).contains("hint: kvctl start n2; --yes joins anyway");
-        assertError(9, "Group 'g4' would have no majority: n2 does not respond.", "join", "g3", "solo", "g4", "n2");
+        assertError(9, "Not changed. g3 would have no majority: n2 is down.", "join", "g3", "solo", "n2");
+        assertThat(kv.err()).contains("hint: n2 is down. Check its process and its log.", "--yes joins anyway");
+        assertError(9, "Not changed. g4 would have no majority: n2 is down.", "join", "g3", "solo", "g4", "n2");
         assertThat(lastReconfigureRequest())
                 .as("the request sent to the controller")
                 .isNull();
@@ -147,7 +147,6 @@ final class ShardCommandsTest extends FakeNodeTestBase {
     void invalidJoinArgumentsAreUsageErrors() {
         assertError(2, "'solo' is a node; put the group's name before it.", "join", "solo", "g3");
         assertError(2, "There is no node 'n3'.", "join", "g3", "solo", "n3");
-        assertError(2, "Group 'somewhere' has no nodes.", "join", "somewhere");
         assertThat(kv.err()).contains("hint: nodes: solo, n2");
         assertError(2, "Group 'n3' has no nodes.", "join", "n3");
         assertError(2, "There is no node 'n3'.", "join", "g3", "n3");
@@ -231,7 +230,7 @@ final class ShardCommandsTest extends FakeNodeTestBase {
         assertThat(kv.out()).isEqualTo("""
                 SHARD  FROM  TO  KEYS  BYTES
                     1  g1    g3    11  2 KiB
-                configuration 4: 1 shard would move, 11 keys, 2 KiB
+                1 shard would move, 11 keys, 2 KiB
                 Shard 1 moves because g3 has none.
 
                 PLACEMENT          KEYS MOVED  FULLEST  KEYS AFTERWARDS
@@ -314,9 +313,12 @@ final class ShardCommandsTest extends FakeNodeTestBase {
         assertThat(kv.run("move", "1", "g2")).isZero();
         assertThat(kv.err())
                 .matches("\\[############------------\\]  50 %  0 of 1 shard  .*/s\n"
-                        + "\u001b\\[1A\u001b\\[2K1 shard moved in [0-9.]+ m?s\n");
+                        + "\u001b\\[1A\u001b\\[2K\u001b\\[1A\n");
+        assertThat(kv.out()).contains("Moved 1 shard in ");
         cluster.remainingMigrations.add(0, 1);
-        assertOutput(0, "configuration 4: 1 shard moves\n", "move", "1", "g2", "--no-wait");
+        assertThat(kv.run("move", "1", "g2", "--no-wait")).isZero();
+        assertThat(kv.out()).contains("migrations' shows the progress.").doesNotContain("Moved");
+        assertThat(kv.err()).isEmpty();
     }
 
     /**

@@ -242,7 +242,7 @@ final class BrowserSimulationIT {
         runCommand("bench --fill --keys 200");
         page.click(BrowserPage.buttonLookupScript("#shards", "Add a group"));
         page.click(BrowserPage.buttonLookupScript("#shards", "Run: join g3"));
-        page.awaitExpressionValue("document.getElementById('said').textContent.startsWith('configuration 2')", "true");
+        page.awaitExpressionValue("document.getElementById('said').textContent.startsWith('g3 joins on')", "true");
         runCommand("wait migrated");
         runCommand("kill all");
         runCommand("start all");
