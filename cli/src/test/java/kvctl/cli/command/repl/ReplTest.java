@@ -477,7 +477,7 @@ final class ReplTest {
             assertThat(completionsFor(poller, "move 1 ")).containsExactly("g1", "g2");
             assertThat(completionsFor(poller, "partition ")).contains("halves", "bridge", "ring", "n2");
             assertThat(completionsFor(poller, "partition n2 ")).doesNotContain("ring");
-            for (String command : List.of("heal ", "cut ", "cut solo ", "delay ", "drop ")) {
+            for (String command : List.of("heal ", "mend ", "cut ", "cut solo ", "delay ", "drop ")) {
                 assertThat(completionsFor(poller, command)).as(command).contains("n2");
             }
         }
