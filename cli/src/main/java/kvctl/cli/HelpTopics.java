@@ -137,13 +137,14 @@ final class HelpTopics {
             new Term("fault", "a failure that was injected on purpose; `heal` removes it", "help break", List.of()));
 
     private static final String PROMPT_LEGEND = """
-            demo>                      connected to the cluster demo, and all is well
-            demo (n1 down)>            the node n1 is not running
-            demo (n1 not responding)>  n1 is paused, overloaded or unreachable
-            demo (g1 without leader)>  writes to g1 wait until it has elected a leader
-            demo (no majority)>        writes wait until more nodes can reach each other
-            demo (2 faults)>           2 injected faults are active; 'faults' lists them
-            demo (status is stale)>    this status is more than 3 seconds old""";
+            demo>                         connected to the cluster demo, and all is well
+            demo (n1 down)>               n1 is not running; it can also be paused or full
+            demo (n1 cut off)>            n1 is running, but can't reach the majority
+            demo (n1 not responding)>     n1 is overloaded or unreachable
+            demo (g1: electing a leader)> requests to g1 wait until it has a leader
+            demo (no majority)>           requests fail until more nodes reach each other
+            demo (2 faults)>              2 other faults are active; 'faults' lists them
+            demo (status is stale)>       this status is more than 3 seconds old""";
 
     private HelpTopics() {}
 

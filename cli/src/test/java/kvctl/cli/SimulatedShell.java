@@ -29,8 +29,8 @@ public final class SimulatedShell implements AutoCloseable {
     private static final List<String> PROCESS_COMMANDS = List.of("kill", "start", "restart", "pause", "resume");
 
     /** Commands and options that cannot run on virtual time, because they start threads or open real sockets. */
-    private static final List<String> REAL_TIME_ARGUMENTS = List.of(
-            "check", "demo", "doctor", "lesson", "nemesis", "repl", "top", "ui", "verify", "--rate", "--report");
+    private static final List<String> REAL_TIME_ARGUMENTS =
+            List.of("check", "demo", "lesson", "nemesis", "repl", "top", "ui", "verify", "--rate", "--report");
 
     private static final CommandLine COMMAND_TREE = new CommandDispatcher(
                     new Shell(new TestConsole().console(), GlobalSettings.fromEnvironment(Map.of())))

@@ -225,39 +225,8 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> acti
                 .toList();
     }
 
-    /**
-     * Returns the faults that prevent a majority of the group from communicating even though enough of its nodes
-     * respond, or an empty list if there are none.
-     *
-     * @param includeSlowdowns whether faults that only slow things down also count
-     */
-    public List<FaultStatus> partitioningFaults(ShardMap.Group group, boolean includeSlowdowns) {
-        List<Integer> upNodeIds = group.nodeIds().stream()
-                .filter(id -> node(id) != null && node(id).isUp())
-                .toList();
-        return upNodeIds.size() >= group.majority()
-                        && QuorumHealth.maxReachableNodeCount(
-                                        NetworkPartitions.linkBlockingRules(activeFaults, includeSlowdowns), upNodeIds)
-                                < group.majority()
-                ? NetworkPartitions.faultsSeparatingNodes(activeFaults, includeSlowdowns, upNodeIds)
-                : List.of();
-    }
-
     public int upNodeCount() {
         return (int) nodes.stream().filter(Node::isUp).count();
-    }
-
-    /** Returns the number of shards whose group has a leader. */
-    public int servedShardCount() {
-        if (map.isOfPrograms() && quorumHealth(map.groups().get(0)).rolesUnknown()) {
-            // The external program does not report which node is the leader, so assume that it serves its only shard.
-            return 1;
-        }
-        int served = 0;
-        for (int groupId : map.shardGroups()) {
-            served += groupId != ShardMap.NO_GROUP && leader(groupId) != null ? 1 : 0;
-        }
-        return served;
     }
 
     /** Returns all groups in id order, which puts the controller first. */

@@ -316,6 +316,8 @@ public final class SimServer extends SimProcess {
             scheduleBackgroundTask(0, () -> pending.respond(new Response.Ok()));
         } else if (pending.request() instanceof Request.GetVitals) {
             scheduleBackgroundTask(0, () -> pending.respond(new Response.VitalsReply(reportLinks())));
+        } else if (pending.request() instanceof Request.GetMemoryUsage) {
+            scheduleBackgroundTask(0, () -> pending.respond(new Response.MemoryUsageReply(List.of())));
         } else if (inbox.offer(pending)) {
             wakeForInput();
         } else {

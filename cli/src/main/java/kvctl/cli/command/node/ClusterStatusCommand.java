@@ -4,6 +4,7 @@ import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.Callable;
+import kvctl.cli.core.diagnosis.NodeCondition;
 import kvctl.cli.core.monitor.NodeState;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Column;
@@ -32,7 +33,7 @@ import picocli.CommandLine.Parameters;
         name = "status",
         header = "Show the node processes of a cluster.",
         description = {
-            "%nSTATE is running, silent (the process runs, but the node does not respond), paused, stopped, killed, died",
+            "%nSTATE is running, not responding (in piped output: silent), paused, stopped, killed, died",
             "(it exited unexpectedly) or new (never started). LEADS and HOLDS list groups. APART lists"
                     + " groups whose current",
             "leader the node does not follow, with the node's own role and term; an example is a"
@@ -107,13 +108,16 @@ final class ClusterStatusCommand implements Callable<Integer> {
             List<String> hostedGroups = status == null
                     ? List.of()
                     : status.replicas().stream().map(NodeStatus.Replica::group).toList();
+            // A running process is not green, because its node may still be cut off or full.
             Color color =
-                    status != null ? Color.GREEN : state == State.STOPPED || state == State.NEW ? Color.DIM : Color.RED;
+                    status != null ? Color.PLAIN : state == State.STOPPED || state == State.NEW ? Color.DIM : Color.RED;
             rows.writeRow(
                     Arrays.asList(null, null, color),
                     dir.name(),
                     node.name(),
-                    unresponsive ? NodeState.SILENT.text() : state.text(),
+                    unresponsive
+                            ? shell.isTableOutput() ? NodeCondition.NOT_RESPONDING.word() : NodeState.SILENT.text()
+                            : state.text(),
                     pid,
                     node.address(),
                     survey.leads(node.name()),

@@ -1,12 +1,12 @@
 package kvctl.cli.command.repl;
 
-import static kvctl.cli.core.monitor.NodeState.DOWN;
-import static kvctl.cli.core.monitor.NodeState.UP;
+import static kvctl.cli.core.diagnosis.NodeCondition.DOWN;
+import static kvctl.cli.core.diagnosis.NodeCondition.UP;
 
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import kvctl.cli.core.monitor.NodeState;
+import kvctl.cli.core.diagnosis.NodeCondition;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -35,17 +35,17 @@ final class NodeStateNotices {
 
     /** Returns the notice for the state of a node in two consecutive polls, or null if there is nothing to report. */
     @Nullable
-    String describeChange(String node, NodeState before, NodeState now, long nowMs) {
+    String describeChange(String node, NodeCondition before, NodeCondition now, long nowMs) {
         Long deadlineMs = graceDeadlinesMs.get(node);
-        boolean hasExited = before == UP && now == DOWN;
+        boolean hasExited = before.responds() && now == DOWN;
         if (deadlineMs != null && nowMs < deadlineMs && !hasExited) {
             return null;
         }
         graceDeadlinesMs.remove(node);
-        boolean wasConsideredUp = before == UP || deadlineMs != null;
-        if (wasConsideredUp == (now == UP)) {
+        NodeCondition reported = deadlineMs == null ? before : UP;
+        if (reported == now || !reported.responds() && !now.responds()) {
             return null;
         }
-        return node + (now == UP ? " is back" : now == DOWN ? " is down" : " does not respond");
+        return node + " is " + (now == UP ? "back" : now.word());
     }
 }

@@ -10,15 +10,17 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
-import kvctl.cli.core.monitor.NodeState;
+import kvctl.cli.core.diagnosis.Diagnosis;
+import kvctl.cli.core.diagnosis.GroupDiagnosis;
+import kvctl.cli.core.diagnosis.NodeDiagnosis;
 import kvctl.cli.core.monitor.PollingConnection;
 import kvctl.cli.core.monitor.PollingLoop;
+import kvctl.cli.core.shell.ClusterDiagnoser;
 import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Target;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.client.KvClient;
 import kvctl.cluster.view.ClusterView;
-import kvctl.protocol.NodeStatus;
 import kvctl.protocol.ShardMap;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
@@ -42,7 +44,7 @@ final class ReplClusterPoller implements CompletionSource, AutoCloseable {
     private final PollingConnection connection = new PollingConnection(REQUEST_TIMEOUT_MS);
     private final AtomicReference<CompletableFuture<Void>> pendingRefresh = new AtomicReference<>();
     private volatile GlobalSettings settings;
-    private volatile PollResult latest = new PollResult(null, null, 0);
+    private volatile PollResult latest = new PollResult(null, null, null, 0);
     private volatile CachedKeys cachedKeys;
     private boolean connectionLost;
     private final NodeStateNotices nodeNotices = new NodeStateNotices();
@@ -52,9 +54,14 @@ final class ReplClusterPoller implements CompletionSource, AutoCloseable {
      *
      * @param name the name of the cluster, or null if no cluster is running
      * @param view the state of the cluster, or null if no node responded
+     * @param diagnosis the diagnosis of the view, or null if there is no view
      * @param atNs the time of the poll, from {@link System#nanoTime}
      */
-    record PollResult(@Nullable String name, @Nullable ClusterView view, long atNs) {
+    record PollResult(
+            @Nullable String name,
+            @Nullable ClusterView view,
+            @Nullable Diagnosis diagnosis,
+            long atNs) {
         long ageMs() {
             return (System.nanoTime() - atNs) / 1_000_000;
         }
@@ -125,7 +132,7 @@ final class ReplClusterPoller implements CompletionSource, AutoCloseable {
         try {
             pollOnce();
         } catch (RuntimeException e) {
-            latest = new PollResult(latest.name(), null, System.nanoTime());
+            latest = new PollResult(latest.name(), null, null, System.nanoTime());
         }
         synchronized (this) {
             notifyAll();
@@ -168,21 +175,27 @@ final class ReplClusterPoller implements CompletionSource, AutoCloseable {
         }
         if (target == null || !target.equals(connection.target())) {
             connectionLost = false;
-            latest = new PollResult(null, null, 0);
+            latest = new PollResult(null, null, null, 0);
             connection.disconnect();
             if (target != null) {
                 connection.connect(target);
             }
         }
-        ClusterView before = latest.view();
-        ClusterView view = target == null ? null : fetchClusterView(before == null ? null : before.map());
-        latest = new PollResult(target == null ? null : target.name(), view, System.nanoTime());
-        changeListener.accept(describeChanges(before, view));
+        PollResult before = latest;
+        KvClient client = connection.client();
+        ClusterView view = target == null
+                ? null
+                : awaitOrNull(ClusterView.fetch(
+                        client, before.view() == null ? null : before.view().map()));
+        Diagnosis diagnosis =
+                view == null ? null : awaitOrNull(new ClusterDiagnoser(target.dir(), false).diagnose(client, view));
+        latest = new PollResult(
+                target == null ? null : target.name(), diagnosis == null ? null : view, diagnosis, System.nanoTime());
+        changeListener.accept(describeChanges(before, latest));
     }
 
-    private @Nullable ClusterView fetchClusterView(@Nullable ShardMap knownMap) {
+    private static <T> @Nullable T awaitOrNull(CompletableFuture<T> future) {
         try {
-            CompletableFuture<ClusterView> future = ClusterView.fetch(connection.client(), knownMap);
             return future.get(3 * REQUEST_TIMEOUT_MS, TimeUnit.MILLISECONDS);
         } catch (ExecutionException | CompletionException | TimeoutException e) {
             return null;
@@ -192,7 +205,9 @@ final class ReplClusterPoller implements CompletionSource, AutoCloseable {
         }
     }
 
-    private List<String> describeChanges(@Nullable ClusterView before, @Nullable ClusterView now) {
+    private List<String> describeChanges(PollResult previous, PollResult current) {
+        ClusterView before = previous.view();
+        ClusterView now = current.view();
         List<String> notices = new ArrayList<>();
         long nowMs = System.nanoTime() / 1_000_000;
         if (now != null) {
@@ -218,17 +233,17 @@ final class ReplClusterPoller implements CompletionSource, AutoCloseable {
                 || !before.map().clusterId().equals(now.map().clusterId())) {
             return notices;
         }
-        for (ClusterView.Node node : now.nodes()) {
-            ClusterView.Node old = before.node(node.info().nodeId());
+        for (NodeDiagnosis node : current.diagnosis().nodes()) {
+            NodeDiagnosis old = previous.diagnosis().node(node.nodeId());
             String notice = old == null
                     ? null
-                    : nodeNotices.describeChange(node.info().name(), stateOf(old), stateOf(node), nowMs);
+                    : nodeNotices.describeChange(node.name(), old.condition(), node.condition(), nowMs);
             if (notice != null) {
                 notices.add(notice);
             }
         }
-        for (ShardMap.Group group : now.map().groups()) {
-            addLeaderChangeNotice(before, now, group, notices);
+        for (GroupDiagnosis group : current.diagnosis().groups()) {
+            addLeaderChangeNotice(previous.diagnosis(), now, group, notices);
         }
         addMigrationNotices(before.map(), now.map(), notices);
         return notices;
@@ -246,22 +261,19 @@ final class ReplClusterPoller implements CompletionSource, AutoCloseable {
         }
     }
 
-    private static NodeState stateOf(ClusterView.Node node) {
-        return node.isUp() ? NodeState.UP : NodeState.ofFailure(node.problem());
-    }
-
     private static void addLeaderChangeNotice(
-            ClusterView before, ClusterView now, ShardMap.Group group, List<String> notices) {
-        ClusterView.Node old = before.leader(group.groupId());
-        ClusterView.Node leader = now.leader(group.groupId());
-        String from = old == null ? "none" : old.info().name();
-        String to = leader == null ? "none" : leader.info().name();
-        if (from.equals(to)) {
-            return;
+            Diagnosis before, ClusterView now, GroupDiagnosis group, List<String> notices) {
+        int groupId = group.group().groupId();
+        int oldId = before.group(groupId) == null ? 0 : before.group(groupId).leaderId();
+        if (oldId != group.leaderId()) {
+            ClusterView.Node leader = now.node(group.leaderId());
+            notices.add(group.name() + ": leader "
+                    + (oldId == 0 ? "none" : before.map().nodeName(oldId)) + " -> "
+                    + (leader == null
+                            ? "none"
+                            : leader.info().name() + " (term "
+                                    + leader.replica(groupId).term() + ")"));
         }
-        NodeStatus.Replica leaderReplica = leader == null ? null : leader.replica(group.groupId());
-        String term = leaderReplica == null ? "" : " (term " + leaderReplica.term() + ")";
-        notices.add(group.name() + ": leader " + from + " -> " + to + term);
     }
 
     @Override

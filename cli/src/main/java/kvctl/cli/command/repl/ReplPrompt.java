@@ -1,16 +1,18 @@
 package kvctl.cli.command.repl;
 
 import java.util.ArrayList;
-import java.util.Arrays;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
-import kvctl.cli.core.monitor.NodeState;
+import java.util.Objects;
+import java.util.function.Predicate;
+import java.util.stream.IntStream;
+import kvctl.cli.core.diagnosis.Diagnosis;
+import kvctl.cli.core.diagnosis.DiagnosisText;
+import kvctl.cli.core.diagnosis.GroupDiagnosis;
+import kvctl.cli.core.diagnosis.GroupDiagnosis.State;
+import kvctl.cli.core.diagnosis.NodeCondition;
+import kvctl.cli.core.diagnosis.NodeDiagnosis;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.syntax.CliText;
-import kvctl.cluster.view.ClusterView;
-import kvctl.cluster.view.WipedNodeDetector;
-import kvctl.protocol.QuorumHealth;
 import kvctl.protocol.ShardMap;
 import org.jspecify.annotations.Nullable;
 
@@ -30,27 +32,29 @@ final class ReplPrompt {
      * @param pattern the prompt template; see {@link ReplSettings#DEFAULT_PROMPT}
      */
     static String renderPlain(ReplClusterPoller.PollResult result, String pattern) {
-        ClusterView view = result.view();
+        Diagnosis diagnosis = result.diagnosis();
         String name = result.name();
         if (name == null) {
             return "(not connected)> ";
         }
-        if (view == null || view.upNodeCount() == 0) {
+        if (diagnosis == null
+                || countUnresponsive(diagnosis) == diagnosis.nodes().size()) {
             return name + " (not connected)> ";
         }
-        int down = view.nodes().size() - view.upNodeCount();
-        int served = view.servedShardCount();
-        int shards = view.map().shardGroups().length;
-        int faults = view.faultIds().size();
+        int down = countUnresponsive(diagnosis);
+        int served = countShards(
+                diagnosis, group -> group != null && (group.leaderId() != 0 || group.state() == State.UNKNOWN));
+        int shards = diagnosis.map().shardGroups().length;
+        int faults = diagnosis.faults().size();
         String problems = (served < shards ? " NO-QUORUM" : down > 0 ? " !" + down : "")
                 + (faults > 0 ? " faults:" + faults : "");
         String text = pattern.replace("{cluster}", name)
-                .replace("{up}", Integer.toString(view.upNodeCount()))
-                .replace("{nodes}", Integer.toString(view.nodes().size()))
+                .replace("{up}", Integer.toString(diagnosis.nodes().size() - down))
+                .replace("{nodes}", Integer.toString(diagnosis.nodes().size()))
                 .replace("{served}", Integer.toString(served))
                 .replace("{shards}", Integer.toString(shards))
                 .replace("{problems}", problems)
-                .replace("{status}", formatStatus(view, result.ageMs()));
+                .replace("{status}", formatStatus(diagnosis, result.ageMs()));
         return (result.ageMs() > STALE_AFTER_MS && !pattern.contains("{status}") ? "~" : "") + text;
     }
 
@@ -58,39 +62,12 @@ final class ReplPrompt {
      * Returns the cluster's problems in parentheses, or an empty string if it has none. {@code PastedPromptDetector}
      * recognizes a pasted prompt by the last word, so it must know every word that can come last.
      */
-    private static String formatStatus(ClusterView view, long ageMs) {
-        Map<String, List<String>> nodesByProblem = new LinkedHashMap<>();
-        for (ClusterView.Node node : view.nodes()) {
-            String problem = findNodeProblem(node);
-            if (problem != null) {
-                nodesByProblem
-                        .computeIfAbsent(problem, key -> new ArrayList<>())
-                        .add(node.info().name());
-            }
-        }
+    private static String formatStatus(Diagnosis diagnosis, long ageMs) {
         List<String> problems = new ArrayList<>();
-        nodesByProblem.forEach((problem, names) -> problems.add(formatNames(names, "node") + " " + problem));
-        Map<String, List<String>> groupsByProblem = new LinkedHashMap<>();
-        for (ShardMap.Group group : view.groups()) {
-            String problem = findGroupProblem(view, group);
-            if (problem != null) {
-                groupsByProblem
-                        .computeIfAbsent(problem, key -> new ArrayList<>())
-                        .add(group.name());
-            }
-        }
-        groupsByProblem.forEach((problem, names) -> problems.add(
-                names.size() == view.groups().size()
-                        ? "no " + problem
-                        : formatNames(names, "group") + " without " + problem));
-        int unassigned = (int) Arrays.stream(view.map().shardGroups())
-                .filter(groupId -> groupId == ShardMap.NO_GROUP)
-                .count();
-        if (unassigned > 0) {
-            problems.add(CliText.formatCount(unassigned, "shard") + " unassigned");
-        }
-        if (!view.faultIds().isEmpty()) {
-            problems.add(CliText.formatCount(view.faultIds().size(), "fault"));
+        if (diagnosis.groups().stream().allMatch(group -> group.state() == State.NO_MAJORITY)) {
+            problems.add(State.NO_MAJORITY.word());
+        } else {
+            addProblems(diagnosis, problems);
         }
         if (ageMs > STALE_AFTER_MS) {
             problems.add("status is stale");
@@ -98,25 +75,44 @@ final class ReplPrompt {
         return problems.isEmpty() ? "" : " (" + String.join(", ", problems) + ")";
     }
 
-    private static @Nullable String findNodeProblem(ClusterView.Node node) {
-        if (!node.isUp()) {
-            return NodeState.ofFailure(node.problem()) == NodeState.DOWN ? "down" : "not responding";
+    private static void addProblems(Diagnosis diagnosis, List<String> problems) {
+        DiagnosisText.groupBy(diagnosis.nodes(), node -> node.condition() == NodeCondition.UP ? null : node.condition())
+                .forEach((condition, nodes) -> problems.add(
+                        formatNames(nodes.stream().map(NodeDiagnosis::name).toList(), "node") + " "
+                                + condition.word()));
+        // A full group is not listed, because its full nodes are.
+        for (State state : List.of(State.NO_MAJORITY, State.ELECTING)) {
+            List<String> names = diagnosis.groups().stream()
+                    .filter(group -> group.state() == state)
+                    .map(GroupDiagnosis::name)
+                    .toList();
+            if (!names.isEmpty()) {
+                problems.add((names.size() == diagnosis.groups().size() ? "" : formatNames(names, "group") + ": ")
+                        + state.word());
+            }
         }
-        return WipedNodeDetector.isWiped(node.status())
-                ? "wiped"
-                : node.status().store().isFull() ? "full" : null;
+        int unassigned = countShards(diagnosis, Objects::isNull);
+        if (unassigned > 0) {
+            problems.add(CliText.formatCount(unassigned, "shard") + " unassigned");
+        }
+        if (!diagnosis.otherFaults().isEmpty()) {
+            problems.add(CliText.formatCount(diagnosis.otherFaults().size(), "fault"));
+        }
     }
 
-    /** Returns what the group is missing to accept writes, "leader" or "majority", or null if it accepts them. */
-    private static @Nullable String findGroupProblem(ClusterView view, ShardMap.Group group) {
-        QuorumHealth quorum = view.quorumHealth(group);
-        if (quorum.rolesUnknown() || quorum.isServing()) {
-            return null;
-        } else if (quorum.leaderId() == 0) {
-            return quorum.tolerableFailures() < 0 ? "majority" : "leader";
-        }
-        // While replicas move, the shard map lists the new members, but the leader still commits with the old ones.
-        return view.partitioningFaults(group, false).isEmpty() ? null : "majority";
+    private static int countUnresponsive(Diagnosis diagnosis) {
+        return (int) diagnosis.nodes().stream()
+                .filter(node -> !node.condition().responds())
+                .count();
+    }
+
+    /** Counts the shards whose group matches the filter. The group of an unassigned shard is null. */
+    private static int countShards(Diagnosis diagnosis, Predicate<@Nullable GroupDiagnosis> filter) {
+        ShardMap map = diagnosis.map();
+        return (int) IntStream.range(0, map.shardGroups().length)
+                .mapToObj(map::owner)
+                .filter(owner -> filter.test(owner == null ? null : diagnosis.group(owner.groupId())))
+                .count();
     }
 
     private static String formatNames(List<String> names, String noun) {
@@ -129,18 +125,15 @@ final class ReplPrompt {
         String text = renderPlain(result, pattern);
         text = text.replace("NO-QUORUM", Color.RED.apply("NO-QUORUM"))
                 .replace("(not connected)", Color.YELLOW.apply("(not connected)"));
-        int down = result.view() == null
-                ? 0
-                : result.view().nodes().size() - result.view().upNodeCount();
+        Diagnosis diagnosis = result.diagnosis();
+        int down = diagnosis == null ? 0 : countUnresponsive(diagnosis);
         if (down > 0) {
             text = text.replace(" !" + down, " " + Color.YELLOW.apply("!" + down));
         }
-        String status = result.view() == null
-                ? ""
-                : formatStatus(result.view(), result.ageMs()).strip();
+        String status =
+                diagnosis == null ? "" : formatStatus(diagnosis, result.ageMs()).strip();
         if (!status.isEmpty()) {
-            boolean isServing =
-                    result.view().servedShardCount() == result.view().map().shardGroups().length;
+            boolean isServing = countShards(diagnosis, group -> group == null || group.needsRepair()) == 0;
             text = text.replace(status, (isServing ? Color.YELLOW : Color.RED).apply(status));
         }
         String name = result.name();

@@ -13,7 +13,13 @@ import java.util.TreeMap;
 import java.util.function.BiConsumer;
 import java.util.function.BinaryOperator;
 import java.util.stream.Collectors;
+import kvctl.cli.core.diagnosis.Diagnosis;
+import kvctl.cli.core.diagnosis.DiagnosisText;
+import kvctl.cli.core.diagnosis.GroupDiagnosis;
+import kvctl.cli.core.diagnosis.NodeCondition;
+import kvctl.cli.core.diagnosis.NodeDiagnosis;
 import kvctl.cli.core.syntax.CliText;
+import kvctl.client.KvException;
 import kvctl.cluster.view.ClusterView;
 import kvctl.cluster.view.QuorumLoss;
 import kvctl.cluster.view.WipedNodeDetector;
@@ -107,22 +113,23 @@ final class DoctorChecks {
     static List<DoctorFinding> runAll(
             LocalDiagnostics local,
             ClusterView view,
+            Diagnosis diagnosis,
             Map<Integer, String> builds,
             Map<String, HealthSample> samples,
             Map<String, List<MemoryUsage>> memory) {
         DoctorChecks checks = new DoctorChecks(local, samples);
-        checks.checkNodes(view);
-        checks.checkGroups(view);
-        checks.checkPeerConnections(view);
+        checks.checkNodes(view, diagnosis);
+        checks.checkGroups(view, diagnosis);
+        checks.checkPeerConnections(diagnosis);
         checks.checkFilePermissions();
-        checks.checkDiskSpace(view);
+        checks.checkDiskSpace(view, diagnosis);
         checks.reportMemoryUsage(memory.values().stream().flatMap(List::stream).toList());
         checks.checkClientLimits(memory);
         checks.checkOpenFileLimits();
         checks.checkClockSkew();
         checks.checkCertificates();
         checks.checkVersions(view, builds);
-        checks.checkInjectedFaults(view);
+        checks.checkInjectedFaults(diagnosis);
         checks.checkBackupAge();
         return checks.findings;
     }
@@ -171,38 +178,44 @@ final class DoctorChecks {
         return "'" + local.commandPrefix() + " " + args + "'";
     }
 
-    private void checkNodes(ClusterView view) {
+    private DiagnosisText describe(Diagnosis diagnosis) {
+        return new DiagnosisText(diagnosis, local.commandPrefix());
+    }
+
+    /** Reports the condition of a node. The first sentence of its description is the finding, and the rest the advice. */
+    private void reportCondition(DoctorFinding.Level level, Diagnosis diagnosis, NodeDiagnosis node) {
+        String[] parts = describe(diagnosis).describeCause(List.of(node)).split("(?<=\\.) ", 2);
+        addFinding(level, node.name(), parts[0], parts.length == 1 ? null : parts[1].replace(" hint: ", "\nhint: "));
+    }
+
+    private void checkNodes(ClusterView view, Diagnosis diagnosis) {
         currentCheck = "nodes";
         for (ClusterView.Node node : view.nodes()) {
             String name = node.info().name();
+            NodeDiagnosis diagnosed = diagnosis.node(node.info().nodeId());
             if (local.wiped().contains(name)) {
                 addFinding(
                         PROBLEM,
                         name,
                         WipedNodeDetector.dataLossMessage(name),
                         hintToSentence(WipedNodeDetector.recoveryHint(name)));
-            } else if (!node.isUp()) {
-                String remedy = switch (node.problem().code()) {
-                    case UNREACHABLE -> formatSuggestedCommand("start " + name) + " starts it.";
-                    case FORBIDDEN ->
-                        "If its certificate or its tokens were changed, "
-                                + formatSuggestedCommand("restart " + name + " --at-once") + " reloads them.";
-                    default -> "If it is paused, " + formatSuggestedCommand("resume " + name) + " resumes it.";
-                };
-                String advice = local.isLocal()
-                        ? remedy + " " + formatSuggestedCommand("cluster logs " + name) + " shows what happened."
-                        : "Check its process and its log on " + node.info().host() + ".";
-                addFinding(PROBLEM, name, node.problem().getMessage(), advice);
-            } else if (WipedNodeDetector.isWiped(node.status())
-                    || WipedNodeDetector.isAwaitingBootstrap(node.status())) {
+            } else if (!node.isUp()
+                    && (diagnosed.process() == null || node.problem().code() == KvException.Code.FORBIDDEN)) {
+                // Only the error tells a wrong address or a rejected certificate from a process that has exited.
                 addFinding(
                         PROBLEM,
                         name,
-                        name + " has an empty disk, and the others have not accepted it yet.",
-                        view.detectQuorumLoss().hasNoAffectedGroups()
-                                ? "They accept it automatically once enough of them are running: start"
-                                        + " those that are down."
-                                : null);
+                        name + " is " + diagnosed.condition().word() + ". "
+                                + node.problem().getMessage(),
+                        diagnosed.process() == null
+                                ? "Check its process and its log on "
+                                        + node.info().host() + "."
+                                : "If its certificate or its tokens were changed, "
+                                        + formatSuggestedCommand("restart " + name + " --at-once") + " reloads them.");
+            } else if (!node.isUp()
+                    || diagnosed.condition() == NodeCondition.WIPED
+                    || diagnosed.condition() == NodeCondition.NEW) {
+                reportCondition(PROBLEM, diagnosis, diagnosed);
             } else if (!samples.containsKey(name)) {
                 addFinding(
                         WARNING,
@@ -215,7 +228,7 @@ final class DoctorChecks {
                 view.upNodeCount() == 1 ? "The node responds." : "All " + view.upNodeCount() + " nodes respond.");
     }
 
-    private void checkGroups(ClusterView view) {
+    private void checkGroups(ClusterView view, Diagnosis diagnosis) {
         currentCheck = "groups";
         QuorumLoss lost = view.detectQuorumLoss();
         if (!lost.hasNoAffectedGroups()) {
@@ -225,41 +238,41 @@ final class DoctorChecks {
                     lost.describe(),
                     hintToSentence(lost.recoveryHint(local.cluster(), local.commandPrefix())));
         }
-        List<GroupFaultTolerance> all = view.groups().stream()
-                .filter(group -> !lost.groups().contains(group.name()))
-                .map(group -> GroupFaultTolerance.forGroup(view, group))
+        DiagnosisText text = describe(diagnosis);
+        List<GroupDiagnosis> unavailable = diagnosis.groups().stream()
+                .filter(group -> group.state() != GroupDiagnosis.State.AVAILABLE
+                        && !lost.groups().contains(group.name()))
                 .toList();
-        List<GroupFaultTolerance> unavailable =
-                all.stream().filter(group -> !group.quorum().isServing()).toList();
         if (!unavailable.isEmpty()) {
-            QuorumLoss possible = view.detectPossibleQuorumLoss();
             addFinding(
                     PROBLEM,
                     null,
-                    String.join(" ", GroupFaultTolerance.describe(unavailable, all.size())),
-                    possible.hasNoAffectedGroups() || view.map().isOfPrograms() || !lost.hasNoAffectedGroups()
-                            ? "Bring back the nodes that are missing or cut off. " + formatSuggestedCommand("timeline")
-                                    + " shows the elections."
-                            : hintToSentence(possible.recoveryHint(local.cluster(), local.commandPrefix())));
+                    storesKeys(view.map(), unavailable) ? text.availability() : text.describeUnavailable(unavailable),
+                    adviseOnUnavailableGroups(view, text, unavailable));
         }
         // Groups of one or two nodes can never tolerate a failure, so they cause no warning.
-        List<GroupFaultTolerance> atRisk = all.stream()
-                .filter(group -> group.quorum().isServing()
-                        && group.quorum().tolerableFailures() == 0
-                        && group.quorum().memberCount() > 2)
+        List<GroupDiagnosis> atRisk = diagnosis.groups().stream()
+                .filter(group -> group.state() == GroupDiagnosis.State.AVAILABLE
+                        && group.margin() == 0
+                        && group.members().size() > 2)
                 .toList();
         if (!atRisk.isEmpty()) {
             addFinding(
                     WARNING,
                     null,
-                    String.join(
-                            " ",
-                            GroupFaultTolerance.describe(atRisk, view.groups().size())),
+                    unavailable.isEmpty() && lost.hasNoAffectedGroups() && storesKeys(view.map(), atRisk)
+                            ? text.availability()
+                            : DiagnosisText.list(
+                                            atRisk.stream()
+                                                    .map(GroupDiagnosis::name)
+                                                    .toList(),
+                                            "and") + " can't lose another node.",
                     "Stop no other node until " + formatSuggestedCommand("wait healthy") + " succeeds.");
         }
         if (lost.hasNoAffectedGroups()
                 && unavailable.isEmpty()
-                && view.upNodeCount() == view.nodes().size()
+                && diagnosis.nodes().stream()
+                        .allMatch(node -> node.condition().responds() && node.condition() != NodeCondition.CUT_OFF)
                 && !view.isHealthy()) {
             addFinding(
                     WARNING,
@@ -268,7 +281,29 @@ final class DoctorChecks {
                     "If this persists, " + formatSuggestedCommand("status") + " shows more.");
         }
         checkControllerSize(view.map());
-        addOkResultIfNoFindings(String.join(" ", GroupFaultTolerance.describe(all)));
+        addOkResultIfNoFindings(text.availability());
+    }
+
+    private static boolean storesKeys(ShardMap map, List<GroupDiagnosis> groups) {
+        return map.isOfPrograms()
+                || groups.stream()
+                        .anyMatch(group ->
+                                !group.isController() && GroupStatusPrinter.countShards(map, group.group()) > 0);
+    }
+
+    private String adviseOnUnavailableGroups(ClusterView view, DiagnosisText text, List<GroupDiagnosis> groups) {
+        String remedy = groups.stream().anyMatch(GroupDiagnosis::needsRepair) ? text.remedyHint(groups) : null;
+        QuorumLoss possible = view.detectPossibleQuorumLoss();
+        if (!possible.hasNoAffectedGroups()
+                && !view.map().isOfPrograms()
+                && view.detectQuorumLoss().hasNoAffectedGroups()
+                && (remedy == null || !local.wiped().isEmpty())) {
+            return hintToSentence(possible.recoveryHint(local.cluster(), local.commandPrefix()));
+        }
+        return remedy != null
+                ? remedy
+                : "Bring back the nodes that are missing or cut off. " + formatSuggestedCommand("timeline")
+                        + " shows the elections.";
     }
 
     /** Warns if the data survives the loss of a disk, but the controller does not. */
@@ -295,43 +330,42 @@ final class DoctorChecks {
         }
     }
 
-    private void checkPeerConnections(ClusterView view) {
+    private void checkPeerConnections(Diagnosis diagnosis) {
         currentCheck = "links";
-        List<String> up = view.nodes().stream()
-                .filter(ClusterView.Node::isUp)
-                .map(node -> node.info().name())
+        // A link is also refused if one end has lost its disk, which has already been reported.
+        List<String> wiped = diagnosis.nodes().stream()
+                .filter(node -> node.condition() == NodeCondition.WIPED)
+                .map(NodeDiagnosis::name)
                 .toList();
-        List<String> wiped = view.nodes().stream()
-                .filter(node -> node.isUp() && WipedNodeDetector.isWiped(node.status()))
-                .map(node -> node.info().name())
-                .toList();
-        forEachHealthReport((node, vitals) -> {
-            List<String> disconnected = new ArrayList<>();
-            for (Vitals.Link link : vitals.links()) {
-                if (wiped.contains(node) || wiped.contains(link.peer())) {
-                    continue; // The link is down because a node's disk was wiped, which has already been reported.
-                }
-                if (!link.refusal().isEmpty()) {
-                    addFinding(
-                            PROBLEM,
-                            node,
-                            node + " can't connect to " + link.peer() + ": "
-                                    + withFinalPeriod(link.refusal().replaceFirst("^refused: ", "")),
-                            "Compare the certificates, tokens and topologies of both nodes.");
-                } else if (!link.isUp() && up.contains(link.peer())) {
-                    disconnected.add(link.peer());
-                }
-            }
-            if (!disconnected.isEmpty()) {
+        for (NodeDiagnosis node : diagnosis.nodes()) {
+            HealthSample sample = samples.get(node.name());
+            List<Vitals.Link> refused = sample == null || wiped.contains(node.name())
+                    ? List.of()
+                    : sample.vitals().links().stream()
+                            .filter(link -> !link.refusal().isEmpty() && !wiped.contains(link.peer()))
+                            .toList();
+            refused.forEach(link -> addFinding(
+                    PROBLEM,
+                    node.name(),
+                    node.name() + " can't connect to " + link.peer() + ": "
+                            + withFinalPeriod(link.refusal().replaceFirst("^refused: ", "")),
+                    "Compare the certificates, tokens and topologies of both nodes."));
+            List<Integer> peers = node.unreachablePeers().stream()
+                    .filter(peer -> diagnosis.node(peer).condition() != NodeCondition.CUT_OFF)
+                    .toList();
+            if (node.condition() == NodeCondition.CUT_OFF) {
+                reportCondition(WARNING, diagnosis, node);
+            } else if (!peers.isEmpty()) {
                 addFinding(
                         WARNING,
-                        node,
-                        node + " has no connection to " + String.join(", ", disconnected) + ".",
-                        view.faultIds().isEmpty()
+                        node.name(),
+                        node.name() + " has no connection to "
+                                + describe(diagnosis).nodeNames(peers, "and") + ".",
+                        peers.stream().anyMatch(peer -> diagnosis.network().isBroken(node.nodeId(), peer))
                                 ? "Check the network between them, and the addresses in the topology."
-                                : "A fault may be the cause: " + formatSuggestedCommand("faults") + " lists them.");
+                                : "A fault is the cause: " + formatSuggestedCommand("faults") + " lists them.");
             }
-        });
+        }
         if (wiped.isEmpty()) {
             addOkResultIfHealthReportsPass("The nodes that respond reach each other.");
         }
@@ -376,7 +410,7 @@ final class DoctorChecks {
         }
     }
 
-    private void checkDiskSpace(ClusterView view) {
+    private void checkDiskSpace(ClusterView view, Diagnosis diagnosis) {
         currentCheck = "disk";
         long minFreeBytes = Long.MAX_VALUE;
         for (ClusterView.Node node :
@@ -388,16 +422,17 @@ final class DoctorChecks {
             String advice =
                     (store.lasts() ? "Free up space on its disk or enlarge it" : "Give it more memory in the topology")
                             + ", or delete keys.";
-            if (store.isFull()) {
+            NodeDiagnosis diagnosed = diagnosis.node(node.info().nodeId());
+            if (diagnosed.condition() == NodeCondition.FULL
+                    && !diagnosed.causes().isEmpty()) {
+                reportCondition(PROBLEM, diagnosis, diagnosed);
+            } else if (store.isFull()) {
                 addFinding(
                         PROBLEM,
                         name,
                         name + " is full: it has " + free + " free, and accepts no writes below "
                                 + ByteSizeFormat.format(store.littleBytes()) + ".",
-                        node.status().faults().isEmpty()
-                                ? advice
-                                : advice + " A fault may be the cause: " + formatSuggestedCommand("faults")
-                                        + " lists them.");
+                        advice);
             } else if (store.freeBytes() < Math.max(store.bytes() / 4, 2 * store.littleBytes())) {
                 addFinding(
                         WARNING,
@@ -584,15 +619,16 @@ final class DoctorChecks {
         }
     }
 
-    private void checkInjectedFaults(ClusterView view) {
+    private void checkInjectedFaults(Diagnosis diagnosis) {
         currentCheck = "faults";
-        if (!view.faultIds().isEmpty()) {
+        List<String> names =
+                diagnosis.faults().stream().map(DiagnosisText::faultName).toList();
+        if (!names.isEmpty()) {
             addFinding(
                     WARNING,
                     null,
-                    "Injected faults are active: " + String.join(", ", view.faultIds()) + ".",
-                    formatSuggestedCommand("faults") + " lists them, and " + formatSuggestedCommand("heal")
-                            + " removes them.");
+                    DiagnosisText.list(names, "and") + (names.size() == 1 ? " is active." : " are active."),
+                    "undo: " + describe(diagnosis).command("heal"));
         }
         addOkResultIfNoFindings("None is active.");
     }

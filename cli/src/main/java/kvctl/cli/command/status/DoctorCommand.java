@@ -5,6 +5,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -28,6 +29,7 @@ import kvctl.protocol.BuildInfo;
 import kvctl.protocol.FileFlaw;
 import kvctl.protocol.MemoryUsage;
 import kvctl.protocol.Tls;
+import kvctl.protocol.Vitals;
 import kvctl.text.Bytes;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
@@ -105,11 +107,15 @@ public final class DoctorCommand implements Callable<Integer> {
         }
         long timeoutMs = shell.settings().requestTimeoutMs();
         Map<Integer, String> builds = connection.sendAndAwait(client -> view.fetchReleaseVersions(client, timeoutMs));
+        Map<String, DoctorChecks.HealthSample> samples = fetchHealthSamples(connection, view);
+        Map<Integer, Vitals> vitals = new HashMap<>();
+        samples.forEach((name, sample) -> vitals.put(view.map().nodeId(name), sample.vitals()));
         return DoctorChecks.runAll(
                 collectLocalHostInfo(target, WipedNodeDetector.findWipedNodes(view, target.dir())),
                 view,
+                shell.diagnoser(target).diagnose(view, vitals),
                 builds,
-                fetchHealthSamples(connection, view),
+                samples,
                 fetchMemoryUsage(connection, view));
     }
 
@@ -236,7 +242,7 @@ public final class DoctorCommand implements Callable<Integer> {
         return text.lines()
                 .map(line -> Bytes.toPrintable(Bytes.fromText(line.strip()), true))
                 // Do not wrap suggested shell commands, so that users can copy them.
-                .flatMap(line -> textWidth < MIN_TEXT_WIDTH || line.matches("(kvctl|chmod|sudo) .*")
+                .flatMap(line -> textWidth < MIN_TEXT_WIDTH || line.matches("(kvctl|chmod|sudo|undo:|hint:) .*")
                         ? Stream.of(line)
                         : TextWidth.wrap(line, textWidth).stream())
                 .toList();

@@ -3,6 +3,7 @@ package kvctl.cli.command.status;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.Callable;
+import kvctl.cli.core.diagnosis.Diagnosis;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.KeyTextCodec;
 import kvctl.cli.core.output.RowWriter;
@@ -19,8 +20,8 @@ import picocli.CommandLine.Parameters;
         name = "locate",
         header = "Show where keys are stored: shard, group, leader and replicas.",
         description =
-                "%nThe key's name alone decides its shard, so the key need not exist, and no data is read. LEADER is "
-                        + "the latest leader known to the node that was asked.",
+                "%nThe key's name alone decides its shard, so the key need not exist, and no data is read. In piped "
+                        + "output, the leader is the latest one known to the node that was asked.",
         footer = {
             "  Show where a key is stored:",
             "    kvctl locate city",
@@ -40,7 +41,8 @@ public final class LocateCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         List<byte[]> keyBytes = keys.stream().map(KeyTextCodec::parse).toList();
-        ShardMap map = shell.connection().fetchShardMap();
+        Diagnosis diagnosis = shell.isTableOutput() ? shell.connection().diagnose() : null;
+        ShardMap map = diagnosis == null ? shell.connection().fetchShardMap() : diagnosis.map();
         ClusterView view = null;
         try (RowWriter rows = shell.openRowWriter(
                 "locate",
@@ -53,7 +55,7 @@ public final class LocateCommand implements Callable<Integer> {
             for (byte[] key : keyBytes) {
                 int shard = Shards.forKey(key, map.shardGroups().length);
                 ShardMap.Group owner = map.owner(shard);
-                if (view == null && owner != null && owner.leaderId() == 0) {
+                if (diagnosis == null && view == null && owner != null && owner.leaderId() == 0) {
                     view = shell.connection().fetchClusterView(map);
                 }
                 ShardMap.Group target = map.taker(shard);
@@ -61,7 +63,17 @@ public final class LocateCommand implements Callable<Integer> {
                         key,
                         shard,
                         owner == null ? null : owner.name(),
-                        owner == null ? null : leaderName(map, owner, view),
+                        owner == null
+                                ? null
+                                : diagnosis == null
+                                        ? leaderName(map, owner, view)
+                                        : Objects.requireNonNullElse(
+                                                nodeName(
+                                                        map,
+                                                        diagnosis
+                                                                .group(owner.groupId())
+                                                                .leaderId()),
+                                                "none"),
                         owner == null ? List.of() : nodeNames(map, owner.nodeIds()),
                         target == null ? null : target.name());
             }

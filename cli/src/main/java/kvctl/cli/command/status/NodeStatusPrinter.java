@@ -5,7 +5,9 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
-import kvctl.cli.core.monitor.NodeState;
+import kvctl.cli.core.diagnosis.Diagnosis;
+import kvctl.cli.core.diagnosis.GroupDiagnosis;
+import kvctl.cli.core.diagnosis.NodeCondition;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
@@ -27,27 +29,30 @@ final class NodeStatusPrinter {
         this.shell = shell;
     }
 
-    void printTable(ClusterView view, Map<Integer, String> versions) {
+    void printTable(ClusterView view, Diagnosis diagnosis, Map<Integer, String> versions) {
         try (RowWriter rows = shell.openRowWriter(
                 "status",
                 Column.ofText("node"),
                 Column.ofText("state"),
                 Column.ofText("role"),
                 Column.ofText("behind"),
-                Column.ofInteger("pid").asOptional(),
                 Column.ofText("addr").withHeading("ADDRESS"),
                 Column.ofByteSize("data_bytes", "DATA").asOptional(),
                 Column.ofText("version").asOptional())) {
             for (ClusterView.Node node : view.nodes()) {
                 NodeRow row = NodeRow.forNode(view, node);
                 long lag = row.lag() == null ? 0 : row.lag();
+                NodeCondition condition = diagnosis.node(node.info().nodeId()).condition();
+                List<String> leads = diagnosis.groups().stream()
+                        .filter(group -> group.leaderId() == node.info().nodeId())
+                        .map(GroupDiagnosis::name)
+                        .toList();
                 rows.writeRow(
-                        rowColors(row),
+                        rowColors(!leads.isEmpty(), condition),
                         node.info().name(),
-                        row.state().text(),
-                        node.isUp() ? describeRole(view, node) : null,
+                        condition.word(),
+                        node.isUp() ? describeRole(node, leads) : null,
                         lag == 0 ? null : lag + (lag == 1 ? " entry" : " entries"),
-                        row.pid(),
                         row.address(),
                         row.dataBytes(),
                         versions.get(node.info().nodeId()));
@@ -56,15 +61,16 @@ final class NodeStatusPrinter {
     }
 
     /** Returns the groups that a responding node leads or, if there are none, the roles of its replicas. */
-    private static String describeRole(ClusterView view, ClusterView.Node node) {
-        List<String> leads = groupNamesByReplicaRole(view, node).get(0);
+    private static String describeRole(ClusterView.Node node, List<String> leads) {
         if (!leads.isEmpty()) {
             String names = String.join(", ", leads);
             return "leader of "
                     + (names.length() <= MAX_GROUP_LIST_LENGTH ? names : CliText.formatCount(leads.size(), "group"));
         }
         String roles = node.status().replicas().stream()
-                .map(replica -> replica.is(Role.LEADER) ? "old leader" : replica.role())
+                .map(replica -> replica.is(Role.LEADER)
+                        ? "old leader"
+                        : replica.is(Role.FORGETFUL) ? "recovering" : replica.role())
                 .distinct()
                 .collect(Collectors.joining(", "));
         return roles.isEmpty() ? "in no group" : roles;
@@ -90,7 +96,7 @@ final class NodeStatusPrinter {
                 cells.addAll(groupNamesByReplicaRole(view, node));
                 String version = versions.get(node.info().nodeId());
                 cells.addAll(Arrays.asList(NodeRow.versionNumber(version), version));
-                rows.writeRow(rowColors(row), cells.toArray());
+                rows.writeRow(List.of(), cells.toArray());
             }
         }
     }
@@ -140,8 +146,8 @@ final class NodeStatusPrinter {
         };
     }
 
-    private static List<Color> rowColors(NodeRow row) {
-        Color name = row.groupsLed() > 0 ? Color.BOLD : Color.PLAIN;
-        return List.of(name, row.state() == NodeState.UP ? Color.GREEN : Color.RED);
+    /** Returns the colours of the columns NODE and STATE. */
+    static List<Color> rowColors(boolean isLeader, NodeCondition condition) {
+        return List.of(isLeader ? Color.BOLD : Color.PLAIN, condition == NodeCondition.UP ? Color.GREEN : Color.RED);
     }
 }

@@ -2,6 +2,8 @@ package kvctl.cli.command.status;
 
 import java.util.Comparator;
 import java.util.Map;
+import kvctl.cli.core.diagnosis.Diagnosis;
+import kvctl.cli.core.diagnosis.GroupDiagnosis;
 import kvctl.cli.core.output.JsonWriter;
 import kvctl.cluster.view.ClusterView;
 import kvctl.protocol.NodeStatus;
@@ -17,6 +19,7 @@ final class StatusJsonEncoder {
     static String encode(
             String cluster,
             ClusterView view,
+            Diagnosis diagnosis,
             Map<Integer, String> versions,
             Map<String, Tls.Ends> certificateExpiries) {
         JsonWriter json = new JsonWriter()
@@ -58,10 +61,13 @@ final class StatusJsonEncoder {
             } else {
                 json.writeFieldName("problem").writeString(node.problem().getMessage());
             }
+            json.writeFieldName("condition")
+                    .writeString(
+                            diagnosis.node(node.info().nodeId()).condition().word());
             json.endContainer('}');
         }
         json.endContainer(']').writeFieldName("groups").beginContainer('[');
-        view.groups().forEach(group -> writeGroup(json, view, group));
+        diagnosis.groups().forEach(group -> writeGroup(json, view, group.group(), group.state()));
         return json.endContainer(']').endContainer('}').toString();
     }
 
@@ -92,7 +98,8 @@ final class StatusJsonEncoder {
         json.endContainer(']');
     }
 
-    private static void writeGroup(JsonWriter json, ClusterView view, ShardMap.Group group) {
+    private static void writeGroup(
+            JsonWriter json, ClusterView view, ShardMap.Group group, GroupDiagnosis.State state) {
         ClusterView.Node leader = view.leader(group.groupId());
         json.beginContainer('{')
                 .writeFieldName("group")
@@ -101,7 +108,7 @@ final class StatusJsonEncoder {
                 .writeNumber(group.groupId());
         json.writeFieldName("leader")
                 .writeString(leader == null ? null : leader.info().name());
-        Long shards = GroupStatusPrinter.countShards(view, group);
+        Long shards = GroupStatusPrinter.countShards(view.map(), group);
         if (shards != null) {
             json.writeFieldName("shards").writeNumber(shards);
         }
@@ -113,6 +120,8 @@ final class StatusJsonEncoder {
         writeLeaderClaims(json, view, group.groupId());
         json.writeFieldName("can_lose")
                 .writeNumber(view.quorumHealth(group).tolerableFailures())
+                .writeFieldName("state")
+                .writeString(state.word())
                 .endContainer('}');
     }
 

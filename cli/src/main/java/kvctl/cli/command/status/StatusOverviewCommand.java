@@ -2,6 +2,7 @@ package kvctl.cli.command.status;
 
 import java.util.Map;
 import java.util.concurrent.Callable;
+import kvctl.cli.core.diagnosis.Diagnosis;
 import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.Shell;
@@ -9,7 +10,6 @@ import kvctl.cli.core.shell.Target;
 import kvctl.cli.program.host.ExternalProgramDiagnostic;
 import kvctl.cluster.local.ProgramHostDir;
 import kvctl.cluster.view.ClusterView;
-import kvctl.cluster.view.WipedNodeDetector;
 import kvctl.protocol.Tls;
 import picocli.CommandLine.Command;
 
@@ -19,14 +19,15 @@ import picocli.CommandLine.Command;
         header = "Show the cluster's nodes and groups, as the nodes themselves report them.",
         description = "%nThe first table has a line for each node, the second one for each group of nodes that"
                 + " share data. The group 'controller' stores no keys; it records which group has which"
-                + " shard. The last lines say how many more nodes each group can lose.%n%nNodes: STATE is"
-                + " up, down, silent (it does not respond), full (it has no space for writes), wiped (its"
-                + " data is lost) or new (it waits for the others). ROLE names the groups that the node"
-                + " leads, or else its Raft role; an old leader has not noticed yet that it was replaced."
-                + " BEHIND is the number of committed log entries that it has not applied. DATA is what it"
-                + " stores on disk or in memory. A narrow terminal omits some columns.%n%nGroups: LEADER"
-                + " accepts the writes, TERM counts its elections, COMMIT INDEX its committed log entries,"
-                + " and REPLICAS are the nodes with a copy of its data. KEYS is an estimate during heavy writes."
+                + " shard. The last lines say which keys are available, what is wrong, and how to undo it."
+                + "%n%nNodes: STATE is up, cut off (it can't reach the majority), down, paused, not responding,"
+                + " starting, full (it has no space for writes), wiped (its data is lost) or new (it waits for"
+                + " the others). ROLE names the groups that the node leads, or else its Raft role; an old leader"
+                + " has not noticed yet that it has lost its majority. BEHIND is the number of committed log"
+                + " entries that it has not applied. DATA is what it stores on disk or in memory. A narrow"
+                + " terminal omits some columns.%n%nGroups: LEADER accepts the writes, TERM counts its elections,"
+                + " and REPLICAS are the nodes with a copy of its data. Those in parentheses do not count toward"
+                + " its majority now. KEYS is an estimate during heavy writes."
                 + "%n%nPiped output has one row for"
                 + " each node, with more columns. 'groups' 1/3 means that the node leads 1 of its 3 groups."
                 + " 'term' is their highest term; 'commit', 'applied' and 'lag' are sums over them."
@@ -58,6 +59,7 @@ public final class StatusOverviewCommand implements Callable<Integer> {
         boolean hasTls = connection.targetCluster().credentials().folder() != null;
         printStatus(
                 view,
+                connection.diagnose(view),
                 versions,
                 hasTls ? connection.sendAndAwait(client -> CertificateExpiry.fetch(client, view)) : Map.of(),
                 connection.targetCluster());
@@ -65,12 +67,12 @@ public final class StatusOverviewCommand implements Callable<Integer> {
     }
 
     /**
-     * Prints the status of the cluster without certificate information.
+     * Prints the status of the cluster without sending requests, and so without links and certificates.
      *
      * @param versions the release that each node runs, by node id
      */
     public void printStatus(ClusterView view, Map<Integer, String> versions, Target target) {
-        printStatus(view, versions, Map.of(), target);
+        printStatus(view, shell.diagnoser(target).diagnose(view, Map.of()), versions, Map.of(), target);
     }
 
     /**
@@ -78,23 +80,26 @@ public final class StatusOverviewCommand implements Callable<Integer> {
      *
      * @param certificateExpiries the expiry times of the nodes' certificates, by node name
      */
-    void printStatus(
-            ClusterView view, Map<Integer, String> versions, Map<String, Tls.Ends> certificateExpiries, Target target) {
+    private void printStatus(
+            ClusterView view,
+            Diagnosis diagnosis,
+            Map<Integer, String> versions,
+            Map<String, Tls.Ends> certificateExpiries,
+            Target target) {
         if (shell.settings().outputFormat() == OutputFormat.JSON) {
-            shell.console().println(StatusJsonEncoder.encode(target.name(), view, versions, certificateExpiries));
+            shell.console()
+                    .println(StatusJsonEncoder.encode(target.name(), view, diagnosis, versions, certificateExpiries));
             return;
         }
         if (shell.isTableOutput() && view.map().isOfPrograms()) {
-            ExternalProgramStatusTable.print(shell, view);
+            ExternalProgramStatusTable.print(shell, view, diagnosis);
         } else if (shell.isTableOutput()) {
-            new NodeStatusPrinter(shell).printTable(view, versions);
-            new GroupStatusPrinter(shell).print(view);
+            new NodeStatusPrinter(shell).printTable(view, diagnosis, versions);
+            GroupStatusPrinter.print(shell, view, diagnosis);
         } else {
             new NodeStatusPrinter(shell).printRecords(view, versions);
         }
-        WipedNodeDetector.findWipedNodes(view, target.dir())
-                .forEach(node -> shell.printInfo(WipedNodeDetector.dataLossMessageWithHint(node)));
-        new StatusWarningPrinter(shell).print(view, target);
+        new StatusSummaryPrinter(shell, view, diagnosis).print(target);
         if (!certificateExpiries.isEmpty()) {
             shell.printInfo(CertificateExpiry.formatSummary(certificateExpiries, System.currentTimeMillis()));
         }

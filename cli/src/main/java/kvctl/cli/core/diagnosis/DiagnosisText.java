@@ -172,6 +172,19 @@ public final class DiagnosisText {
                 : "";
     }
 
+    /** Says why groups that are not available accept no writes, as in {@code g2 has no majority: n4 and n5 are down}. */
+    public String describeUnavailable(List<GroupDiagnosis> groups) {
+        List<String> sentences = new ArrayList<>();
+        groupBy(groups, GroupDiagnosis::state).forEach((state, same) -> {
+            String verb = state == State.NO_MAJORITY
+                    ? same.size() == 1 ? " has " : " have "
+                    : same.size() == 1 ? " is " : " are ";
+            sentences.add(groupNames(same) + verb + state.word()
+                    + (same.get(0).needsRepair() ? ": " + describeMissingMembers(same) : "") + ".");
+        });
+        return String.join(" ", sentences);
+    }
+
     /** Says why members of the groups do not count, as in {@code n1 is down and n3 is cut off}. */
     public String describeMissingMembers(Collection<GroupDiagnosis> groups) {
         return describeConditions(diagnosis.nodes().stream()
@@ -216,8 +229,17 @@ public final class DiagnosisText {
 
     /** Returns one line for each cause of a problem, which ends with the command that removes it if there is one. */
     public List<String> causes() {
+        return causesExcept(List.of());
+    }
+
+    /** Returns the {@link #causes}, without those of the nodes that the caller explains itself. */
+    public List<String> causesExcept(Collection<String> nodeNames) {
         List<String> lines = new ArrayList<>();
-        groupBy(diagnosis.nodes(), node -> node.condition() == NodeCondition.UP ? null : causeKey(node))
+        groupBy(
+                        diagnosis.nodes(),
+                        node -> node.condition() == NodeCondition.UP || nodeNames.contains(node.name())
+                                ? null
+                                : causeKey(node))
                 .values()
                 .forEach(nodes -> lines.add(describeCause(nodes)));
         diagnosis.otherFaults().forEach(fault -> lines.add(faultName(fault) + " is active." + undo(List.of(fault))));

@@ -86,7 +86,7 @@ public record GroupDiagnosis(
         boolean isMoving = !group.nodeIds().contains(leader)
                 || followers.stream().anyMatch(peer -> !group.nodeIds().contains(peer.nodeId()))
                 || replicas.values().stream().anyMatch(replica -> replica.is(Role.LEARNER));
-        if (!isMoving || followers.isEmpty()) {
+        if (!isMoving || followers.isEmpty() && group.nodeIds().contains(leader)) {
             return group.nodeIds();
         }
         List<Integer> members = new ArrayList<>(List.of(leader));

@@ -14,6 +14,7 @@ import kvctl.client.KvException;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.view.ClusterView;
+import kvctl.protocol.ShardMap;
 import kvctl.protocol.Vitals;
 import org.jspecify.annotations.Nullable;
 
@@ -52,9 +53,11 @@ public record ClusterDiagnoser(@Nullable ClusterDir dir, boolean isInjected) {
             Vitals host = vitals.get(node.info().nodeId());
             Set<Integer> disconnected = host == null
                     ? Set.of()
-                    : host.links().stream()
-                            .filter(link -> !link.isUp())
-                            .map(link -> view.map().nodeId(link.peer()))
+                    : view.map().nodes().stream()
+                            .filter(peer -> host.links().stream()
+                                    .anyMatch(
+                                            link -> !link.isUp() && link.peer().equals(peer.name())))
+                            .map(ShardMap.Node::nodeId)
                             .collect(Collectors.toSet());
             reports.put(node.info().nodeId(), NodeReport.of(node, processState(node), disconnected));
         }

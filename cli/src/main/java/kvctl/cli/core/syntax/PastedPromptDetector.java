@@ -22,6 +22,10 @@ public final class PastedPromptDetector {
     private static final Set<String> LAST_STATUS_WORDS = Set.of(
             "connected",
             "down",
+            "off",
+            "paused",
+            "starting",
+            "new",
             "responding",
             "wiped",
             "full",

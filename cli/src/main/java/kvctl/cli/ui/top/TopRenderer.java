@@ -10,7 +10,6 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.IntStream;
-import kvctl.cli.command.status.GroupFaultTolerance;
 import kvctl.cli.core.monitor.ClusterPoller.NodeEvent;
 import kvctl.cli.core.monitor.ClusterSnapshot;
 import kvctl.cli.core.monitor.EventFormatter;
@@ -233,7 +232,8 @@ public final class TopRenderer {
         QuorumHealth quorum = snapshot.quorumHealth(group);
         if (quorum.rolesUnknown() || snapshot.map().isOfPrograms() && snapshot.countResponsiveNodes() == 0) {
             String summary = quorum.rolesUnknown()
-                    ? GroupFaultTolerance.describeConnectivityOnly(quorum)
+                    ? quorum.connectedVoters() + " of " + quorum.memberCount()
+                            + " nodes are running and connected; the program does not report roles"
                     : "no program responds";
             return console.colorize(Color.BOLD, head)
                     + TextWidth.truncate(summary, columns - TextWidth.displayWidth(head));

@@ -1,9 +1,10 @@
 package kvctl.cli.command.repl;
 
 import static kvctl.cli.command.repl.NodeStateNotices.STARTUP_GRACE_MS;
-import static kvctl.cli.core.monitor.NodeState.DOWN;
-import static kvctl.cli.core.monitor.NodeState.SILENT;
-import static kvctl.cli.core.monitor.NodeState.UP;
+import static kvctl.cli.core.diagnosis.NodeCondition.CUT_OFF;
+import static kvctl.cli.core.diagnosis.NodeCondition.DOWN;
+import static kvctl.cli.core.diagnosis.NodeCondition.NOT_RESPONDING;
+import static kvctl.cli.core.diagnosis.NodeCondition.UP;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
@@ -22,18 +23,26 @@ final class NodeStateNoticesTest {
 
     @Test
     void existingNodesHaveNoGracePeriod() {
-        assertThat(notices.describeChange("n1", UP, SILENT, 1)).isEqualTo("n1 does not respond");
+        assertThat(notices.describeChange("n1", UP, NOT_RESPONDING, 1)).isEqualTo("n1 is not responding");
         notices.updateMembers("other", List.of("n4"), 1);
-        assertThat(notices.describeChange("n4", UP, SILENT, 2)).isEqualTo("n4 does not respond");
+        assertThat(notices.describeChange("n4", UP, NOT_RESPONDING, 2)).isEqualTo("n4 is not responding");
+    }
+
+    @Test
+    void nodeThatIsCutOffIsReported() {
+        assertThat(notices.describeChange("n1", UP, CUT_OFF, 1)).isEqualTo("n1 is cut off");
+        assertThat(notices.describeChange("n1", CUT_OFF, CUT_OFF, 2)).isNull();
+        assertThat(notices.describeChange("n1", CUT_OFF, UP, 3)).isEqualTo("n1 is back");
     }
 
     @Test
     void slowStartOfAddedNodeIsNotReported() {
         assertThat(notices.describeChange("n4", DOWN, UP, 1_000)).isNull();
-        assertThat(notices.describeChange("n4", UP, SILENT, 2_000)).isNull();
-        assertThat(notices.describeChange("n4", SILENT, UP, STARTUP_GRACE_MS)).isNull();
-        assertThat(notices.describeChange("n4", UP, SILENT, STARTUP_GRACE_MS + 1))
-                .isEqualTo("n4 does not respond");
+        assertThat(notices.describeChange("n4", UP, NOT_RESPONDING, 2_000)).isNull();
+        assertThat(notices.describeChange("n4", NOT_RESPONDING, UP, STARTUP_GRACE_MS))
+                .isNull();
+        assertThat(notices.describeChange("n4", UP, NOT_RESPONDING, STARTUP_GRACE_MS + 1))
+                .isEqualTo("n4 is not responding");
     }
 
     @Test

@@ -219,7 +219,7 @@ final class ReplIT {
         terminal.typeLine("ptu rec:1 two");
         terminal.awaitText("Did you mean 'put'?");
         terminal.typeLine("isolate leader-of:rec:1");
-        terminal.awaitText("1 fault)>");
+        terminal.awaitText(" cut off)>");
         terminal.typeLine("append rec:1 ', two'");
         terminal.typeLine("heal");
         terminal.awaitTextAtEnd(PROMPT);

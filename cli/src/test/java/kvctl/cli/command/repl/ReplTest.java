@@ -377,10 +377,11 @@ final class ReplTest {
 
     @Test
     void promptShowsDisconnectedStaleAndNoQuorumStates() {
-        ReplClusterPoller.PollResult noCluster = new ReplClusterPoller.PollResult(null, null, System.nanoTime());
+        ReplClusterPoller.PollResult noCluster = new ReplClusterPoller.PollResult(null, null, null, System.nanoTime());
         assertThat(ReplPrompt.renderPlain(noCluster, ReplSettings.DEFAULT_PROMPT))
                 .isEqualTo("(not connected)> ");
-        ReplClusterPoller.PollResult unresponsive = new ReplClusterPoller.PollResult("demo", null, System.nanoTime());
+        ReplClusterPoller.PollResult unresponsive =
+                new ReplClusterPoller.PollResult("demo", null, null, System.nanoTime());
         assertThat(ReplPrompt.renderPlain(unresponsive, ReplSettings.DEFAULT_PROMPT))
                 .isEqualTo("demo (not connected)> ");
         try (ReplClusterPoller poller = startPoller()) {
@@ -391,8 +392,8 @@ final class ReplTest {
             node.setResponseMode(FakeNode.ResponseMode.LEADERLESS);
             Awaitility.await()
                     .ignoreExceptions()
-                    .until(() -> poller.latest().view().servedShardCount() == 0);
-            assertThat(renderPrompt(poller, 0)).isEqualTo("demo (no leader)> ");
+                    .until(() -> poller.latest().view().leaderId(1) == 0);
+            assertThat(renderPrompt(poller, 0)).isEqualTo("demo (electing a leader)> ");
         }
     }
 
@@ -606,8 +607,8 @@ final class ReplTest {
     }
 
     private static String renderPrompt(ReplClusterPoller poller, long ageMs) {
-        ReplClusterPoller.PollResult result =
-                new ReplClusterPoller.PollResult("demo", poller.latest().view(), System.nanoTime() - ageMs * 1_000_000);
+        ReplClusterPoller.PollResult result = new ReplClusterPoller.PollResult(
+                "demo", poller.latest().view(), poller.latest().diagnosis(), System.nanoTime() - ageMs * 1_000_000);
         return ReplPrompt.renderPlain(result, ReplSettings.DEFAULT_PROMPT);
     }
 

@@ -9,10 +9,13 @@ import java.util.Map;
 import java.util.TreeMap;
 import kvctl.cli.FakeNode;
 import kvctl.cli.TestConsole;
+import kvctl.cli.core.diagnosis.Diagnosis;
 import kvctl.cli.core.output.OutputFormat;
+import kvctl.cli.core.shell.ClusterDiagnoser;
 import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.view.ClusterView;
+import kvctl.protocol.FaultStatus;
 import kvctl.protocol.FileFlaw;
 import kvctl.protocol.MemoryUsage;
 import kvctl.protocol.NodeStatus;
@@ -37,7 +40,7 @@ final class DoctorCommandTest {
     private long watchBytes = 2 << 20;
     private String role = "follower";
     private NodeStatus.Store store = STORE_WITH_FREE_SPACE;
-    private List<String> faults = List.of();
+    private List<FaultStatus> faults = List.of();
     private String build = BUILD;
     private long clockSkewMs;
     private long responseTimeMs = 10;
@@ -63,7 +66,16 @@ final class DoctorCommandTest {
             String nodeRole = List.of(role, "leader", "follower").get(id - 1);
             NodeStatus.Replica replica = new NodeStatus.Replica(1, "g1", nodeRole, 3, 2, 9, 9, 9, 1, 5, 2, List.of());
             NodeStatus status = new NodeStatus(
-                    id, name, id, 1, 1, 0, 0, id == 1 ? store : STORE_WITH_FREE_SPACE, List.of(replica), faults);
+                    id,
+                    name,
+                    id,
+                    60_000,
+                    1,
+                    0,
+                    0,
+                    id == 1 ? store : STORE_WITH_FREE_SPACE,
+                    List.of(replica),
+                    List.of());
             mapNodes.add(new ShardMap.Node(id, name, "db" + id, 7101));
             nodes.add(new ClusterView.Node(mapNodes.get(id - 1), status, null));
             if (id > 1 || sendsHealthReport) {
@@ -87,8 +99,9 @@ final class DoctorCommandTest {
                         new MemoryUsage("watches", watchBytes, watchBytes, 20 << 20),
                         new MemoryUsage("connections", connectionBytes, connectionBytes, 36 << 20)));
         memory.put("n2", List.of(new MemoryUsage("memtables", 2 << 20, 2 << 20, 14 << 20)));
-        return DoctorChecks.runAll(
-                local, new ClusterView(map, nodes), Map.of(1, build, 2, BUILD, 3, BUILD), samples, memory);
+        ClusterView view = new ClusterView(map, nodes, faults);
+        Diagnosis diagnosis = new ClusterDiagnoser(null, false).diagnose(view, Map.of(1, faulty));
+        return DoctorChecks.runAll(local, view, diagnosis, Map.of(1, build, 2, BUILD, 3, BUILD), samples, memory);
     }
 
     /** Returns the warnings and problems as text, and asserts that each of them comes with advice. */
@@ -161,7 +174,7 @@ final class DoctorCommandTest {
         role = "forgetful";
         assertThat(warningsAndProblemsAsText())
                 .containsExactly(
-                        "warning groups: g1 can't lose another node: writes would wait.",
+                        "warning groups: All keys are available, but would not be if n2 or n3 failed too.",
                         "warning groups: n1 is still copying g1 from the others.");
     }
 
@@ -186,6 +199,7 @@ final class DoctorCommandTest {
         openFiles = 1000;
         assertThat(warningsAndProblemsAsText())
                 .satisfiesExactly(
+                        groups -> assertThat(groups).startsWith("warning groups: All keys are available, but"),
                         disk -> assertThat(disk).startsWith("problem disk: n1 is full"),
                         clients -> assertThat(clients).startsWith("warning clients: n1 uses 100%"),
                         files -> assertThat(files).startsWith("problem files: n1 has 1000 files"));
@@ -216,12 +230,12 @@ final class DoctorCommandTest {
     @Test
     void warnsAboutMixedBuildsActiveFaultsAndOldBackup() {
         build = "0.1.0";
-        faults = List.of("f1");
+        faults = List.of(new FaultStatus("f1", "delay n1 5ms", 0, 0, 0, List.of()));
         backupAgeMs = 3 * DAY_MS;
         assertThat(warningsAndProblemsAsText())
                 .containsExactly(
                         "warning versions: The nodes run different builds: 0.1.0 on n1; " + BUILD + " on n2, n3.",
-                        "warning faults: Injected faults are active: f1.",
+                        "warning faults: 'delay n1 5ms' is active.",
                         "warning backup: The last backup is 3 d 0 h old.");
     }
 
@@ -231,8 +245,9 @@ final class DoctorCommandTest {
                 new Vitals.Link("n2", false, "refused: n2 does not know this token"), new Vitals.Link("n3", false, ""));
         assertThat(warningsAndProblemsAsText())
                 .containsExactly(
+                        "warning groups: All keys are available, but would not be if n2 or n3 failed too.",
                         "problem links: n1 can't connect to n2: n2 does not know this token.",
-                        "warning links: n1 has no connection to n3.");
+                        "warning links: n1 is cut off from n2 and n3, and no fault is active there.");
     }
 
     @Test

@@ -16,8 +16,9 @@ import kvctl.client.Credentials;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.cluster.view.ClusterView;
+import kvctl.protocol.Fault;
+import kvctl.protocol.FaultStatus;
 import kvctl.protocol.NodeStatus;
-import kvctl.protocol.QuorumHealth;
 import kvctl.protocol.ShardMap;
 import org.junit.jupiter.api.Test;
 
@@ -82,15 +83,22 @@ final class StatusOverviewCommandTest {
         return kv.out();
     }
 
-    private static final ClusterView PARTITIONED_VIEW = clusterView(
-            roleTermAndLeader("leader", 3, 1), roleTermAndLeader("leader", 4, 2), roleTermAndLeader("follower", 4, 2));
+    private static final ClusterView PARTITIONED_VIEW = isolateFirstNode(clusterView(
+            roleTermAndLeader("leader", 3, 1), roleTermAndLeader("leader", 4, 2), roleTermAndLeader("follower", 4, 2)));
+
+    private static ClusterView isolateFirstNode(ClusterView view) {
+        List<FaultStatus.Rule> cuts = List.of(
+                new FaultStatus.Rule(new Fault.Cut(1, 2), 0, 0), new FaultStatus.Rule(new Fault.Cut(1, 3), 0, 0));
+        return new ClusterView(view.map(), view.nodes(), List.of(new FaultStatus("f1", "isolate n1", 0, 0, 0, cuts)));
+    }
 
     @Test
     void showsBothLeadersOfPartitionedGroup() {
         assertThat(renderStatus(PARTITIONED_VIEW, OutputFormat.TABLE))
-                .containsPattern("g1 +n2 +4 .* n1 n2 n3 \\(n1 not following\\)\n")
-                .containsPattern("n1 +up +old leader .*\nn2 +up +leader of g1 .*\nn3 +up +follower ")
-                .endsWith("\nn1 still leads g1 in term 3, but n2 leads it in term 4\n");
+                .containsPattern("g1 +n2 +4 .* \\(n1\\) n2 n3\n")
+                .containsPattern("n1 +cut off +old leader .*\nn2 +up +leader of g1 .*\nn3 +up +follower ")
+                .endsWith("\n\nAll keys are available, but would not be if n2 or n3 failed too.\n"
+                        + "n1 is cut off because of 'isolate n1'. undo: kvctl heal f1\n");
         assertThat(renderStatus(PARTITIONED_VIEW, OutputFormat.JSON))
                 .contains(
                         "\"leader\":\"n2\",",
@@ -114,52 +122,33 @@ final class StatusOverviewCommandTest {
     }
 
     @Test
-    void reportsReplicasWithNoLeaderOrStaleLeader() {
+    void reportsDivergedAndRecoveringReplicas() {
         assertThat(renderStatus(
                         clusterView(
-                                roleTermAndLeader("pre-candidate", 3, 0),
+                                roleTermAndLeader("diverged", 3, 0),
                                 roleTermAndLeader("leader", 4, 2),
-                                roleTermAndLeader("follower", 3, 1)),
+                                roleTermAndLeader("forgetful", 4, 2)),
                         OutputFormat.TABLE))
-                .contains("\nn1 knows no leader of g1 in term 3, but n2 leads it in term 4\n")
-                .contains("\nn3 still follows n1 in g1 in term 3, but n2 leads it in term 4\n");
+                .contains("\nn1 and its leader n2 have committed different entries in g1: ", "(n1) n2 (n3)\n")
+                .containsPattern("n3 +up +recovering ");
     }
 
     @Test
     void describesHowManyNodeFailuresEachGroupTolerates() {
-        assertThat(renderStatus(
-                        clusterView(
-                                roleTermAndLeader("leader", 3, 1),
-                                roleTermAndLeader("follower", 3, 1),
-                                roleTermAndLeader("follower", 3, 1)),
-                        OutputFormat.TABLE))
-                .endsWith("\ng1 can lose 1 more node.\n");
-        assertThat(renderStatus(PARTITIONED_VIEW, OutputFormat.TABLE))
-                .contains("\ng1 can't lose another node: writes would wait.\n");
-        assertThat(renderStatus(PARTITIONED_VIEW, OutputFormat.JSON)).contains(",\"can_lose\":0}");
-        assertThat(renderStatus(
-                        clusterView(roleTermAndLeader("pre-candidate", 3, 0), roleTermAndLeader("pre-candidate", 3, 0)),
-                        OutputFormat.TABLE))
-                .endsWith("\ng1 has no leader: writes wait until one is elected.\n");
-        assertThat(renderStatus(
-                        clusterView(
-                                roleTermAndLeader("leader", 3, 1),
-                                roleTermAndLeader("follower", 3, 1),
-                                roleTermAndLeader("learner", 3, 1)),
-                        OutputFormat.TABLE))
-                .contains("\ng1 can't lose another node");
-        ClusterView alone = clusterView(roleTermAndLeader("pre-candidate", 3, 0));
-        assertThat(renderStatus(alone, OutputFormat.TABLE))
-                .endsWith("\ng1 has lost its majority: only 1 of 3 nodes is available. Writes wait for 1 more.\n");
-        assertThat(renderStatus(alone, OutputFormat.JSON)).contains(",\"can_lose\":-1}");
-        assertThat(GroupFaultTolerance.describe(List.of(
-                        new GroupFaultTolerance("a", new QuorumHealth(1, 5, 5, 3, false), ""),
-                        new GroupFaultTolerance("b", new QuorumHealth(1, 5, 5, 3, false), ""))))
-                .containsExactly("Each group can lose 2 more nodes.");
-        assertThat(GroupFaultTolerance.describe(List.of(
-                        new GroupFaultTolerance("a", new QuorumHealth(1, 2, 3, 2, false), ""),
-                        new GroupFaultTolerance("b", new QuorumHealth(1, 3, 3, 2, false), ""))))
-                .containsExactly("b can lose 1 more node.", "a can't lose another node: writes would wait.");
+        Object[] leader = roleTermAndLeader("leader", 3, 1);
+        Object[] follower = roleTermAndLeader("follower", 3, 1);
+        Object[] candidate = roleTermAndLeader("pre-candidate", 3, 0);
+        assertThat(renderStatus(clusterView(leader, follower, follower), OutputFormat.TABLE))
+                .endsWith("\nAll keys are available, and would still be if any one node failed.\n");
+        assertThat(renderStatus(PARTITIONED_VIEW, OutputFormat.JSON))
+                .contains(",\"can_lose\":0,\"state\":\"available\"}", ",\"condition\":\"cut off\"}");
+        assertThat(renderStatus(clusterView(candidate, candidate), OutputFormat.TABLE))
+                .endsWith("\nRequests wait while g1 elects a leader.\n");
+        assertThat(renderStatus(clusterView(leader, follower, roleTermAndLeader("learner", 3, 1)), OutputFormat.TABLE))
+                .contains("\nAll keys are available, but would not be if n1 or n2 failed too.");
+        assertThat(renderStatus(clusterView(candidate), OutputFormat.TABLE)).endsWith(", so g1 has no majority.\n");
+        assertThat(renderStatus(clusterView(candidate), OutputFormat.JSON))
+                .contains(",\"can_lose\":-1,\"state\":\"no majority\"}");
     }
 
     /**
@@ -184,7 +173,7 @@ final class StatusOverviewCommandTest {
                 new ClusterView.Node(NODES.get(1), null, unreachable),
                 new ClusterView.Node(NODES.get(2), null, unreachable));
         assertThat(renderStatus(new ClusterView(map, nodes), OutputFormat.TABLE))
-                .doesNotContain("lost its majority")
+                .doesNotContain("no majority")
                 .endsWith("\ng1 can't move its replicas yet: n2, n3, which should get replicas, do not respond. Start "
                         + "them, or leave out such nodes: kvctl rebalance --without n2,n3\n");
     }

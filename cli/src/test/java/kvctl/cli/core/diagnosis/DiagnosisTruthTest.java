@@ -60,6 +60,7 @@ class DiagnosisTruthTest {
     private void checkCluster() {
         Diagnosis diagnosis = cluster.kvctl.diagnose();
         checkNodes(diagnosis);
+        TerminalViews.checkAgreement(cluster, diagnosis);
         Map<Integer, CommandResult> failures = checkAvailabilityPredictsPuts(diagnosis);
         if (!failures.isEmpty()) {
             List<Integer> shards = List.copyOf(failures.keySet());

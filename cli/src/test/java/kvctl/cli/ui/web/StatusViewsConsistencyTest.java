@@ -51,22 +51,22 @@ final class StatusViewsConsistencyTest {
 
     /** A failure scenario for a single group of three nodes, with the output that every view is expected to show. */
     enum Scenario {
-        HEALTHY((cluster, node) -> {}, 1, "Each group can lose 1 more node.", "survives 1 more failure"),
-        KILLED(SimKvCluster::crashNode, 0, "No group can lose another node", "can't lose another node"),
+        HEALTHY((cluster, node) -> {}, 1, "would still be if any one node failed.", "survives 1 more failure"),
+        KILLED(SimKvCluster::crashNode, 0, "All keys are available, but would not be if", "can't lose another node"),
         PAUSED(
                 (cluster, node) -> cluster.server(node).pause(),
                 0,
-                "No group can lose another node",
+                "All keys are available, but would not be if",
                 "can't lose another node"),
         CUT_OFF(
                 (cluster, node) -> cluster.network().isolate(node),
                 0,
-                "No group can lose another node",
+                "All keys are available, but would not be if",
                 "can't lose another node"),
         ALL_LINKS_CUT(
                 (cluster, node) -> cluster.nodeIds().forEach(cluster.network()::isolate),
                 -1,
-                "g1 has no majority, so writes wait; active fault: f1",
+                "n1, n2 and n3 are cut off, so g1 has no majority.",
                 "no majority: writes wait"),
         DISK_LOST(
                 (cluster, node) -> {
@@ -77,7 +77,7 @@ final class StatusViewsConsistencyTest {
                     cluster.startNode(node);
                 },
                 0,
-                "No group can lose another node",
+                "All keys are available, but would not be if",
                 "can't lose another node"),
         MAJORITY_LOST(
                 (cluster, node) -> {
@@ -85,7 +85,7 @@ final class StatusViewsConsistencyTest {
                     cluster.crashNode(node);
                 },
                 -1,
-                "g1 has lost its majority: only 1 of 3 nodes is available",
+                "are down, so g1 has no majority.",
                 "no majority: writes wait");
 
         private final ObjIntConsumer<SimKvCluster> trigger;

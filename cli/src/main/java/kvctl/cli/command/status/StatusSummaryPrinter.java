@@ -1,0 +1,184 @@
+package kvctl.cli.command.status;
+
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+import kvctl.cli.core.diagnosis.Diagnosis;
+import kvctl.cli.core.diagnosis.DiagnosisText;
+import kvctl.cli.core.diagnosis.GroupDiagnosis;
+import kvctl.cli.core.diagnosis.NodeCondition;
+import kvctl.cli.core.output.Color;
+import kvctl.cli.core.output.MessageWrapper;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.shell.Target;
+import kvctl.cluster.local.ProgramHostDir;
+import kvctl.cluster.view.ClusterView;
+import kvctl.cluster.view.QuorumLoss;
+import kvctl.cluster.view.WipedNodeDetector;
+import kvctl.protocol.NodeStatus;
+import kvctl.protocol.Role;
+import kvctl.protocol.ShardMap;
+
+/**
+ * Prints the sentences below the tables of {@code status}: the diagnosis, and what it does not cover, such as diverged
+ * replicas and lost disks. With a machine-readable format, the problems go to standard error.
+ */
+final class StatusSummaryPrinter {
+    private final Shell shell;
+    private final ClusterView view;
+    private final Diagnosis diagnosis;
+    private final DiagnosisText text;
+
+    StatusSummaryPrinter(Shell shell, ClusterView view, Diagnosis diagnosis) {
+        this.shell = shell;
+        this.view = view;
+        this.diagnosis = diagnosis;
+        this.text = shell.describe(diagnosis);
+    }
+
+    void print(Target target) {
+        if (shell.isTableOutput()) {
+            shell.console().println("");
+            printAvailability(target);
+        }
+        List<String> wiped = WipedNodeDetector.findWipedNodes(view, target.dir());
+        text.causesExcept(wiped).forEach(this::printProblem);
+        wiped.forEach(node -> printProblem(WipedNodeDetector.dataLossMessageWithHint(node)));
+        if (shell.isTableOutput() && !view.map().isOfPrograms()) {
+            view.groups().forEach(this::printBlockedReplicaMove);
+            view.groups().forEach(this::printDivergedReplicas);
+        }
+        diagnosis.nodes().stream()
+                .filter(node ->
+                        node.condition() == NodeCondition.FULL && node.causes().isEmpty())
+                .findFirst()
+                .ifPresent(node -> shell.printInfo(
+                        describeFullStorage(view.node(node.nodeId()).status().store())));
+        printDataLoss(target);
+    }
+
+    private void printAvailability(Target target) {
+        // A program that listens on its own port may not use quorums. A Redis master, for example, is not elected.
+        if (!view.map().isOfPrograms()
+                || diagnosis.groups().get(0).state() == GroupDiagnosis.State.UNKNOWN
+                || !ProgramHostDir.programListensOnPort(target.dir())) {
+            boolean isBroken = diagnosis.groups().stream().anyMatch(GroupDiagnosis::needsRepair);
+            shell.console()
+                    .println(shell.console().colorize(isBroken ? Color.RED : Color.PLAIN, wrap(text.availability())));
+        }
+    }
+
+    private void printProblem(String sentence) {
+        if (shell.isTableOutput()) {
+            // A command that does not fit behind its sentence gets its own line.
+            boolean fits = wrap(sentence).equals(sentence);
+            shell.console()
+                    .println(shell.formatHint(
+                            wrap(fits ? sentence : sentence.replaceFirst(" (undo|hint): ", "\n$1: "))));
+        } else {
+            shell.printInfo(sentence);
+        }
+    }
+
+    private String wrap(String sentence) {
+        return MessageWrapper.wrap(shell.console(), sentence, 0);
+    }
+
+    /** Prints how to recover groups that have lost most of their disks, or else warns of in-memory storage. */
+    private void printDataLoss(Target target) {
+        String commandPrefix = shell.settings().commandPrefix();
+        QuorumLoss lost = view.detectQuorumLoss();
+        QuorumLoss possible = view.detectPossibleQuorumLoss();
+        if (!lost.hasNoAffectedGroups()) {
+            printProblem(lost.describe() + "\n" + lost.recoveryHint(target.name(), commandPrefix));
+        } else if (target.dir() == null && !possible.hasNoAffectedGroups()) {
+            shell.printInfo(possible.referToDoctor(commandPrefix));
+        } else if (view.nodes().stream()
+                .anyMatch(node -> node.isUp() && !node.status().store().lasts())) {
+            shell.printInfo("All data is in memory. It lasts while a majority of each group's nodes keeps running; a"
+                    + " restarted node copies it from the others.");
+        }
+    }
+
+    private static String describeFullStorage(NodeStatus.Store full) {
+        long unusedBytes = full.bytes() / 100 * (100 - full.livePercent());
+        return "A full node accepts no writes until its " + (full.lasts() ? "disk" : "memory") + " has "
+                + full.littleBytes() / (1 << 20) + " MiB free (now " + full.freeBytes() / (1 << 20)
+                + " MiB). Reads and deletes still work."
+                + (full.lasts() ? " It is freeing " + unusedBytes / (1 << 20) + " MiB of deleted data." : "");
+    }
+
+    private void printBlockedReplicaMove(ShardMap.Group group) {
+        List<String> names = findNodesBlockingReplicaMove(group);
+        if (!names.isEmpty()) {
+            printProblem(group.name() + " can't move its replicas yet: " + String.join(", ", names)
+                    + (names.size() == 1
+                            ? ", which should get a replica, does not respond. Start it"
+                            : ", which should get replicas, do not respond. Start them")
+                    + ", or leave out such nodes: kvctl rebalance --without " + String.join(",", names));
+        }
+    }
+
+    /**
+     * Returns the unresponsive nodes that block a move of the group's replicas, or an empty list if there are none.
+     * These nodes are due to receive replicas that other nodes hold in the meantime.
+     *
+     * <p>No node reports which members are new, so this is a heuristic. It assumes one new member for each departing
+     * one, subtracts those that are already copying, and picks the unresponsive members with the lowest match index at
+     * the leader.
+     */
+    private List<String> findNodesBlockingReplicaMove(ShardMap.Group group) {
+        ClusterView.Node leader = view.leader(group.groupId());
+        if (leader == null) {
+            return List.of();
+        }
+        Map<Integer, Long> matchIndexes = leader.replica(group.groupId()).peers().stream()
+                .collect(Collectors.toMap(NodeStatus.Peer::nodeId, NodeStatus.Peer::matchIndex));
+        long leaving = view.nodes().stream()
+                .filter(node -> !group.nodeIds().contains(node.info().nodeId()))
+                .filter(node -> node.replica(group.groupId()) != null
+                        || matchIndexes.containsKey(node.info().nodeId()))
+                .count();
+        long copying = view.nodes().stream()
+                .filter(node ->
+                        node.isUp() && group.nodeIds().contains(node.info().nodeId()))
+                .map(node -> node.replica(group.groupId()))
+                .filter(replica -> replica == null || replica.is(Role.LEARNER))
+                .count();
+        List<ClusterView.Node> down = view.nodes().stream()
+                .filter(node ->
+                        !node.isUp() && group.nodeIds().contains(node.info().nodeId()))
+                .sorted(Comparator.comparing(
+                        node -> matchIndexes.getOrDefault(node.info().nodeId(), -1L)))
+                .toList();
+        long unknown = down.stream()
+                .filter(node -> !matchIndexes.containsKey(node.info().nodeId()))
+                .count();
+        return down.stream()
+                .limit(leaving == 0 ? 0 : Math.max(unknown, leaving - copying))
+                .map(node -> node.info().name())
+                .toList();
+    }
+
+    private void printDivergedReplicas(ShardMap.Group group) {
+        ClusterView.Node leader = view.leader(group.groupId());
+        for (ClusterView.Node node : view.nodes()) {
+            NodeStatus.Replica replica = node.replica(group.groupId());
+            if (leader == null
+                    || replica == null
+                    || !group.nodeIds().contains(node.info().nodeId())) {
+                continue;
+            }
+            boolean isAheadOfLeader = replica.leaderId() == 0
+                    && replica.lastApplied() > leader.replica(group.groupId()).commitIndex();
+            if (isAheadOfLeader || replica.is(Role.DIVERGED)) {
+                String name = node.info().name();
+                printProblem(name + " and its leader " + leader.info().name() + " have committed different entries in "
+                        + group.name() + ": one of them was restored from an older disk. 'kvctl backup FILE --from "
+                        + name + "' saves the data of " + name + "; 'kvctl node replace " + name
+                        + "' then makes it copy the data of the others.");
+            }
+        }
+    }
+}
