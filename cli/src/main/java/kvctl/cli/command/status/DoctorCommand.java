@@ -5,6 +5,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -195,7 +196,8 @@ public final class DoctorCommand implements Callable<Integer> {
 
     void printFindings(List<DoctorFinding> findings) {
         if (shell.isTableOutput()) {
-            findings.forEach(this::printWrappedFinding);
+            // The problems come last, so that they do not scroll out of a small terminal.
+            findings.stream().sorted(Comparator.comparing(DoctorFinding::level)).forEach(this::printWrappedFinding);
             return;
         }
         try (RowWriter rows = shell.openRowWriter(
@@ -227,7 +229,10 @@ public final class DoctorCommand implements Callable<Integer> {
             prefix = indent;
         }
         if (finding.advice() != null) {
-            escapeAndWrap(finding.advice())
+            escapeAndWrap(
+                            shell.isRepl()
+                                    ? finding.advice().replace(shell.settings().commandPrefix() + " ", "")
+                                    : finding.advice())
                     .forEach(line -> console.println(indent + console.colorize(Color.CYAN, line)));
         }
     }
