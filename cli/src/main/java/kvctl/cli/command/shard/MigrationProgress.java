@@ -175,7 +175,7 @@ final class MigrationProgress {
         if (broken.isEmpty() || text.causes().isEmpty()) {
             return null;
         }
-        return "The shards are waiting, because " + QuorumPrecheck.describeProblem(text, broken) + "\nhint: "
+        return "The shards are waiting, because " + text.describeUnavailable(broken) + "\nhint: "
                 + QuorumPrecheck.suggestRemedy(text, broken)
                 + "Ctrl-C stops only this display; the shards move once the majority is back.";
     }

@@ -56,7 +56,7 @@ final class QuorumPrecheck {
             DiagnosisText text = shell.describe(diagnosis);
             throw new UserException(
                     ExitCode.UNSAFE,
-                    "Not changed. " + describeProblem(text, unavailable)
+                    "Not changed. " + text.describeUnavailable(unavailable)
                             + " The shards could not move, which would block all later changes.",
                     suggestRemedy(text, unavailable) + "--yes makes the change anyway");
         }
@@ -89,20 +89,6 @@ final class QuorumPrecheck {
                 .map(diagnosis::group)
                 .filter(group -> group != null && group.state() != GroupDiagnosis.State.AVAILABLE)
                 .toList();
-    }
-
-    /** Says why groups are unavailable, as in {@code g2 has no majority: n4 and n5 are down.} */
-    static String describeProblem(DiagnosisText text, List<GroupDiagnosis> unavailable) {
-        List<GroupDiagnosis> broken =
-                unavailable.stream().filter(GroupDiagnosis::needsRepair).toList();
-        List<String> names = (broken.isEmpty() ? unavailable : broken)
-                .stream().map(GroupDiagnosis::name).toList();
-        String subject = DiagnosisText.list(names, "and") + (names.size() == 1 ? " has" : " have");
-        boolean isFull = broken.stream().allMatch(group -> group.state() == GroupDiagnosis.State.FULL);
-        return broken.isEmpty()
-                ? subject + " not elected a leader yet."
-                : subject + " no majority" + (isFull ? " with space: " : ": ") + text.describeMissingMembers(broken)
-                        + ".";
     }
 
     /** Returns the commands that repair the groups, or else the known causes. Each line ends with a line break. */

@@ -174,15 +174,14 @@ public final class DiagnosisText {
 
     /** Says why groups that are not available accept no writes, as in {@code g2 has no majority: n4 and n5 are down}. */
     public String describeUnavailable(List<GroupDiagnosis> groups) {
-        List<String> sentences = new ArrayList<>();
-        groupBy(groups, GroupDiagnosis::state).forEach((state, same) -> {
-            String verb = state == State.NO_MAJORITY
-                    ? same.size() == 1 ? " has " : " have "
-                    : same.size() == 1 ? " is " : " are ";
-            sentences.add(groupNames(same) + verb + state.word()
-                    + (same.get(0).needsRepair() ? ": " + describeMissingMembers(same) : "") + ".");
-        });
-        return String.join(" ", sentences);
+        List<GroupDiagnosis> broken =
+                groups.stream().filter(GroupDiagnosis::needsRepair).toList();
+        List<GroupDiagnosis> named = broken.isEmpty() ? groups : broken;
+        String subject = groupNames(named) + (named.size() == 1 ? " has" : " have");
+        boolean isFull = broken.stream().allMatch(group -> group.state() == State.FULL);
+        return broken.isEmpty()
+                ? subject + " not elected a leader yet."
+                : subject + " no majority" + (isFull ? " with space: " : ": ") + describeMissingMembers(broken) + ".";
     }
 
     /** Says why members of the groups do not count, as in {@code n1 is down and n3 is cut off}. */
