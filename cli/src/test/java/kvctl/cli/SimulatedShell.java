@@ -16,6 +16,7 @@ import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.Tokenizer;
+import kvctl.client.KvClient;
 import kvctl.cluster.SimulatedCluster;
 import kvctl.protocol.ShardMap;
 import picocli.CommandLine;
@@ -81,6 +82,10 @@ public final class SimulatedShell implements AutoCloseable {
                 GlobalSettings.fromEnvironment(kv.env).withCluster(first.host() + ":" + first.port()),
                 cluster);
         commands = new CommandDispatcher(shell);
+    }
+
+    public KvClient client() {
+        return shell.connection().sendAndAwait(CompletableFuture::completedFuture);
     }
 
     public SimulatedCluster cluster() {

@@ -132,13 +132,19 @@ final class VisualizationIT {
                 "/\\d\\d:\\d\\d:\\d0/.test(document.querySelector('#overview svg').textContent)", "true");
         clickMenuItem(page, heading, "Cut off");
         awaitCommandDone(page, "isolate");
-        page.awaitExpressionValue(states, "up,cut off,up");
+        page.awaitExpressionValue(states, "up,up,cut off");
+        page.awaitExpressionValue(
+                "[...document.querySelectorAll('#overview .side')].map(each => each.colSpan + ' ' + each.textContent)",
+                "2 majority of every group,1 no majority");
+        page.awaitExpressionValue(
+                "/^n2 is cut off because of 'isolate n2'. undo: heal f/m.test(document.querySelector('#overview .summary').textContent)",
+                "true");
         page.awaitExpressionValue(
                 cells
-                        + ".map(each => each.matches('.leader')).join().match(/^true,false,false|false,false,true$/) !== null",
+                        + ".map(each => each.matches('.leader')).join().match(/^true,false,false|false,true,false$/) !== null",
                 "true");
         shared.run("put", "missed", "1", "--timeout", "30s").assertSuccess();
-        page.awaitExpressionValue(cells + ".map(each => / \\d+ behind$/.test(each.textContent))", "false,true,false");
+        page.awaitExpressionValue(cells + ".map(each => / \\d+ behind$/.test(each.textContent))", "false,false,true");
         page.awaitAccessible();
         clickMenuItem(page, heading, "Heal");
         awaitCommandDone(page, "heal");
@@ -334,13 +340,15 @@ final class VisualizationIT {
      * {@code status}.
      */
     private static String expectedNodeStatesRegex(String status) {
-        Map<String, String> names = Map.of("down", "(killed|stopped|died|down)", "silent", "(paused|silent)");
+        Map<String, String> names = Map.of("down", "(killed|stopped|died|down)", "silent", "(paused|not responding)");
         Pattern node = Pattern.compile("\"node\":\"(n\\d)\",\"node_id\":\\d,\"state\":\"(\\w+)\""
                 + "(?:(?!\"node\":).)*?(?:\"group\":\"g1\",\"role\":\"([\\w-]+)\"|\"problem\")");
         return node.matcher(status)
                 .results()
-                .map(found ->
-                        found.group(1) + ": " + names.getOrDefault(found.group(2), found.group(3) + "( of term \\d+)?"))
+                .map(found -> found.group(1) + ": "
+                        + names.getOrDefault(
+                                found.group(2),
+                                String.valueOf(found.group(3)).replace("forgetful", "recovering") + "( of term \\d+)?"))
                 .collect(Collectors.joining(","));
     }
 

@@ -20,6 +20,7 @@ import kvctl.node.loop.IterationDriver;
 import kvctl.node.memory.MemoryBudget;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.HelloReply;
+import kvctl.protocol.NodeSight;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
@@ -318,6 +319,11 @@ public final class SimServer extends SimProcess {
             scheduleBackgroundTask(0, () -> pending.respond(new Response.VitalsReply(reportLinks())));
         } else if (pending.request() instanceof Request.GetMemoryUsage) {
             scheduleBackgroundTask(0, () -> pending.respond(new Response.MemoryUsageReply(List.of())));
+        } else if (pending.request() instanceof Request.GetSight) {
+            scheduleBackgroundTask(
+                    0,
+                    () -> pending.respond(new Response.SightReply(
+                            new NodeSight(nodeId(), nowMs(), core().replicaDiagnostics(nowMs()), List.of()))));
         } else if (inbox.offer(pending)) {
             wakeForInput();
         } else {

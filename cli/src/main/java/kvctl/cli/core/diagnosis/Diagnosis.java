@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Predicate;
+import kvctl.cluster.SlowMotion;
 import kvctl.cluster.view.NetworkPartitions;
 import kvctl.protocol.Fault;
 import kvctl.protocol.FaultStatus;
@@ -89,11 +90,7 @@ public final class Diagnosis {
         List<Integer> best = List.of();
         long bestScore = -1;
         for (List<Integer> side : sides) {
-            long majorities = groups.stream()
-                    .filter(group -> group.state() != GroupDiagnosis.State.NO_MAJORITY
-                            && !group.working().isEmpty()
-                            && side.containsAll(group.working()))
-                    .count();
+            long majorities = groupsWithMajorityIn(side).size();
             long absent = nodeIds(report -> !report.condition().responds()).stream()
                     .filter(id -> !network.connectedTo(id, side).isEmpty())
                     .count();
@@ -191,6 +188,26 @@ public final class Diagnosis {
     /** Returns the sides into which the responding nodes are divided. Without a partition there is at most one. */
     public List<List<Integer>> sides() {
         return sides;
+    }
+
+    /** Returns the groups whose majority is on one side of a partition. */
+    List<GroupDiagnosis> groupsWithMajorityIn(List<Integer> side) {
+        return groups.stream()
+                .filter(group -> group.state() != GroupDiagnosis.State.NO_MAJORITY
+                        && !group.working().isEmpty()
+                        && side.containsAll(group.working()))
+                .toList();
+    }
+
+    /** Returns the kinds of the {@link #otherFaults} that affect a node, such as {@code delay}, without slow motion. */
+    public List<String> otherFaultKinds(int nodeId) {
+        return otherFaults().stream()
+                .filter(fault -> !fault.id().equals(SlowMotion.ID))
+                .flatMap(fault -> fault.rules().stream())
+                .filter(rule -> rule.fault().concerns(nodeId))
+                .map(rule -> rule.fault().text(String::valueOf).split(" ", 2)[0])
+                .distinct()
+                .toList();
     }
 
     /** Returns the active faults, the oldest first, each with the rules of all nodes that respond. */

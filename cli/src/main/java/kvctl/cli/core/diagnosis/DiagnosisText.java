@@ -12,6 +12,7 @@ import java.util.stream.Collectors;
 import kvctl.cli.core.diagnosis.GroupDiagnosis.State;
 import kvctl.cluster.local.NodeRun;
 import kvctl.protocol.FaultStatus;
+import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
 import kvctl.text.Bytes;
 import org.jspecify.annotations.Nullable;
@@ -48,6 +49,11 @@ public final class DiagnosisText {
         return count < 2
                 ? String.join("", names)
                 : String.join(", ", names.subList(0, count - 1)) + " " + conjunction + " " + names.get(count - 1);
+    }
+
+    /** Returns the word that people see for a role that a node has reported. */
+    public static String roleWord(String role) {
+        return Role.of(role) == Role.FORGETFUL ? "recovering" : role;
     }
 
     /** Lists nodes by their names, as in {@code n1 and n2}. */
@@ -222,6 +228,24 @@ public final class DiagnosisText {
     /** Returns a command as the user would type it, in quotes for use within a sentence. */
     public String quoteCommand(String arguments) {
         return "'" + command(arguments) + "'";
+    }
+
+    /** Says which groups have their majority on one side of a partition. */
+    public String describeSide(List<Integer> side) {
+        List<GroupDiagnosis> groups = diagnosis.groupsWithMajorityIn(side);
+        return groups.isEmpty()
+                ? State.NO_MAJORITY.word()
+                : "majority of " + (groups.size() == diagnosis.groups().size() ? "every group" : groupNames(groups));
+    }
+
+    /** Returns the availability followed by the causes, or nothing if the cluster is healthy. */
+    public List<String> problemSummary() {
+        List<String> sentences = new ArrayList<>();
+        if (!diagnosis.isHealthy()) {
+            sentences.add(availability());
+            sentences.addAll(causes());
+        }
+        return sentences;
     }
 
     // --- the causes ---

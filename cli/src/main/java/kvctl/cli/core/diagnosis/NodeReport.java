@@ -1,5 +1,6 @@
 package kvctl.cli.core.diagnosis;
 
+import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -7,8 +8,8 @@ import java.util.Set;
 import kvctl.client.KvException;
 import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.view.ClusterView;
-import kvctl.cluster.view.WipedNodeDetector;
 import kvctl.protocol.NodeStatus;
+import kvctl.protocol.Role;
 import kvctl.protocol.Voice;
 import org.jspecify.annotations.Nullable;
 
@@ -61,18 +62,24 @@ public record NodeReport(
                     each.groupId(),
                     new Replica(each.role(), each.term(), each.leaderId(), each.lastLogIndex(), each.peers()));
         }
-        NodeCondition condition = WipedNodeDetector.isWiped(status)
-                ? NodeCondition.WIPED
-                : WipedNodeDetector.isAwaitingBootstrap(status)
-                        ? NodeCondition.NEW
-                        : status.store().isFull() ? NodeCondition.FULL : NodeCondition.UP;
         return new NodeReport(
-                condition,
+                conditionOf(replicas.values(), status.store().isFull()),
                 process,
                 replicas,
                 disconnectedPeers,
                 status.uptimeMs() > 0 && status.uptimeMs() < CONNECT_TIME_MS,
                 !status.store().lasts());
+    }
+
+    /** Returns the condition of a node that responds. */
+    public static NodeCondition conditionOf(Collection<Replica> replicas, boolean isFull) {
+        if (replicas.stream().anyMatch(replica -> replica.is(Role.WIPED))) {
+            return NodeCondition.WIPED;
+        }
+        if (replicas.stream().anyMatch(replica -> replica.is(Role.NEW))) {
+            return NodeCondition.NEW;
+        }
+        return isFull ? NodeCondition.FULL : NodeCondition.UP;
     }
 
     private static NodeCondition conditionOfFailure(KvException failure, NodeRun.@Nullable State process) {

@@ -34,9 +34,6 @@ public final class ClusterPoller implements AutoCloseable {
     private static final int REDISCOVERY_TICKS = 20;
     private static final int MAX_RECENT_EVENTS = 600;
 
-    /** The time after which a node counts as unresponsive. A healthy node responds within a few milliseconds. */
-    private static final long UNRESPONSIVE_AFTER_MS = 400;
-
     private final Supplier<Target> targetResolver;
     private final PollingLoop loop = PollingLoop.atFixedRate("kvctl-live", POLL_INTERVAL_MS, this::pollIfSubscribed);
     private final PollingConnection connection = new PollingConnection(POLL_INTERVAL_MS * FAULT_REFRESH_TICKS);
@@ -120,6 +117,9 @@ public final class ClusterPoller implements AutoCloseable {
                                 events -> events.forEach(event -> pendingEvents.add(new NodeEvent(id, event))));
             }
             nodes.keySet().removeIf(id -> currentMap.nodes().stream().noneMatch(member -> member.nodeId() == id));
+            if (ticks % FAULT_REFRESH_TICKS == 1 && !currentMap.isOfPrograms()) {
+                nodes.values().forEach(NodePoller::pollHealth);
+            }
             publishSnapshot(currentMap);
         }
         ticks++;
@@ -190,7 +190,7 @@ public final class ClusterPoller implements AutoCloseable {
     /** Records the node's state and emits an event if it changed, because a node cannot report its own failure. */
     private void updateNodeState(ShardMap.Node member) {
         NodePoller node = nodes.get(member.nodeId());
-        if (node.lastResult() == null && node.msSinceLastResponse() < UNRESPONSIVE_AFTER_MS) {
+        if (node.lastResult() == null && node.msSinceLastResponse() < NodePoller.UNRESPONSIVE_AFTER_MS) {
             return; // The first poll of this node is still in flight.
         }
         NodeState state = determineNodeState(member, node);
@@ -219,7 +219,9 @@ public final class ClusterPoller implements AutoCloseable {
      */
     private NodeState determineNodeState(ShardMap.Node member, NodePoller node) {
         NodePollResult result = node.lastResult();
-        if (result != null && result.diagnostics() != null && node.msSinceLastResponse() < UNRESPONSIVE_AFTER_MS) {
+        if (result != null
+                && result.diagnostics() != null
+                && node.msSinceLastResponse() < NodePoller.UNRESPONSIVE_AFTER_MS) {
             return result.isOlderRelease() ? NodeState.OLDER : NodeState.UP;
         }
         ClusterDir dir = clusterDir();
@@ -244,7 +246,7 @@ public final class ClusterPoller implements AutoCloseable {
         boolean isResumed = previous == NodeState.PAUSED
                 && System.currentTimeMillis()
                                 - stateChangeTimeMs(member, NodeState.RUNNING).orElse(0L)
-                        < UNRESPONSIVE_AFTER_MS;
+                        < NodePoller.UNRESPONSIVE_AFTER_MS;
         return refusesConnections ? NodeState.DOWN : isResumed ? previous : NodeState.SILENT;
     }
 

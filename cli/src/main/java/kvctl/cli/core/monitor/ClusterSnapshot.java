@@ -1,20 +1,19 @@
 package kvctl.cli.core.monitor;
 
-import java.util.HashSet;
 import java.util.LinkedHashMap;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
+import java.util.stream.Collectors;
+import kvctl.cli.core.diagnosis.Diagnosis;
+import kvctl.cli.core.diagnosis.GroupDiagnosis;
+import kvctl.cli.core.diagnosis.NodeReport;
 import kvctl.cli.core.monitor.ClusterPoller.NodeEvent;
 import kvctl.cli.core.monitor.ShardLoadMeter.ShardLoad;
-import kvctl.cluster.view.NetworkPartitions;
 import kvctl.protocol.EntryText;
-import kvctl.protocol.Fault;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.MigrationStatus;
 import kvctl.protocol.NodeSight;
-import kvctl.protocol.QuorumHealth;
+import kvctl.protocol.NodeStatus;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Voice;
 import org.jspecify.annotations.Nullable;
@@ -43,6 +42,7 @@ public record ClusterSnapshot(
      * @param shards the size and load of the node's shards, which are fetched only while a web UI is open
      * @param entries the last entries of the node's logs, which are fetched only while a web UI is open
      * @param migrations the node's view of shard migrations, which is at most about a second old
+     * @param health the node's storage and links, which are at most about a second old
      */
     public record ObservedNode(
             NodeState state,
@@ -50,14 +50,15 @@ public record ClusterSnapshot(
             List<FaultStatus> faults,
             List<ShardLoad> shards,
             List<EntryText> entries,
-            List<MigrationStatus> migrations) {
+            List<MigrationStatus> migrations,
+            Health health) {
         public ObservedNode(
                 NodeState state,
                 @Nullable NodeSight diagnostics,
                 List<FaultStatus> faults,
                 List<ShardLoad> shards,
                 List<EntryText> entries) {
-            this(state, diagnostics, faults, shards, entries, List.of());
+            this(state, diagnostics, faults, shards, entries, List.of(), Health.UNKNOWN);
         }
 
         public ObservedNode(NodeState state, @Nullable NodeSight diagnostics, List<FaultStatus> faults) {
@@ -72,6 +73,39 @@ public record ClusterSnapshot(
         public NodeSight.@Nullable Replica replica(int groupId) {
             return diagnostics == null || !isResponsive() ? null : diagnostics.replica(groupId);
         }
+
+        private NodeReport toReport(ShardMap map) {
+            if (!isResponsive()) {
+                return NodeReport.ofUnresponsive(state.condition(), state.process());
+            }
+            Map<Integer, NodeReport.Replica> replicas = new LinkedHashMap<>();
+            for (NodeSight.Replica each : diagnostics == null ? List.<NodeSight.Replica>of() : diagnostics.replicas()) {
+                List<NodeStatus.Peer> peers = each.peers().stream()
+                        .map(peer -> new NodeStatus.Peer(peer.nodeId(), peer.matchIndex(), peer.alive()))
+                        .toList();
+                replicas.put(
+                        each.groupId(),
+                        new NodeReport.Replica(each.role(), each.term(), each.leaderId(), each.lastIndex(), peers));
+            }
+            return new NodeReport(
+                    NodeReport.conditionOf(replicas.values(), health.isFull()),
+                    null,
+                    replicas,
+                    health.disconnectedPeers().stream().map(map::nodeId).collect(Collectors.toSet()),
+                    health.hasJustStarted(),
+                    false);
+        }
+    }
+
+    /**
+     * What a diagnosis needs to know about a node in addition to its replicas and faults.
+     *
+     * @param disconnectedPeers the names of the nodes to which it reports no connection
+     * @param hasJustStarted whether it may still be opening its connections, so that missing ones prove nothing
+     */
+    public record Health(boolean isFull, List<String> disconnectedPeers, boolean hasJustStarted) {
+        /** The health of a node that has not been asked. Only injected faults count as blocking its links. */
+        public static final Health UNKNOWN = new Health(false, List.of(), true);
     }
 
     public ClusterSnapshot(
@@ -89,16 +123,34 @@ public record ClusterSnapshot(
                 .count();
     }
 
-    /** Returns the id of the node that leads the group, or 0 if the group has no leader. */
+    /** Returns the id of the node that acts as the group's leader, even without a majority, or 0 if none does. */
     public int leaderId(int groupId) {
         Integer leaderId = Voice.leader(replicas(groupId));
         return leaderId == null ? 0 : leaderId;
     }
 
-    /** Returns the health of the group's quorum, given the responding replicas and the active faults. */
-    public QuorumHealth quorumHealth(ShardMap.Group group) {
-        return QuorumHealth.of(
-                group, replicas(group.groupId()), NetworkPartitions.linkBlockingRules(activeFaults(), false));
+    /** Diagnoses the cluster. Each call computes the diagnosis again. */
+    public Diagnosis diagnose() {
+        Map<Integer, NodeReport> reports = new LinkedHashMap<>();
+        map.nodes()
+                .forEach(member ->
+                        reports.put(member.nodeId(), node(member.nodeId()).toReport(map)));
+        return Diagnosis.of(map, reports, activeFaults());
+    }
+
+    /**
+     * Returns the group's margin without the members that do not follow the acting leader yet. The diagnosis predicts
+     * the result of an election, whereas the view of a group shows each of its steps.
+     */
+    public int confirmedMargin(GroupDiagnosis group) {
+        int groupId = group.group().groupId();
+        if (group.leaderId() == 0) {
+            return leaderId(groupId) == 0 ? group.margin() : -1;
+        }
+        return group.margin()
+                - (int) group.working().stream()
+                        .filter(id -> node(id).replica(groupId).leaderId() != group.leaderId())
+                        .count();
     }
 
     /** Returns the group's replicas on all responding nodes, by node id. */
@@ -124,30 +176,5 @@ public record ClusterSnapshot(
 
     List<FaultStatus> activeFaults() {
         return nodes.values().stream().flatMap(node -> node.faults().stream()).toList();
-    }
-
-    /** Returns the distinct rules of all active faults. */
-    public Set<Fault> faultRules() {
-        return new LinkedHashSet<>(NetworkPartitions.linkBlockingRules(activeFaults(), true));
-    }
-
-    /** Returns the ids of the peers whose link to the given node is cut in one or both directions. */
-    public Set<Integer> disconnectedPeers(int nodeId) {
-        Set<Integer> peers = new HashSet<>();
-        for (Fault fault : faultRules()) {
-            if (fault instanceof Fault.Cut cut && cut.concerns(nodeId)) {
-                peers.add(cut.from() == nodeId ? cut.to() : cut.from());
-            }
-        }
-        return peers;
-    }
-
-    /** Returns whether the node's links to all other responding nodes are cut. */
-    public boolean isIsolated(int nodeId) {
-        Set<Integer> cut = disconnectedPeers(nodeId);
-        return !cut.isEmpty()
-                && map.nodes().stream()
-                        .map(ShardMap.Node::nodeId)
-                        .allMatch(id -> id == nodeId || cut.contains(id) || !node(id).isResponsive());
     }
 }

@@ -3,6 +3,7 @@ package kvctl.cli.core.monitor;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
+import kvctl.cli.core.diagnosis.NodeCondition;
 import kvctl.cli.core.monitor.ClusterPoller.NodeEvent;
 import kvctl.protocol.NodeSight.Event;
 import kvctl.protocol.ShardMap;
@@ -82,7 +83,7 @@ public final class EventFormatter {
     static String formatStateChange(NodeState newState) {
         return switch (newState) {
             case UP, OLDER -> "is back";
-            case SILENT -> "does not respond";
+            case SILENT -> "is " + NodeCondition.NOT_RESPONDING.word();
             case PAUSED, KILLED, STOPPED, RUNNING, STARTING -> "is " + newState.text();
             default -> "is down";
         };

@@ -4,14 +4,17 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
+import kvctl.cli.core.diagnosis.NodeReport;
 import kvctl.cli.core.monitor.ShardLoadMeter.ShardLoad;
 import kvctl.client.KvClient;
 import kvctl.protocol.EntryText;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.MigrationStatus;
 import kvctl.protocol.NodeSight;
+import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
+import kvctl.protocol.Vitals;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -30,6 +33,12 @@ final class NodePoller {
      */
     private static final long OLDER_NODE_RECHECK_MS = 10_000;
 
+    /** The time after which a node counts as unresponsive. A healthy node responds within a few milliseconds. */
+    static final long UNRESPONSIVE_AFTER_MS = 400;
+
+    /** The time that a node needs to reconnect, plus the age that its last report of its links may have. */
+    private static final long SETTLE_TIME_MS = NodeReport.CONNECT_TIME_MS + 1_000;
+
     private final KvClient client;
     private final int nodeId;
     private final AtomicBoolean pollInFlight = new AtomicBoolean();
@@ -43,6 +52,12 @@ final class NodePoller {
     private volatile long lastResponseMs = nowMs();
     private volatile long lastEventNumber;
     private volatile boolean faultsChanged = true;
+    private volatile @Nullable NodeStatus status;
+    private volatile List<String> disconnectedPeers = List.of();
+
+    /** The time on the node's clock at which it last came back or its faults changed, or null if neither was seen. */
+    private volatile @Nullable Long reconnectingSinceMs;
+
     private long olderSinceMs;
 
     NodePoller(KvClient client, int nodeId) {
@@ -105,6 +120,23 @@ final class NodePoller {
         }
     }
 
+    /** Requests the node's status and its links, which reveal a full disk and a partition that no fault explains. */
+    void pollHealth() {
+        NodePollResult result = lastResult;
+        if (result != null && result.diagnostics() != null) {
+            Duration timeout = Duration.ofMillis(REQUEST_TIMEOUT_MS);
+            client.admin().statusAsync(nodeId, timeout).thenAccept(received -> status = received);
+            if (!result.isOlderRelease()) {
+                client.admin()
+                        .hostMetricsAsync(nodeId, timeout)
+                        .thenAccept(host -> disconnectedPeers = host.links().stream()
+                                .filter(link -> !link.isUp())
+                                .map(Vitals.Link::peer)
+                                .toList());
+            }
+        }
+    }
+
     private List<NodeSight.Replica> latestReplicas() {
         NodeSight latest = diagnostics;
         return latest == null ? List.of() : latest.replicas();
@@ -113,6 +145,11 @@ final class NodePoller {
     private void handleResult(@Nullable NodePollResult result, Consumer<List<NodeSight.Event>> eventConsumer) {
         if (result == null) {
             return;
+        }
+        boolean wasAway = lastResult != null
+                && (lastResult.diagnostics() == null || msSinceLastResponse() >= UNRESPONSIVE_AFTER_MS);
+        if (wasAway && result.diagnostics() != null) {
+            reconnectingSinceMs = result.diagnostics().nowMs();
         }
         lastResult = result;
         if (result.diagnostics() == null) {
@@ -125,7 +162,10 @@ final class NodePoller {
         List<NodeSight.Event> events = result.diagnostics().events();
         if (!events.isEmpty()) {
             lastEventNumber = events.get(events.size() - 1).number();
-            faultsChanged |= events.stream().anyMatch(EventFormatter::isFaultEvent);
+            events.stream().filter(EventFormatter::isFaultEvent).forEach(event -> {
+                faultsChanged = true;
+                reconnectingSinceMs = wasAway ? reconnectingSinceMs : Long.valueOf(event.atMs());
+            });
             eventConsumer.accept(events);
         }
     }
@@ -142,6 +182,13 @@ final class NodePoller {
     }
 
     ClusterSnapshot.ObservedNode toObservedNode(NodeState state) {
-        return new ClusterSnapshot.ObservedNode(state, diagnostics, faults, shards, entries, migrations);
+        NodeStatus latest = status;
+        Long sinceMs = reconnectingSinceMs;
+        boolean hasJustStarted = latest == null
+                || latest.uptimeMs() > 0 && latest.uptimeMs() < SETTLE_TIME_MS
+                || sinceMs != null && Math.abs(diagnostics.nowMs() - sinceMs) < SETTLE_TIME_MS;
+        ClusterSnapshot.Health health = new ClusterSnapshot.Health(
+                latest != null && latest.store().isFull(), disconnectedPeers, hasJustStarted);
+        return new ClusterSnapshot.ObservedNode(state, diagnostics, faults, shards, entries, migrations, health);
     }
 }

@@ -1,6 +1,8 @@
 package kvctl.cli.core.monitor;
 
+import java.util.Arrays;
 import java.util.Locale;
+import kvctl.cli.core.diagnosis.NodeCondition;
 import kvctl.client.KvException;
 import kvctl.cluster.local.NodeRun;
 import org.jspecify.annotations.Nullable;
@@ -45,6 +47,24 @@ public enum NodeState {
     /** Returns the state of a node whose status request failed with the given error. */
     public static NodeState ofFailure(KvException failure) {
         return failure.code() == KvException.Code.UNREACHABLE ? DOWN : SILENT;
+    }
+
+    /** Returns the condition of a polled node that is in this state and does not respond. */
+    NodeCondition condition() {
+        return switch (this) {
+            case SILENT -> NodeCondition.NOT_RESPONDING;
+            case STARTING -> NodeCondition.STARTING;
+            case PAUSED -> NodeCondition.PAUSED;
+            default -> NodeCondition.DOWN;
+        };
+    }
+
+    /** Returns the state of the local process that this state describes, or null if it describes none. */
+    NodeRun.@Nullable State process() {
+        return Arrays.stream(NodeRun.State.values())
+                .filter(process -> ofProcess(process) == this)
+                .findFirst()
+                .orElse(null);
     }
 
     /** Returns the state with the given {@linkplain #text name}, or null if there is none. */

@@ -8,6 +8,9 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Predicate;
+import kvctl.cli.core.diagnosis.Diagnosis;
+import kvctl.cli.core.diagnosis.DiagnosisText;
+import kvctl.cli.core.diagnosis.GroupDiagnosis;
 import kvctl.cli.core.output.JsonWriter;
 import kvctl.cluster.SlowMotion;
 import kvctl.protocol.FaultStatus;
@@ -131,6 +134,7 @@ public final class SnapshotJsonEncoder {
                 .writeNumber(SlowMotion.factor(snapshot.activeFaults()));
         json.writeFieldName("nodes").beginContainer('[');
         Map<Integer, ReplicaLogComparison> logs = compareGroupLogs(snapshot);
+        Diagnosis diagnosis = snapshot.diagnose();
         for (ShardMap.Node member : map.nodes()) {
             ClusterSnapshot.ObservedNode node = snapshot.node(member.nodeId());
             NodeSight diagnostics = node.diagnostics();
@@ -139,6 +143,10 @@ public final class SnapshotJsonEncoder {
                     .writeNumber(member.nodeId())
                     .writeFieldName("state")
                     .writeString(node.state().text());
+            json.writeFieldName("condition")
+                    .writeString(diagnosis.node(member.nodeId()).condition().word());
+            json.writeFieldName("responds").writeBoolean(node.isResponsive());
+            writeStrings(json.writeFieldName("faultKinds"), diagnosis.otherFaultKinds(member.nodeId()));
             json.writeFieldName("seen").writeNumber(diagnostics == null ? 0 : diagnostics.nowMs());
             json.writeFieldName("replicas").beginContainer('[');
             if (diagnostics != null) {
@@ -146,9 +154,9 @@ public final class SnapshotJsonEncoder {
             }
             json.endContainer(']').endContainer('}');
         }
-        writeGroupFaultTolerance(json.endContainer(']').writeFieldName("groups"), snapshot);
+        writeDiagnosis(json.endContainer(']'), snapshot, diagnosis);
         writeLogEntryTexts(json.writeFieldName("entries"), snapshot, mayRead);
-        writeFaults(json.writeFieldName("faults"), snapshot);
+        writeFaults(json.writeFieldName("faults"), diagnosis);
         if (snapshot.traffic() != null) {
             writeMessageTraffic(json.writeFieldName("traffic"), snapshot.traffic(), mayRead);
         }
@@ -185,16 +193,26 @@ public final class SnapshotJsonEncoder {
         json.endContainer(']').endContainer('}');
     }
 
-    /** Writes how many more node failures each group can tolerate. */
-    private static void writeGroupFaultTolerance(JsonWriter json, ClusterSnapshot snapshot) {
-        json.beginContainer('[');
-        for (ShardMap.Group group : snapshot.map().groups()) {
-            json.beginContainer('{').writeFieldName("id").writeNumber(group.groupId());
+    /** Writes the fields for the groups' states, the sides of a partition, and the sentences that explain them. */
+    private static void writeDiagnosis(JsonWriter json, ClusterSnapshot snapshot, Diagnosis diagnosis) {
+        json.writeFieldName("groups").beginContainer('[');
+        for (GroupDiagnosis group : diagnosis.groups()) {
+            json.beginContainer('{')
+                    .writeFieldName("id")
+                    .writeNumber(group.group().groupId());
+            json.writeFieldName("state").writeString(group.state().word());
+            json.writeFieldName("leader").writeNumber(group.leaderId());
             json.writeFieldName("spare")
-                    .writeNumber(snapshot.quorumHealth(group).tolerableFailures())
+                    .writeNumber(snapshot.confirmedMargin(group))
                     .endContainer('}');
         }
-        json.endContainer(']');
+        DiagnosisText text = new DiagnosisText(diagnosis, "");
+        json.endContainer(']').writeFieldName("sides").beginContainer('[');
+        for (List<Integer> side : diagnosis.sides()) {
+            writeNumbers(json.beginContainer('{').writeFieldName("nodes"), side);
+            json.writeFieldName("text").writeString(text.describeSide(side)).endContainer('}');
+        }
+        writeStrings(json.endContainer(']').writeFieldName("sentences"), text.problemSummary());
     }
 
     /** Writes the texts of the log entries as an object whose keys have the form {@code GROUP/INDEX/TERM}. */
@@ -243,7 +261,7 @@ public final class SnapshotJsonEncoder {
                 .writeFieldName("group")
                 .writeNumber(replica.groupId())
                 .writeFieldName("role")
-                .writeString(replica.role());
+                .writeString(DiagnosisText.roleWord(replica.role()));
         json.writeFieldName("term")
                 .writeNumber(replica.term())
                 .writeFieldName("vote")
@@ -291,30 +309,24 @@ public final class SnapshotJsonEncoder {
         return json.endContainer(']');
     }
 
-    /** Writes each active fault once, with the union of its rules on all nodes, such as {@code cut 1>2}. */
-    private static void writeFaults(JsonWriter json, ClusterSnapshot snapshot) {
-        Map<String, Set<String>> rules = new LinkedHashMap<>();
-        Map<String, String> texts = new LinkedHashMap<>();
-        for (FaultStatus fault : snapshot.activeFaults()) {
+    private static JsonWriter writeStrings(JsonWriter json, Collection<String> texts) {
+        json.beginContainer('[');
+        texts.forEach(json::writeString);
+        return json.endContainer(']');
+    }
+
+    /** Writes each active fault with its rules, such as {@code cut 1>2}. Slow motion has its own field. */
+    private static void writeFaults(JsonWriter json, Diagnosis diagnosis) {
+        json.beginContainer('[');
+        for (FaultStatus fault : diagnosis.faults()) {
             if (!fault.id().equals(SlowMotion.ID)) {
-                // Skip the slow-motion fault: it only slows the cluster so that users can watch it, and has its own
-                // JSON field.
-                texts.put(fault.id(), fault.description());
-                Set<String> known = rules.computeIfAbsent(fault.id(), id -> new TreeSet<>());
-                fault.rules().forEach(rule -> known.add(rule.fault().text(String::valueOf)));
+                Set<String> rules = new TreeSet<>();
+                fault.rules().forEach(rule -> rules.add(rule.fault().text(String::valueOf)));
+                json.beginContainer('{').writeFieldName("id").writeString(fault.id());
+                json.writeFieldName("text").writeString(fault.description());
+                writeStrings(json.writeFieldName("rules"), rules).endContainer('}');
             }
         }
-        json.beginContainer('[');
-        rules.forEach((id, ruleTexts) -> {
-            json.beginContainer('{')
-                    .writeFieldName("id")
-                    .writeString(id)
-                    .writeFieldName("text")
-                    .writeString(texts.get(id));
-            json.writeFieldName("rules").beginContainer('[');
-            ruleTexts.forEach(json::writeString);
-            json.endContainer(']').endContainer('}');
-        });
         json.endContainer(']');
     }
 }

@@ -38,7 +38,8 @@ public final class MessageWrapper {
         return String.join("\n", lines);
     }
 
-    private static String wrapLine(String line, int columns) {
+    /** Wraps one line at spaces, without breaking a suggested command. */
+    public static String wrapLine(String line, int columns) {
         StringBuilder out = new StringBuilder();
         int used = 0;
         for (Matcher piece = Pattern.compile(UNBREAKABLE).matcher(line); piece.find(); ) {

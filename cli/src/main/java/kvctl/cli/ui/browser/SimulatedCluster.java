@@ -139,10 +139,10 @@ abstract class SimulatedCluster {
     /** Returns a description of the problem, or null if all replicas of every group follow one leader. */
     final @Nullable String findHealthProblem() {
         ClusterSnapshot snapshot = captureState();
-        boolean isHealthy = snapshot.map().groups().stream()
-                .allMatch(group -> snapshot.leaderId(group.groupId()) != 0
-                        && snapshot.quorumHealth(group).connectedVoters()
-                                == group.nodeIds().size());
+        boolean isHealthy = snapshot.diagnose().groups().stream()
+                .allMatch(group -> group.leaderId() != 0
+                        && group.working().containsAll(group.group().nodeIds())
+                        && snapshot.confirmedMargin(group) == group.margin());
         return isHealthy ? null : "not all nodes follow a leader";
     }
 

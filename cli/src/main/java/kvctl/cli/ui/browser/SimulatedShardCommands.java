@@ -12,6 +12,7 @@ import java.util.stream.IntStream;
 import kvctl.cli.command.shard.PlanComparisonPrinter;
 import kvctl.cli.command.shard.ReconfigurationText;
 import kvctl.cli.command.status.ShardStatusView;
+import kvctl.cli.core.diagnosis.GroupDiagnosis;
 import kvctl.cli.core.monitor.ClusterSnapshot;
 import kvctl.cli.core.output.JsonWriter;
 import kvctl.cli.core.syntax.CliText;
@@ -161,13 +162,13 @@ record SimulatedShardCommands(SimulatedShardedCluster cluster, KvClient client, 
     }
 
     private static boolean hasMajority(ClusterSnapshot snapshot, Configuration.Group group) {
-        ShardMap.Group existing = snapshot.map().group(group.groupId());
+        GroupDiagnosis existing = snapshot.diagnose().group(group.groupId());
         long running = group.nodeIds().stream()
                 .filter(id -> snapshot.node(id).isResponsive())
                 .count();
         return existing == null
                 ? 2 * running > group.nodeIds().size()
-                : snapshot.quorumHealth(existing).isServing();
+                : existing.state() == GroupDiagnosis.State.AVAILABLE;
     }
 
     private static Configuration.Group findGroup(Response.Reconfigured plan, int groupId) {

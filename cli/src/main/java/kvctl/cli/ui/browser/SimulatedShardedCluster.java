@@ -87,7 +87,13 @@ final class SimulatedShardedCluster extends SimulatedCluster {
                 diagnostics = new NodeSight(id, nowMs(), server.core().replicaDiagnostics(server.nowMs()), List.of());
             }
             return new ClusterSnapshot.ObservedNode(
-                    processState(id), diagnostics, faults(), shards, entries, migrations);
+                    processState(id),
+                    diagnostics,
+                    faults(),
+                    shards,
+                    entries,
+                    migrations,
+                    ClusterSnapshot.Health.UNKNOWN);
         }
     }
 

@@ -14,6 +14,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import kvctl.cli.core.monitor.ClusterSnapshot;
 import kvctl.client.RequestId;
+import kvctl.protocol.QuorumHealth;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Shards;
 import kvctl.text.Bytes;
@@ -264,7 +265,9 @@ final class LessonVariables {
             ClusterSnapshot snapshot = cluster.captureState();
             int leaderId = snapshot.leaderId(group.groupId());
             found[0] = leaderId == 0 ? null : snapshot.map().nodeName(leaderId);
-            return leaderId != 0 || snapshot.quorumHealth(group).rolesUnknown();
+            return leaderId != 0
+                    || QuorumHealth.allRolesUnknown(
+                            snapshot.replicas(group.groupId()).values());
         });
         return found[0];
     }

@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
+import kvctl.cli.core.diagnosis.DiagnosisText;
 import kvctl.cli.core.monitor.NodePollResult;
 import kvctl.cli.core.monitor.RaftEntrySummaryLookup;
 import kvctl.cli.core.monitor.ReplicaLogComparison;
@@ -164,13 +165,14 @@ final class RaftLogRenderer {
         if (replica == null) {
             String reason = pollResult.diagnostics() != null
                     ? "has no replica yet"
-                    : pollResult.isTimedOut() ? "does not respond" : "is down";
+                    : pollResult.isTimedOut() ? "is not responding" : "is down";
             return "  " + console.colorize(Color.RED, reason);
         }
         if (pollResult.isOlderRelease()) {
-            return "  " + replica.role() + ", ends at entry " + replica.lastIndex() + " (an older release: no details)";
+            return "  " + DiagnosisText.roleWord(replica.role()) + ", ends at entry " + replica.lastIndex()
+                    + " (an older release: no details)";
         }
-        String state = replica.role()
+        String state = DiagnosisText.roleWord(replica.role())
                 + (logs.leader() != null && replica.term() < logs.leader().term() ? ", term " + replica.term() : "");
         if (isExternalProgramWithoutEntries(replica)) {
             return replica.is(Role.UNTOLD) ? "  reports no role and no log" : "  " + state + ", reports no entries";

@@ -237,7 +237,7 @@ public final class TimelineCommand implements Callable<Integer> {
                 ? " runs an older release, which does not record events."
                 : pollResult.diagnostics() != null
                         ? ""
-                        : pollResult.isTimedOut() ? " does not respond." : " is down, and its events are lost.";
+                        : pollResult.isTimedOut() ? " is not responding." : " is down, and its events are lost.";
         if (!problem.equals(reportedProblems.put(node.nodeId(), problem)) && !problem.isEmpty()) {
             shell.printInfo(node.name() + problem);
         }

@@ -10,6 +10,11 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.IntStream;
+import kvctl.cli.core.diagnosis.Diagnosis;
+import kvctl.cli.core.diagnosis.DiagnosisText;
+import kvctl.cli.core.diagnosis.GroupDiagnosis;
+import kvctl.cli.core.diagnosis.GroupDiagnosis.State;
+import kvctl.cli.core.diagnosis.NodeCondition;
 import kvctl.cli.core.monitor.ClusterPoller.NodeEvent;
 import kvctl.cli.core.monitor.ClusterSnapshot;
 import kvctl.cli.core.monitor.EventFormatter;
@@ -17,15 +22,14 @@ import kvctl.cli.core.monitor.FaultEventDeduplicator;
 import kvctl.cli.core.monitor.NodeState;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Console;
+import kvctl.cli.core.output.MessageWrapper;
 import kvctl.cli.core.output.TextWidth;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.cli.ui.top.HotkeyCommandRunner.CommandStatus;
-import kvctl.protocol.Fault;
 import kvctl.protocol.MigrationPhase;
 import kvctl.protocol.MigrationStatus;
 import kvctl.protocol.NodeSight.Event;
 import kvctl.protocol.NodeSight.Replica;
-import kvctl.protocol.QuorumHealth;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
 import kvctl.text.Bytes;
@@ -47,9 +51,9 @@ public final class TopRenderer {
     private static final int MIN_EVENT_LINES = 3;
     private static final int COMMAND_LINES = 2;
     private static final int MAX_NAME_WIDTH = 12;
-    private static final int STATE_WIDTH = 7;
+    private static final int MIN_STATE_WIDTH = "cut off".length();
     private static final int MIN_CELL_WIDTH = "candidate t4".length();
-    private static final int MIN_FAULTS_WIDTH = "cut off".length();
+    private static final int MIN_FAULTS_WIDTH = "reorder".length();
     private static final int COLUMN_GAP = 2;
 
     /** The kinds of events that {@code top} omits to save space. The {@code timeline} command shows them. */
@@ -67,6 +71,7 @@ public final class TopRenderer {
 
     private final Console console;
     private final ClusterSnapshot snapshot;
+    private final Diagnosis diagnosis;
     private final WriteRateTracker rates;
     private final ViewState viewState;
     private final List<ShardMap.Group> groups;
@@ -89,6 +94,7 @@ public final class TopRenderer {
             Console console, ClusterSnapshot snapshot, WriteRateTracker rates, ViewState viewState, int columns) {
         this.console = console;
         this.snapshot = snapshot;
+        this.diagnosis = snapshot.diagnose();
         this.rates = rates;
         this.viewState = viewState;
         this.columns = columns;
@@ -131,6 +137,7 @@ public final class TopRenderer {
         addNodeTable(lines, shownNodes);
         addOmittedItemCountLine(lines, nodes.size() - shownNodes.size(), "node", "Up or Down");
         lines.add("");
+        addProblemSummary(lines, rows - lines.size() - COMMAND_LINES - 2);
         int events = rows - lines.size() - COMMAND_LINES - 2;
         lines.addAll(renderEvents(Math.max(0, events)));
         while (lines.size() < rows - COMMAND_LINES - 1) {
@@ -165,22 +172,42 @@ public final class TopRenderer {
         }
     }
 
+    /** Adds the effect of the cluster's problems and as many of their causes as fit into {@code maxLines}. */
+    private void addProblemSummary(List<String> lines, int maxLines) {
+        int start = lines.size();
+        for (String sentence : new DiagnosisText(diagnosis, "").problemSummary()) {
+            List<String> wrapped =
+                    MessageWrapper.wrapLine(sentence, columns).lines().toList();
+            if (viewState.isStale() || lines.size() - start + wrapped.size() > maxLines) {
+                break;
+            }
+            Color color = lines.size() == start ? Color.BOLD : Color.PLAIN;
+            wrapped.forEach(line -> lines.add(console.colorize(color, TextWidth.truncate(line, columns))));
+        }
+        if (lines.size() > start) {
+            lines.add("");
+        }
+    }
+
     private String renderTitle() {
         int all = snapshot.map().nodes().size();
-        int up = viewState.isStale() ? 0 : snapshot.countResponsiveNodes();
-        String nodes = up == 0
+        boolean responds = !viewState.isStale() && snapshot.countResponsiveNodes() > 0;
+        long up = diagnosis.nodes().stream()
+                .filter(node -> node.condition() == NodeCondition.UP)
+                .count();
+        String nodes = !responds
                 ? "no node responds; waiting for one"
                 : up == all ? "all " + all + " nodes up" : up + " of " + all + " nodes up";
         long available = countAvailableShards();
         int shards = snapshot.map().shardGroups().length;
-        boolean hasOutage = up == 0 || available < shards;
+        boolean hasOutage = !responds || available < shards;
         boolean isPaused =
                 snapshot.map().steering().needsResume() && snapshot.map().moves() > 0;
         String summary = nodes
-                + (up > 0 && hasOutage
+                + (responds && hasOutage
                         ? "; " + available + " of " + CliText.formatCount(shards, "shard") + " available"
                         : "")
-                + (up > 0 && isPaused ? "; migrations are paused" : "");
+                + (responds && isPaused ? "; migrations are paused" : "");
         String name = TextWidth.truncate(
                 snapshot.cluster(), Math.max(MAX_NAME_WIDTH, columns - summary.length() - COLUMN_GAP));
         return console.colorize(Color.BOLD, name)
@@ -192,15 +219,13 @@ public final class TopRenderer {
 
     // --- shards ---
 
-    /** Counts the shards that are not frozen and whose group has a leader and a majority, or does not report roles. */
+    /** Counts the shards that are not frozen and whose group is available, or does not report roles. */
     private long countAvailableShards() {
-        Set<Integer> workingGroups = new HashSet<>();
-        for (ShardMap.Group group : snapshot.map().dataGroups()) {
-            QuorumHealth quorum = snapshot.quorumHealth(group);
-            if (quorum.rolesUnknown() || snapshot.leaderId(group.groupId()) != 0 && quorum.tolerableFailures() >= 0) {
-                workingGroups.add(group.groupId());
-            }
-        }
+        List<Integer> workingGroups = diagnosis.groups().stream()
+                .filter(group ->
+                        !group.isController() && (group.state() == State.AVAILABLE || group.state() == State.UNKNOWN))
+                .map(group -> group.group().groupId())
+                .toList();
         int[] owners = snapshot.map().shardGroups();
         return IntStream.range(0, owners.length)
                 .map(shard ->
@@ -229,17 +254,16 @@ public final class TopRenderer {
                 .max()
                 .orElse(0);
         String head = TextWidth.padOrTruncate(group.name(), groupWidth) + " ".repeat(COLUMN_GAP);
-        QuorumHealth quorum = snapshot.quorumHealth(group);
-        if (quorum.rolesUnknown() || snapshot.map().isOfPrograms() && snapshot.countResponsiveNodes() == 0) {
-            String summary = quorum.rolesUnknown()
-                    ? quorum.connectedVoters() + " of " + quorum.memberCount()
-                            + " nodes are running and connected; the program does not report roles"
+        GroupDiagnosis health = diagnosis.group(group.groupId());
+        if (health.state() == State.UNKNOWN || snapshot.map().isOfPrograms() && snapshot.countResponsiveNodes() == 0) {
+            String summary = health.state() == State.UNKNOWN
+                    ? new DiagnosisText(diagnosis, "").availability()
                     : "no program responds";
             return console.colorize(Color.BOLD, head)
                     + TextWidth.truncate(summary, columns - TextWidth.displayWidth(head));
         }
-        int leader = snapshot.leaderId(group.groupId());
-        int spare = quorum.tolerableFailures();
+        int leader = health.leaderId();
+        int spare = health.margin();
         String leaderText = leader == 0
                 ? "no leader"
                 : TextWidth.truncate(snapshot.map().nodeName(leader), MAX_NAME_WIDTH) + " leads";
@@ -247,7 +271,7 @@ public final class TopRenderer {
         String unit = snapshot.map().isOfPrograms() ? "commits" : "writes";
         String writes = String.format(Locale.ROOT, "%,9d %s/s", rates.writesPerSecond(group.groupId()), unit);
         String frozen = describeFrozenShards(group);
-        String availability = describeAvailability(leader, spare, frozen);
+        String availability = describeAvailability(health, frozen);
         Color color = leader == 0 || spare < 0 || frozen != null ? Color.RED : spare == 0 ? Color.YELLOW : Color.PLAIN;
         String middle =
                 TextWidth.padOrTruncate(leaderText, Math.max("no leader".length(), nameWidth + " leads".length()));
@@ -259,17 +283,15 @@ public final class TopRenderer {
                 + console.colorize(color, TextWidth.truncate(availability, rest));
     }
 
-    private static String describeAvailability(int leaderId, int tolerableFailures, @Nullable String frozenShards) {
-        if (tolerableFailures < 0) {
-            return "no majority: writes wait";
-        } else if (leaderId == 0) {
-            return "writes wait for a leader";
+    private static String describeAvailability(GroupDiagnosis group, @Nullable String frozenShards) {
+        if (group.state() != State.AVAILABLE) {
+            return group.state().word() + (group.needsRepair() ? ": writes fail" : ": writes wait");
         } else if (frozenShards != null) {
             return frozenShards;
         }
-        return tolerableFailures == 0
+        return group.margin() == 0
                 ? "can't lose another node"
-                : "survives " + CliText.formatCount(tolerableFailures, "more failure");
+                : "survives " + CliText.formatCount(group.margin(), "more failure");
     }
 
     // --- nodes ---
@@ -282,7 +304,10 @@ public final class TopRenderer {
                 cell = Math.max(cell, TextWidth.displayWidth(formatRole(node.nodeId(), group)));
             }
         }
-        int left = COLUMN_GAP + nameWidth + COLUMN_GAP + STATE_WIDTH;
+        int stateWidth = diagnosis.nodes().stream()
+                .mapToInt(node -> node.condition().word().length())
+                .reduce(MIN_STATE_WIDTH, Math::max);
+        int left = COLUMN_GAP + nameWidth + COLUMN_GAP + stateWidth;
         int available = columns - left - COLUMN_GAP - MIN_FAULTS_WIDTH;
         int gap = groups.size() * (cell + COLUMN_GAP) <= available ? COLUMN_GAP : 1;
         int count = Math.max(1, Math.min(groups.size(), available / (cell + gap)));
@@ -298,15 +323,14 @@ public final class TopRenderer {
         lines.add(console.colorize(Color.DIM, TextWidth.truncate((head + more).stripTrailing(), columns)));
         for (ShardMap.Node node : nodes) {
             boolean isSelected = node.nodeId() == viewState.selectedNodeId();
-            ClusterSnapshot.ObservedNode nodeState = snapshot.node(node.nodeId());
-            NodeState state = nodeState.state() == NodeState.OLDER ? NodeState.UP : nodeState.state();
+            NodeCondition condition = diagnosis.node(node.nodeId()).condition();
             String name = (isSelected ? "> " : "  ")
                     + TextWidth.padOrTruncate(node.name(), nameWidth)
                     + " ".repeat(COLUMN_GAP);
             StringBuilder line = new StringBuilder(console.colorize(isSelected ? Color.BOLD : Color.PLAIN, name))
                     .append(console.colorize(
-                            nodeState.isResponsive() ? Color.PLAIN : Color.RED,
-                            TextWidth.padOrTruncate(state.text(), STATE_WIDTH)));
+                            condition == NodeCondition.UP ? Color.PLAIN : Color.RED,
+                            TextWidth.padOrTruncate(condition.word(), stateWidth)));
             for (ShardMap.Group group : shown) {
                 String role = formatRole(node.nodeId(), group);
                 Color color = role.startsWith("LEADER")
@@ -314,8 +338,9 @@ public final class TopRenderer {
                         : role.startsWith("follower") ? Color.PLAIN : Color.YELLOW;
                 line.append(" ".repeat(gap)).append(console.colorize(color, TextWidth.padOrTruncate(role, cell)));
             }
-            String faultText =
-                    TextWidth.truncate(formatFaults(node.nodeId()), columns - left - count * (cell + gap) - COLUMN_GAP);
+            String faultText = TextWidth.truncate(
+                    String.join(", ", diagnosis.otherFaultKinds(node.nodeId())),
+                    columns - left - count * (cell + gap) - COLUMN_GAP);
             line.append(faultText.isEmpty() ? "" : " ".repeat(COLUMN_GAP) + console.colorize(Color.YELLOW, faultText));
             lines.add(line.toString());
         }
@@ -327,7 +352,7 @@ public final class TopRenderer {
      */
     private String formatRole(int nodeId, ShardMap.Group group) {
         Replica replica = snapshot.node(nodeId).replica(group.groupId());
-        int leader = snapshot.leaderId(group.groupId());
+        int leader = diagnosis.group(group.groupId()).leaderId();
         long lag = leader == 0 || leader == nodeId ? 0 : replicationLag(nodeId, leader, group.groupId());
         if (replica == null) {
             return lag == 0 ? "" : formatLag(lag);
@@ -335,10 +360,8 @@ public final class TopRenderer {
         String term = " t" + replica.term();
         return switch (Role.of(replica.role())) {
             case LEADER -> leader == nodeId ? "LEADER" + term : "old leader";
-            case CANDIDATE -> "candidate" + term;
-            case PRE_CANDIDATE -> "pre-vote" + term;
+            case CANDIDATE, PRE_CANDIDATE, FORGETFUL -> DiagnosisText.roleWord(replica.role()) + term;
             case FOLLOWER -> lag > 0 ? formatLag(lag) : (replica.leaderId() == 0 ? "no leader" : "follower") + term;
-            case FORGETFUL -> "recovering" + term;
             case UNTOLD -> "";
             default -> replica.role();
         };
@@ -362,28 +385,6 @@ public final class TopRenderer {
     private static String formatLag(long entries) {
         return (entries < 10_000 ? entries : entries < 10_000_000 ? entries / 1_000 + "k" : entries / 1_000_000 + "M")
                 + " behind";
-    }
-
-    /**
-     * Summarizes the faults that affect a node. A cut link is not counted if the node at its other end is completely
-     * isolated, because that node's row already explains it.
-     */
-    private String formatFaults(int nodeId) {
-        List<String> all = new ArrayList<>();
-        long links = snapshot.disconnectedPeers(nodeId).stream()
-                .filter(peer -> !snapshot.isIsolated(peer))
-                .count();
-        if (snapshot.isIsolated(nodeId)) {
-            all.add("cut off");
-        } else if (links > 0) {
-            all.add(links == 1 ? "1 link cut" : links + " links cut");
-        }
-        snapshot.faultRules().stream()
-                .filter(fault -> fault.concerns(nodeId) && !(fault instanceof Fault.Cut))
-                .map(fault -> fault.text(String::valueOf).split(" ", 2)[0])
-                .distinct()
-                .forEach(all::add);
-        return String.join(", ", all);
     }
 
     // --- events and recent commands ---

@@ -25,7 +25,7 @@ export function describeNode(scene, id) {
     isComplete && ['lastApplied', replica.lastApplied],
   ].filter(Boolean);
   const peers = isComplete ? replica.peers.map(peer => [scene.name(peer.id), peer.next, peer.match]) : [];
-  const title = ['up', 'older'].includes(state) ? `${name}: ${replica.role}` : `${name}: ${state}, as last reported`;
+  const title = ['up', 'older'].includes(state) ? `${name}: ${replica.role}` : `${name}: ${state.replace('silent', 'not responding')}, as last reported`;
   return [element('h2', title), table(rows), ...peers.length ? [table(peers, ['node', 'nextIndex', 'matchIndex'])] : []];
 }
 

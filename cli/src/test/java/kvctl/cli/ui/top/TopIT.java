@@ -80,12 +80,12 @@ final class TopIT {
     @Order(2)
     void keyPressesInjectAndRemoveFaults() throws Exception {
         terminal.typeText("c");
-        terminal.awaitText(" cut off\n");
+        terminal.awaitText("  cut off  ");
         terminal.typeText("h");
         terminal.awaitText("healed f1");
         Awaitility.await()
                 .atMost(TmuxTerminal.TIMEOUT)
-                .until(() -> !terminal.captureScreen().contains(" cut off\n"));
+                .until(() -> !terminal.captureScreen().contains("  cut off  "));
         terminal.typeText("p");
         terminal.awaitText("  paused\n");
         terminal.awaitText("p resume");

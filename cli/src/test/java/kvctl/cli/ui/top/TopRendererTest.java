@@ -120,7 +120,7 @@ class TopRendererTest {
         setNodeState(3, NodeState.KILLED);
         addEvent(1, "remark", 1, "delhi wrote no message.");
         assertThat(renderText(80, 24))
-                .contains("g1  2 of 3 nodes are running and connected; the program does not report roles\n")
+                .contains("g1  2 of 3 nodes are running and connected; the program does not report roles.\n")
                 .contains("g1: delhi wrote no message.")
                 .doesNotContain("leader", "writes", "untold");
     }
@@ -170,21 +170,24 @@ class TopRendererTest {
         addEvent(3, "state", 0, "down");
         recentCommands.add(new CommandStatus(
                 "kvctl kill chennai", true, "chennai is killed: nothing to kill. hint: kvctl start chennai"));
-        assertThat(renderText(80, 18)).isEqualTo("""
-                demo  2 of 3 nodes up; 0 of 2 shards available
+        assertThat(renderText(80, 21)).isEqualTo("""
+                demo  0 of 3 nodes up; 0 of 2 shards available
 
-                g1          no leader            0 writes/s  no majority: writes wait
-                controller  no leader            0 writes/s  no majority: writes wait
+                g1          no leader            0 writes/s  no majority: writes fail
+                controller  no leader            0 writes/s  no majority: writes fail
 
-                                    g1            controller
-                  delhi    up       no leader t4  pre-vote t1   cut off
-                > mumbai   up       follower t4   follower t1   cut off
-                  chennai  killed
+                                    g1                controller
+                  delhi    cut off  no leader t4      pre-candidate t1
+                > mumbai   cut off  follower t4       follower t1
+                  chennai  down
+
+                Reads and writes fail: delhi and mumbai are cut off, and chennai is down, so g1
+                has no majority.
+                delhi and mumbai are cut off because of 'isolate'. undo: heal f1
+                chennai was killed. undo: start chennai
 
                 12:00:00  fault f1: isolate delhi
                 12:00:02  chennai is killed
-
-
 
                 $ kvctl kill chennai  failed:
                   chennai is killed: nothing to kill. hint: kvctl start chennai
@@ -214,7 +217,13 @@ class TopRendererTest {
         nodeStates.put(
                 1,
                 new ClusterSnapshot.ObservedNode(
-                        NodeState.UP, diagnostics, List.of(), List.of(), List.of(), migrations));
+                        NodeState.UP,
+                        diagnostics,
+                        List.of(),
+                        List.of(),
+                        List.of(),
+                        migrations,
+                        ClusterSnapshot.Health.UNKNOWN));
     }
 
     @Test
@@ -225,7 +234,8 @@ class TopRendererTest {
         setHealthyCluster(1_000, 100, 100);
         assertThat(renderText(80, 24))
                 .startsWith("demo  all 3 nodes up; 1 of 2 shards available\n")
-                .doesNotContain("g12");
+                .contains("Reads and writes fail for the keys of g12:")
+                .doesNotContain("\ng12");
     }
 
     @Test
@@ -246,9 +256,10 @@ class TopRendererTest {
                 1_000,
                 createReplica(1, "leader", 5, 2, 101, new Peer(3, 101, 102, true), new Peer(1, 100, 101, false)));
         setReplicas(3, 1_000, createReplica(1, "follower", 5, 2, 101));
+        setFaults(1, new Fault.Cut(1, 2), new Fault.Cut(1, 3));
         assertThat(renderText(80, 24))
                 .contains("g1          mumbai leads         0 writes/s  can't lose another node")
-                .contains("  delhi    up       old leader    LEADER t1")
+                .contains("  delhi    cut off  old leader    old leader")
                 .contains("> mumbai   up       LEADER t5\n");
     }
 

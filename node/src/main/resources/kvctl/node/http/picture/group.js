@@ -576,8 +576,8 @@ function linkRules(scene, from, to) {
 function describeRole(scene, node, isInactive, isCurrentLeader, lostVotes) {
   const {replica} = node;
   if (isInactive) {
-    const reasons = {paused: 'process is frozen', silent: 'no response', new: 'never started', starting: 'loading its data'};
-    return [node.state, reasons[node.state] ?? 'not running'];
+    const reasons = {paused: 'process is frozen', silent: 'requests time out', new: 'never started', starting: 'loading its data'};
+    return [node.state === 'silent' ? node.condition : node.state, reasons[node.state] ?? 'not running'];
   }
   if (!replica) {
     return node.state === 'unseen' ? ['unknown', 'click for its page'] : ['no replica yet', ''];
@@ -605,7 +605,7 @@ function describeRole(scene, node, isInactive, isCurrentLeader, lostVotes) {
     const hasRefused = !replica.vote && scene.members.some(other => other.replica?.term === replica.term && other.replica.vote === other.id);
     return [replica.role, isElection ? voted : hasRefused && !scene.leader ? 'refused its vote' : hasLost ? 'lost the election' : 'knows no leader'];
   }
-  return [replica.role, replica.role === 'forgetful' ? 'recovering data' : replica.vote === replica.leader ? voted : `follows ${scene.name(replica.leader)}`];
+  return [replica.role, replica.role === 'recovering' ? 'copies lost data' : replica.vote === replica.leader ? voted : `follows ${scene.name(replica.leader)}`];
 }
 
 /** Returns the nodes that currently follow the leader. The leader itself detects a lost follower only after an election timeout. */

@@ -61,7 +61,7 @@ onSelect((element, {node}) => { // Each node serves its own view, so go to the c
 
 function toLocalReplica(replica) {
   return {
-    group: replica.groupId, role: replica.role, term: replica.term, vote: replica.votedFor, leader: replica.leaderId,
+    group: replica.groupId, role: replica.role.replace('forgetful', 'recovering'), term: replica.term, vote: replica.votedFor, leader: replica.leaderId,
     left: replica.electionLeftMs, wait: replica.electionMs, committed: replica.commitIndex, lost: 0,
     first: replica.firstIndex, last: replica.lastIndex, writes: replica.writes,
     terms: replica.stretches.map(each => [each.firstIndex, each.term]),

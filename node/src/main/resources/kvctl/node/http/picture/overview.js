@@ -2,12 +2,12 @@ import {Layer, createSvgElement} from './drawing.js';
 import {element} from './shardpanel.js';
 
 /** The overview of a cluster: a grid with a column for each node and a row for each group, above the throughput chart. */
-const RESPONSIVE_STATES = new Set(['up', 'older', 'wiped', 'full']);
 const compactNumber = new Intl.NumberFormat('en', {notation: 'compact'});
 
 export class OverviewView {
   #table = element('table', '');
-  #structure = '';  // the nodes and groups for which the table was built
+  #summary = Object.assign(element('p', 'summary'), {tabIndex: 0}); // The keyboard can scroll it.
+  #structure = '';  // the nodes, groups and sides for which the table was built
   #headings = [];   // the button of each node
   #rows = [];       // {cells, shards, rate} of each group
 
@@ -17,7 +17,7 @@ export class OverviewView {
     this.onOpenGroup = onOpenGroup;
     const svg = createSvgElement('svg', {role: 'img', 'aria-label': 'chart of the writes per second in the last minute'});
     this.chart = new Layer(svg);
-    this.root = Object.assign(element('div', '', element('div', 'grid', this.#table), svg), {id: 'overview', hidden: true});
+    this.root = Object.assign(element('div', '', element('div', 'grid', this.#table), this.#summary, svg), {id: 'overview', hidden: true});
     drawing.after(this.root);
   }
 
@@ -36,11 +36,15 @@ export class OverviewView {
     this.root.hidden = false;
     document.body.classList.add('overview');
     const groups = [...model.groups, model.controller].filter(Boolean);
-    const nodes = frame.nodes.map(node => ({...node, name: scene.name(node.id)}));
-    this.#build(nodes, groups);
+    const sides = frame.sides.length > 1 ? frame.sides : [];
+    const sideOf = ({id}) => [...sides, {nodes: [id]}].findIndex(side => side.nodes.includes(id)); // Nodes that do not respond come last.
+    const nodes = frame.nodes.map(node => ({...node, name: scene.name(node.id)})).sort((one, other) => sideOf(one) - sideOf(other));
+    this.#build(nodes, groups, sides);
+    update(this.#summary, 'summary', frame.sentences.join('\n'));
+    this.#summary.hidden = !frame.sentences.length;
     nodes.forEach((node, i) => {
-      const state = describeNodeState(node, frame, scene.rules);
-      update(this.#headings[i].lastChild, ['up', 'older'].includes(state) ? 'state' : 'state bad', state);
+      const state = node.condition === 'up' && node.faultKinds.length ? `${node.faultKinds[0]} fault` : node.condition;
+      update(this.#headings[i].lastChild, state === 'up' ? 'state' : 'state bad', state);
       this.#headings[i].onclick = () => this.onSelect(this.#headings[i], {node});
     });
     groups.forEach((group, row) => {
@@ -58,9 +62,9 @@ export class OverviewView {
     });
   }
 
-  /** Rebuilds the table only if its nodes or groups have changed, which preserves the focus and clicks in progress. */
-  #build(nodes, groups) {
-    const structure = JSON.stringify([nodes, groups].map(list => list.map(({id, name}) => [id, name])));
+  /** Rebuilds the table only if its nodes, groups or sides have changed, which preserves the focus and clicks in progress. */
+  #build(nodes, groups, sides) {
+    const structure = JSON.stringify([sides, ...[nodes, groups].map(list => list.map(({id, name}) => [id, name]))]);
     if (structure === this.#structure) {
       return;
     }
@@ -79,7 +83,16 @@ export class OverviewView {
     });
     const headings = element('tr', '', header('col', 'group', 'group'), ...this.#headings.map(button => header('col', 'node', button)),
       header('col', 'number count', 'shards'), header('col', 'number rate', 'requests/s'));
-    this.#table.replaceChildren(element('thead', '', headings), element('tbody', '', ...rows));
+    let column = 0;
+    for (const side of sides.slice(0, -1)) {
+      column += side.nodes.length;
+      [headings, ...rows].forEach(row => row.children[column].classList.add('divided'));
+    }
+    const labels = sides.map(({nodes: members, text}) => Object.assign(header('col', 'side', element('div', '', text)), {colSpan: members.length, title: text}));
+    const columns = ['group', ...nodes.map(() => ''), 'count', 'rate'].map(name => element('col', name));
+    const head = element('thead', '', sides.length > 0 && element('tr', '', element('td', ''), ...labels), headings);
+    this.#table.replaceChildren(element('colgroup', '', ...columns), head, element('tbody', '', ...rows));
+    this.root.classList.toggle('partitioned', sides.length > 0);
     this.root.style.setProperty('--nodes', nodes.length);
     this.root.style.setProperty('--groups', groups.length);
   }
@@ -100,23 +113,6 @@ function highestCommitIndex(frame, groupId) {
   return Math.max(0, ...frame.nodes.map(node => replicaOf(node, groupId)?.committed ?? 0));
 }
 
-/** Returns the state of a node's process or, if the node is up, the fault that affects it. Links to an isolated node count only for that node. */
-function describeNodeState(node, {nodes, faults}, linkRules) {
-  if (node.state !== 'up') {
-    return node.state;
-  }
-  const rulesBetween = (one, other) => linkRules.filter(({from, to}) => from === one.id && to === other.id || from === other.id && to === one.id);
-  const isBlocked = (one, other) => rulesBetween(one, other).some(rule => rule.blocksLink);
-  const isIsolated = one => nodes.length > 1 && nodes.every(other => other.id === one.id || isBlocked(one, other));
-  if (isIsolated(node)) {
-    return 'cut off';
-  }
-  const faulty = nodes.filter(other => rulesBetween(node, other).length && !isIsolated(other));
-  const cutCount = faulty.filter(other => isBlocked(node, other)).length;
-  const [localVerb] = faults.flatMap(fault => fault.rules).map(rule => rule.split(' ')).find(([, target]) => target === String(node.id)) ?? [];
-  return cutCount ? `${cutCount} ${cutCount > 1 ? 'links' : 'link'} cut` : localVerb ? `${localVerb} fault` : faulty.length ? 'link fault' : 'up';
-}
-
 /**
  * Returns a cell's CSS class, its role and the number of committed entries that the replica is missing. Nodes are polled at different
  * times, so a replica lags only if it is missing an entry that was already committed in the earlier frame.
@@ -125,16 +121,15 @@ function describeReplica(node, group, frame, {committed, committedEarlier}) {
   const replica = replicaOf(node, group.id);
   if (!group.nodes.some(member => member.id === node.id)) {
     return {kind: 'none', role: ''};
-  } else if (!RESPONSIVE_STATES.has(node.state)) {
-    return {kind: 'down', role: 'down'};
+  } else if (!node.responds) {
+    return {kind: 'down', role: node.condition};
   } else if (!replica) {
     return {kind: 'other', role: 'joining'};
   }
-  const isSuperseded = frame.nodes.map(other => replicaOf(other, group.id)).some(other => other?.role === 'leader' && other.term > replica.term);
   const lag = replica.committed < committedEarlier ? Math.max(0, committed - replica.committed) : 0;
-  if (replica.role === 'leader' && isSuperseded) {
+  if (replica.role === 'leader' && node.id !== group.leaderId) {
     return {kind: 'superseded', role: 'old leader', lag};
   }
-  const role = replica.role === 'pre-candidate' ? 'candidate' : replica.role;
+  const {role} = replica;
   return {kind: ['leader', 'follower'].includes(role) ? role : 'other', role, lag: role === 'leader' ? 0 : lag};
 }

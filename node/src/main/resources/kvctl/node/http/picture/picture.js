@@ -389,6 +389,9 @@ function groupStatus(scene, frame) {
   const {group: {id, name: fullName}, leader, members} = scene;
   const name = truncate(fullName, 90, 17, 700);
   const quorum = frame.groups?.find(each => each.id === id); // Missing on a node's home page, which has only a partial view.
+  if (quorum?.state === 'full') {
+    return [`${id ? name : 'the controller'} is full: writes fail`, true];
+  }
   if (id === 0 && quorum) { // Clients do not write to the controller, and its name is too long for the sentences below.
     return quorum.spare < 0 ? ['the controller has no majority', true] : leader ? ['the controller is available', false] : ['the controller has no leader', true];
   }

@@ -19,18 +19,19 @@ export function hashTag(key) {
   return /^[^{]*\{([^}]*)}/.exec(key)?.[1];
 }
 
-/** Builds the model. `leaderOf(groupId)` returns the frame's node that leads a group, or null. */
+/** Builds the model. `leaderOf(groupId)` returns the frame's node that leads a group, for frames without a diagnosis. */
 export function buildModel(map, frame, leaderOf) {
   const nodeName = id => map.nodes.find(node => node.id === id)?.name ?? `node ${id}`;
   const all = map.groups.toSorted((one, other) => one.id - other.id).map(({id, name, nodes}) => {
-    const leader = leaderOf(id);
+    const diagnosis = frame.groups?.find(each => each.id === id);
+    const leaderId = diagnosis ? diagnosis.leader : leaderOf(id)?.id;
     const isKnown = !!frame.groups || frame.nodes.some(node => node.replicas.some(replica => replica.group === id));
-    const hasNoMajority = frame.groups?.find(each => each.id === id)?.spare < 0;
     return {
       id, name, ...groupStyle(name), shards: 0, keys: 0, bytes: 0, rate: 0,
-      leader: leader && !hasNoMajority ? nodeName(leader.id) : null,
+      leaderId,
+      leader: leaderId ? nodeName(leaderId) : null,
       isKnown,
-      problem: hasNoMajority ? 'no majority' : isKnown && !leader ? 'no leader' : '',
+      problem: diagnosis ? (diagnosis.leader && diagnosis.state !== 'full' ? '' : diagnosis.state) : isKnown && !leaderId ? 'no leader' : '',
       nodes: nodes.map(nodeId => ({
         id: nodeId, name: nodeName(nodeId), isDown: !['up', 'older', 'unseen'].includes(frame.nodes.find(node => node.id === nodeId)?.state),
       })),
@@ -66,6 +67,11 @@ function findHotShard(shards) {
   return second && first.rate >= 10 && share >= 0.25 && first.rate >= 3 * second.rate ? {shard: first, share} : null;
 }
 
+/** Returns a group's problem with its verb, such as 'has no majority' or 'is full'. */
+export function describeProblem({problem}) {
+  return `${problem.startsWith('no ') ? 'has' : 'is'} ${problem}`;
+}
+
 /** Returns the text for the page header, and whether it reports a problem. */
 export function describeAvailability({map, shards, groups, controller, hasLoad}) {
   const available = shards.filter(shard => shard.isAvailable).length;
@@ -73,7 +79,7 @@ export function describeAvailability({map, shards, groups, controller, hasLoad})
     return [`${groups.every(group => group.isKnown) ? '' : 'at most '}${available} of ${formatCount(shards.length, 'shard')} available`, true];
   }
   if (controller?.problem) {
-    return [`the controller has ${controller.problem}`, true];
+    return [`the controller ${describeProblem(controller)}`, true];
   }
   if (!groups.every(group => group.isKnown) || !hasLoad && shards.some(shard => shard.target)) { // One node cannot tell.
     return [`${formatCount(shards.length, 'shard')} · configuration ${map.number}`, false];

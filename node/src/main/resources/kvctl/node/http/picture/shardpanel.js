@@ -1,5 +1,5 @@
 import {formatCount} from './drawing.js';
-import {SLOT_COUNT, hashTag} from './shardmodel.js';
+import {SLOT_COUNT, hashTag, describeProblem} from './shardmodel.js';
 
 /** Builds the text of the shards view. Each exported `describe` function returns the children of one section. */
 export const PHASES = ['copy', 'catch-up', 'freeze', 'hand-over', 'delete'];
@@ -57,7 +57,7 @@ export function describeLegend({map, shards}) {
 
 export function describeNotices({map, shards, controller, hotShard, hasLoad}) {
   return [
-    controller?.problem && element('p', 'bad', `The controller has ${controller.problem}: no shard can change its group.`),
+    controller?.problem && element('p', 'bad', `The controller ${describeProblem(controller)}: no shard can change its group.`),
     hotShard && element('p', 'hot', element('b', '', `Shard ${hotShard.shard.id} is hot:`),
       ` ${formatPercent(hotShard.share)} of all requests${hotShard.shard.server ? `, served by ${hotShard.shard.server.name}` : ''}.`),
     map.pauseAt && !shards.some(shard => shard.target || shard.move?.phase) &&
@@ -94,7 +94,7 @@ export function describeMigration(model, preferredIds) {
   }[move?.phase] ?? (model.hasLoad && owner ? `${from} still serves it. ${map.paused ? 'Migrations are paused.' : 'No phase is reported yet.'}` : '');
   const stalled = [server, target, owner].find(group => group?.problem);
   return {title, shard, groups: groups.every(Boolean) ? groups : null, isBlocked: !shard.isAvailable,
-    text: stalled ? `${stalled.name} has ${stalled.problem}. ${shard.isAvailable ? `${server.name} serves the shard.` : "The shard's clients wait."}` : text};
+    text: stalled ? `${stalled.name} ${describeProblem(stalled)}. ${shard.isAvailable ? `${server.name} serves the shard.` : "The shard's clients wait."}` : text};
 }
 
 function formatOutage({outage, atLeast}) {

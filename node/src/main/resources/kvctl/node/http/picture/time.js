@@ -225,7 +225,7 @@ function describeGroupEvent(scene, event, nodeName, isSlow) {
 /** Describes a node state change or a fault. Every node reports the same fault, so duplicates return null. */
 function describeNodeEvent(scene, event, nodeName, lastReportedAt) {
   if (event.kind === 'state') {
-    return {up: `${nodeName} is back`, older: `${nodeName} is back`, silent: `${nodeName} does not respond`, paused: `${nodeName} is paused`,
+    return {up: `${nodeName} is back`, older: `${nodeName} is back`, silent: `${nodeName} is not responding`, paused: `${nodeName} is paused`,
       starting: `${nodeName} is starting`}[event.text] ??
       `${nodeName} is ${event.text === 'killed' ? 'killed' : event.text === 'stopped' ? 'stopped' : 'down'}`;
   }
