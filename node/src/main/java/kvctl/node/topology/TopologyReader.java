@@ -252,7 +252,10 @@ final class TopologyReader {
             }
             Map<String, Field> entries = hasNoValue(field)
                     ? Map.of()
-                    : parseFields(TopologyShortForms.expandAddress(field.value()), "node '" + name + "'", allowed);
+                    : parseFields(
+                            TopologyShortForms.expandNode(field.value(), source::reportProblem),
+                            "node '" + name + "'",
+                            allowed);
             String host =
                     source.parseScalarField(entries, "host", Topology.DEFAULT_HOST, TopologyValueCodec::parseHost);
             int port = source.parseScalarField(
@@ -388,7 +391,8 @@ final class TopologyReader {
     }
 
     /**
-     * Converts {@code g1: {nodes: [a]}} or {@code g1: {members: [a]}} to {@code g1: [a]}, and reports any other fields.
+     * Converts {@code g1: {nodes: [a]}} to {@code g1: [a]}, and reports any other fields. The field may also be
+     * called {@code members} or {@code replicas}.
      *
      * @return null if the group has only unknown fields
      */
@@ -397,11 +401,15 @@ final class TopologyReader {
             return group;
         }
         Field list = null;
+        String listName = null;
         for (Field field : indexFieldsByName(mapping).values()) {
-            if (field.name().equals("nodes") || field.name().equals("members")) {
+            if (List.of("nodes", "members", "replicas").contains(field.name())) {
                 if (list != null) {
-                    source.reportProblem(field.position(), "'members' and 'nodes' mean the same; remove one of them.");
+                    source.reportProblem(
+                            field.position(),
+                            "'" + field.name() + "' and '" + listName + "' mean the same; remove one of them.");
                 }
+                listName = field.name();
                 list = new Field(group.position(), group.name(), field.value(), false);
             } else if (nodeIds.containsKey(field.name())) {
                 return group; // The nodes are in braces instead of brackets, which the caller reports.

@@ -23,8 +23,34 @@ final class TopologyShortForms {
 
     private TopologyShortForms() {}
 
+    /** Expands a node's address, which is its whole value or its field {@code address}, into a host and a port. */
+    static YamlValue expandNode(YamlValue node, BiConsumer<Position, String> reportProblem) {
+        if (!(node instanceof Mapping mapping)) {
+            return expandAddress(node);
+        }
+        List<Field> fields = new ArrayList<>(mapping.fields());
+        Field address = fields.stream()
+                .filter(field -> field.name().equals("address"))
+                .findFirst()
+                .orElse(null);
+        if (address == null) {
+            return node;
+        }
+        fields.remove(address);
+        if (address.value() instanceof Scalar value && value.text() == null) {
+            return new Mapping(node.position(), fields);
+        } else if (findScalar(fields, "host") != null || findScalar(fields, "port") != null) {
+            reportProblem.accept(address.position(), "give either 'address', or 'host' and 'port', but not both.");
+        } else if (expandAddress(address.value()) instanceof Mapping hostAndPort) {
+            fields.addAll(hostAndPort.fields());
+        } else {
+            reportProblem.accept(address.value().position(), "'address' must be HOST:PORT, such as 127.0.0.1:7101.");
+        }
+        return new Mapping(node.position(), fields);
+    }
+
     /** Expands {@code HOST:PORT} or {@code PORT} into the fields of a node. Returns any other value unchanged. */
-    static YamlValue expandAddress(YamlValue value) {
+    private static YamlValue expandAddress(YamlValue value) {
         Matcher address = ADDRESS.matcher(value instanceof Scalar scalar && scalar.text() != null ? scalar.text() : "");
         if (!address.matches()) {
             return value;
@@ -52,7 +78,10 @@ final class TopologyShortForms {
     static @Nullable Mapping expandList(Field section, Sequence list, BiConsumer<Position, String> reportProblem) {
         List<Field> entries = new ArrayList<>();
         for (YamlValue item : list.items()) {
-            Field entry = toEntry(item);
+            Field entry = toEntry(item, reportProblem);
+            if (section.name().equals("nodes") && isUnnamedAddress(item)) {
+                entry = new Field(item.position(), defaultName(section, entries.size() + 1), item, false);
+            }
             if (entry == null) {
                 reportProblem.accept(
                         item.position(),
@@ -65,23 +94,47 @@ final class TopologyShortForms {
         return new Mapping(list.position(), entries);
     }
 
+    /** Returns whether a list item is {@code HOST:PORT} or {@code {address: HOST:PORT}}. A bare number is a name. */
+    private static boolean isUnnamedAddress(YamlValue item) {
+        if (item instanceof Mapping mapping) {
+            return findScalar(mapping.fields(), "address") != null
+                    && findScalar(mapping.fields(), "name") == null
+                    && findScalar(mapping.fields(), "id") == null;
+        }
+        return item instanceof Scalar scalar
+                && expandAddress(item) instanceof Mapping
+                && scalar.text().contains(":");
+    }
+
     /** Converts a list item of the form {@code a}, {@code {name: a, port: 1}} or {@code a: {port: 1}}. */
-    private static @Nullable Field toEntry(YamlValue item) {
+    private static @Nullable Field toEntry(YamlValue item, BiConsumer<Position, String> reportProblem) {
         if (item instanceof Scalar name && name.text() != null) {
             return entryWithoutValue(name.position(), name.text());
         }
-        List<Field> fields = item instanceof Mapping mapping ? mapping.fields() : List.of();
+        List<Field> fields = new ArrayList<>(item instanceof Mapping mapping ? mapping.fields() : List.of());
+        Field name = findScalar(fields, "name");
+        Field id = findScalar(fields, "id");
+        if (name == null && id == null) {
+            return fields.size() == 1 && !(fields.get(0).value() instanceof Scalar) ? fields.get(0) : null;
+        } else if (name != null && id != null) {
+            reportProblem.accept(id.position(), "'id' and 'name' mean the same; remove one of them.");
+        }
+        fields.remove(name);
+        fields.remove(id);
+        Scalar text = (Scalar) (name != null ? name : id).value();
+        return fields.isEmpty()
+                ? entryWithoutValue(text.position(), text.text())
+                : new Field(text.position(), text.text(), new Mapping(item.position(), fields), false);
+    }
+
+    /** Returns the first field of that name that has a scalar value, or null if there is none. */
+    private static @Nullable Field findScalar(List<Field> fields, String name) {
         for (Field field : fields) {
-            if (field.name().equals("name") && field.value() instanceof Scalar name && name.text() != null) {
-                List<Field> others = new ArrayList<>(fields);
-                others.remove(field);
-                if (others.isEmpty()) {
-                    return entryWithoutValue(name.position(), name.text());
-                }
-                return new Field(name.position(), name.text(), new Mapping(item.position(), others), false);
+            if (field.name().equals(name) && field.value() instanceof Scalar value && value.text() != null) {
+                return field;
             }
         }
-        return fields.size() == 1 && !(fields.get(0).value() instanceof Scalar) ? fields.get(0) : null;
+        return null;
     }
 
     private static Field entryWithoutValue(Position at, String name) {

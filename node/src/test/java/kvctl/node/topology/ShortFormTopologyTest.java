@@ -25,6 +25,10 @@ class ShortFormTopologyTest {
                 "{ nodes: 2, groups: [{ name: g1, nodes: [n1, n2] }] }           | 2 | 1",
                 "{ nodes: 2, groups: [{ name: g1, members: [n1, n2] }] }         | 2 | 1",
                 "{ nodes: 2, groups: { g1: { nodes: [n1, n2] } } }               | 2 | 1",
+                "{ nodes: 2, groups: [{ id: g1, replicas: [n1, n2] }] }          | 2 | 1",
+                "{ nodes: [{ id: n1 }, { id: n2, port: 7102 }] }                 | 2 | 2",
+                "{ nodes: ['127.0.0.1:7101', { address: '127.0.0.1:7102' }] }    | 2 | 2",
+                "{ nodes: { n1: { address: '127.0.0.1:7101' } } }                | 1 | 2",
                 "{ nodes: 5, replicas: 3 }                                       | 5 | 2",
             })
     void shortFormEqualsTheCommandLineOptions(String yaml, int nodes, int groups) {
@@ -79,6 +83,21 @@ class ShortFormTopologyTest {
     }
 
     @Test
+    void addressesEqualHostsAndPorts() {
+        assertThat(Topology.parse("t", "nodes: ['db:1', { name: b, address: '[::1]:2', heap: 96m }]"))
+                .isEqualTo(Topology.parse(
+                        "t", "nodes: { n1: { host: db, port: 1 }, b: { host: '::1', port: 2, heap: 96m } }"));
+    }
+
+    @Test
+    void namesThatResembleAddressesOrFieldsRemainNames() {
+        assertThat(Topology.parse("t", "nodes: [7301, { id: { port: 1 } }, { address: { port: 2 } }]")
+                        .nodes())
+                .extracting(Topology.Node::name)
+                .containsExactly("7301", "id", "address");
+    }
+
+    @Test
     void externalProgramAcceptsNodeCount() {
         assertThat(Topology.parse("t", "nodes: 2\nprogram: ./raft").groups())
                 .extracting(Topology.Group::nodeIds)
@@ -106,6 +125,10 @@ class ShortFormTopologyTest {
                 "{ nodes: 1, groups: [{ name: g1, node: [n1] }] } | unknown field 'node' in group 'g1'. A group has only the field 'nodes'.",
                 "{ nodes: 1, groups: { g1: { nodes: [n1], members: [n1] } } } | 'members' and 'nodes' mean the same; remove one of them.",
                 "{ nodes: 1, groups: { g1: { n1 } } } | group 'g1' must be a list of nodes, such as [n1].",
+                "{ nodes: 1, groups: { g1: { nodes: [n1], replicas: [n1] } } } | 'replicas' and 'nodes' mean the same; remove one of them.",
+                "{ nodes: [{ name: a, id: b }] }    | 'id' and 'name' mean the same; remove one of them.",
+                "{ nodes: { a: { address: 'db:1', port: 2 } } } | give either 'address', or 'host' and 'port', but not both.",
+                "{ nodes: { a: { address: db } } }  | 'address' must be HOST:PORT, such as 127.0.0.1:7101.",
                 "{ nodes: [a, a] }                  | duplicate field 'a', first in line 1.",
                 "{ nodes: [{ port: 1 }] }           | each entry of 'nodes' needs a name, such as '- name: n1'.",
                 "{ nodes: [{ name: a, prot: 1 }] }  | unknown field 'prot'. Did you mean 'port'?",
