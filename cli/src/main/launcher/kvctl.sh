@@ -140,9 +140,10 @@ for _kv_each in "$@"; do
     --prefix) _kv_plain="" _kv_heap="" ;; # May scan, so it needs the same heap as scan.
     --program | --program=*) _kv_plain="" _kv_startup_opts=$_kv_quick_jit ;; # Leaves the CPUs to the program.
     -*) _kv_plain= ;;
-    run | check | nemesis | simulate | verify | bench) _kv_startup_opts="" _kv_heap="" ;;
+    benchmark | run | check | nemesis | simulate | verify | bench) _kv_startup_opts="" _kv_heap="" ;;
     import) _kv_startup_opts= ;;
-    scan | keys | export) _kv_heap= ;; # These buffer one page per shard, with values of up to 4 MiB.
+    # These commands and their synonyms buffer one page per shard, with values of up to 4 MiB.
+    scan | keys | export | SCAN | KEYS | ls | list | dir | dump | count | dbsize) _kv_heap= ;;
   esac
 done
 if [ -n "$_kv_lock" ] && [ "$_kv_each" = -- ]; then

@@ -18,6 +18,7 @@ import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.HelpPrinter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.WriteRequest;
+import kvctl.cli.core.syntax.CommandSynonyms;
 import kvctl.cli.core.syntax.CommandTable;
 import kvctl.cli.core.syntax.InterruptPolicy;
 import kvctl.cli.core.syntax.Tokenizer;
@@ -53,10 +54,35 @@ public final class CommandDispatcher implements CommandRunner {
         return runTopLevel(false, args);
     }
 
-    private int runTopLevel(boolean isProcessCommandLine, String... args) {
+    private int runTopLevel(boolean isProcessCommandLine, String... typed) {
+        String[] args = resolveSynonyms(typed);
         shell.setProcessCommandLine(isProcessCommandLine);
         shell.resetSettings();
         return expandTildesAndExecute(cachedTreeFor(args), args);
+    }
+
+    @Override
+    public String[] resolveSynonyms(String... args) {
+        return CommandSynonyms.resolve(args, this::isRejected);
+    }
+
+    /** Returns whether the parser rejects the command line or, if {@code option} is not null, that option in it. */
+    private boolean isRejected(String[] args, @Nullable String option) {
+        int at = CommandTable.indexOfCommand(args);
+        if (!args[at].startsWith("-") && !CommandTable.isTopLevelCommand(args[at])) {
+            return option == null;
+        }
+        try {
+            // A cached tree may belong to a running command, whose fields the parser would reset.
+            ExecutionStrategy.rejectUnknownOptions(
+                    List.of(args),
+                    ExecutionStrategy.lastCommandOf(
+                            buildTree(findCommandName(args)).parseArgs(args)));
+            return false;
+        } catch (CommandLine.ParameterException e) {
+            return option == null
+                    || !e.getCommandLine().getCommandSpec().optionsMap().containsKey(option);
+        }
     }
 
     private int expandTildesAndExecute(CommandLine tree, String... args) {
@@ -124,7 +150,7 @@ public final class CommandDispatcher implements CommandRunner {
 
     @Override
     public int runNested(String... rawArgs) {
-        String[] args = CommandLineExecutor.stripPastedPrompt(rawArgs);
+        String[] args = resolveSynonyms(CommandLineExecutor.stripPastedPrompt(rawArgs));
         shell.setProcessCommandLine(false);
         GlobalSettings outerSettings = shell.settings();
         GlobalSettings base = shell.baseSettings();
@@ -144,7 +170,8 @@ public final class CommandDispatcher implements CommandRunner {
     }
 
     @Override
-    public int validateArguments(String... args) {
+    public int validateArguments(String... typed) {
+        String[] args = resolveSynonyms(typed);
         try {
             cachedTreeFor(args).parseArgs(args);
             return 0;
@@ -261,18 +288,9 @@ public final class CommandDispatcher implements CommandRunner {
         if (args.length == 1 && (args[0].equals("--help") || args[0].equals("-h"))) {
             return "help";
         }
-        for (int i = 0; i < args.length; i++) {
-            String arg = args[i];
-            switch (arg) {
-                case "-c", "--cluster", "--token-file", "--tls", "-o", "--output", "--color", "--timeout" -> i++;
-                case "-q", "--quiet", "--no-header", "--no-pager", "--debug" -> {}
-                default -> {
-                    boolean needsFullTree = arg.equals("help") && i < args.length - 1;
-                    return CommandTable.isTopLevelCommand(arg) && !needsFullTree ? arg : null;
-                }
-            }
-        }
-        return null;
+        int at = CommandTable.indexOfCommand(args);
+        boolean needsFullTree = at == args.length || args[at].equals("help") && at < args.length - 1;
+        return !needsFullTree && CommandTable.isTopLevelCommand(args[at]) ? args[at] : null;
     }
 
     /**
@@ -326,10 +344,7 @@ public final class CommandDispatcher implements CommandRunner {
             CommandSpec root = result.commandSpec().root();
             RootCommand options = (RootCommand) root.userObject();
             shell.applySettings(options.overrideWithGlobalOptions(shell.baseSettings()));
-            CommandLine.ParseResult last = result;
-            while (last.hasSubcommand()) {
-                last = last.subcommand();
-            }
+            CommandLine.ParseResult last = lastCommandOf(result);
             if (options.isHelpRequested()) {
                 return HelpPrinter.showCommandHelp(shell, last.commandSpec());
             }
@@ -353,6 +368,10 @@ public final class CommandDispatcher implements CommandRunner {
                 shell.setInterruptPolicy(row.interruptPolicy());
             }
             return new CommandLine.RunLast().execute(result);
+        }
+
+        private static CommandLine.ParseResult lastCommandOf(CommandLine.ParseResult result) {
+            return result.hasSubcommand() ? lastCommandOf(result.subcommand()) : result;
         }
 
         private void checkFormatAndStoreSupported(CommandSpec command, CommandTable.@Nullable CommandInfo row) {

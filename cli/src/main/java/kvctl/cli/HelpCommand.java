@@ -3,8 +3,10 @@ package kvctl.cli;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.Callable;
+import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.shell.HelpPrinter;
 import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.CommandSynonyms;
 import kvctl.cli.core.syntax.CommandTable;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
@@ -26,7 +28,7 @@ import picocli.CommandLine.Parameters;
             "  Show help for one command:",
             "    kvctl help put",
             "  List the commands that inject faults:",
-            "    kvctl help break",
+            "    kvctl help faults",
             "  List all commands with their summaries, and the global options:",
             "    kvctl help --all",
             "  List the exit codes:",
@@ -36,6 +38,7 @@ final class HelpCommand implements Callable<Integer> {
     private static final int EXIT_CODE_COLUMNS_WIDTH = 23;
 
     private final Shell shell;
+    private final CommandRunner commands;
 
     @CommandLine.Spec
     private CommandSpec spec;
@@ -43,14 +46,15 @@ final class HelpCommand implements Callable<Integer> {
     @Parameters(
             paramLabel = "COMMAND",
             arity = "0..*",
-            description = "A command, a command group, exit-codes, prompt, or a term such as shard or leader.")
+            description = "A command, a topic, exit-codes, prompt, or a term such as shard or leader.")
     private @Nullable List<String> topics;
 
     @Option(names = "--all", description = "List all commands with their summaries, and the global options.")
     private boolean all;
 
-    HelpCommand(Shell shell) {
+    HelpCommand(Shell shell, CommandRunner commands) {
         this.shell = shell;
+        this.commands = commands;
     }
 
     @Override
@@ -64,28 +68,30 @@ final class HelpCommand implements Callable<Integer> {
             return 0;
         }
         CommandSpec command = spec.root();
-        if (topics != null && !CommandTable.isTopLevelCommand(topics.get(0).toLowerCase(Locale.ROOT))) {
-            String topic = String.join(" ", topics);
-            for (CommandTable.HelpGroup group : CommandTable.helpGroups()) {
-                if (group.name().equals(topic)) {
-                    return HelpPrinter.showHelpGroup(shell, command, group);
+        List<String> names = topics == null ? List.of() : topics;
+        String topic = String.join(" ", names);
+        for (CommandTable.HelpGroup group : CommandTable.helpGroups()) {
+            if (group.name().equals(topic) || group.aliases().contains(topic)) {
+                if (CommandTable.isTopLevelCommand(topic)) {
+                    HelpPrinter.showCommandHelp(
+                            shell, command.subcommands().get(topic).getCommandSpec());
+                    shell.console().println("");
                 }
-            }
-            if (HelpTopics.printTopic(shell, topic)) {
-                return 0;
-            }
-            UserException explained = GuessedCommandHints.explainUnknownCommand(topics, "kvctl help");
-            if (explained != null) {
-                throw UserException.usage(explained.getMessage(), "kvctl help");
+                return HelpPrinter.showHelpGroup(shell, command, group);
             }
         }
-        for (String name : topics == null ? List.<String>of() : topics) {
+        if (!CommandTable.isTopLevelCommand(topic.toLowerCase(Locale.ROOT)) && HelpTopics.printTopic(shell, topic)) {
+            return 0;
+        }
+        String[] resolved = commands.resolveSynonyms(names.toArray(String[]::new));
+        CommandTable.CommandInfo synonym = names.equals(List.of(resolved)) ? null : CommandTable.lookup(resolved);
+        for (String name : synonym == null ? names : List.of(synonym.name().split(" "))) {
             CommandLine next = command.subcommands()
                     .getOrDefault(name, command.subcommands().get(name.toLowerCase(Locale.ROOT)));
             if (next == null) {
-                throw UserException.usage(
-                        "Unknown command '" + name + "'." + TypoSuggestions.suggestCommand(shell, command, name),
-                        "kvctl help");
+                String suggestion =
+                        TypoSuggestions.suggestCommand(shell, command, name, CommandSynonyms.findAdvice(names));
+                throw UserException.usage("Unknown command '" + name + "'." + suggestion, "kvctl help");
             }
             command = next.getCommandSpec();
         }

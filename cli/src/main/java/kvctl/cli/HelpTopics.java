@@ -134,7 +134,7 @@ final class HelpTopics {
                     List.of()),
             new Term(
                     "learner", "a replica that is still copying the data. It does not vote", "help replica", List.of()),
-            new Term("fault", "a failure that was injected on purpose; `heal` removes it", "help break", List.of()));
+            new Term("fault", "a failure that was injected on purpose; `heal` removes it", "help faults", List.of()));
 
     private static final String PROMPT_LEGEND = """
             demo>                         connected to the cluster demo, and all is well

@@ -9,7 +9,9 @@ import java.util.function.Predicate;
 import kvctl.cli.command.repl.MetaCommands;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
+import kvctl.cli.core.syntax.CommandSynonyms;
 import kvctl.cli.core.syntax.CommandTable;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Model.CommandSpec;
 
 /**
@@ -17,16 +19,6 @@ import picocli.CommandLine.Model.CommandSpec;
  * command or option that modifies data or injects a fault is suggested only for a single typo in its own name.
  */
 final class TypoSuggestions {
-    /**
-     * Command names from other tools that have no kvctl equivalent, or more than one. They never get a spelling
-     * suggestion.
-     */
-    private static final List<String> NAMES_WITHOUT_EQUIVALENT =
-            List.of("clear", "head", "heap", "lease", "mode", "more", "parse", "snapshot", "step");
-
-    private static final List<String> CLUSTER_NAMES_WITHOUT_EQUIVALENT =
-            List.of("clear", "purge", "delete", "rm", "remove", "destroy");
-
     private static final Set<String> DANGEROUS_OPTIONS =
             Set.of("--all", "--apply", "--insecure", "--no-keep-quorum", "--prefix", "--purge", "--yes");
 
@@ -35,34 +27,24 @@ final class TypoSuggestions {
     /**
      * Returns {@code " Did you mean 'x'?"} for an unknown command, or an empty string if there is no suitable
      * suggestion.
+     *
+     * @param advice the advice of the table of synonyms, which takes precedence over the spelling
      */
-    static String suggestCommand(Shell shell, CommandSpec parent, String input) {
+    static String suggestCommand(
+            Shell shell, CommandSpec parent, String input, CommandSynonyms.@Nullable Advice advice) {
         String typed = normalizeFullWidth(input).toLowerCase(Locale.ROOT).replaceFirst("^[$%>#*\u2022]+", "");
         boolean isRoot = parent.parent() == null;
         if (isRoot && shell.isRepl() && !typed.equals("set") && MetaCommands.NAMES.contains("\\" + typed)) {
-            return formatDidYouMean(List.of("\\" + typed));
+            return formatDidYouMean("\\" + typed);
+        }
+        if (advice != null) {
+            return formatDidYouMean(advice.command());
         }
         List<String> candidates = new ArrayList<>(parent.subcommands().keySet());
         if (isRoot && shell.isRepl()) {
             candidates.addAll(List.of("history", "clear"));
         }
-        boolean isCluster = parent.name().equals("cluster");
-        boolean isFromOtherTool =
-                (isCluster ? CLUSTER_NAMES_WITHOUT_EQUIVALENT : NAMES_WITHOUT_EQUIVALENT).contains(typed);
-        List<String> translated = new ArrayList<>();
-        for (CommandTable.CommandInfo row : CommandTable.commands()) {
-            if ((isCluster ? row.subcommandSynonyms() : row.synonyms()).contains(typed)) {
-                isFromOtherTool = true;
-                String equivalent = isCluster ? row.name().substring("cluster ".length()) : row.name();
-                if (isRoot || candidates.contains(equivalent)) {
-                    translated.add(equivalent);
-                }
-            }
-        }
-        return formatDidYouMean(
-                isFromOtherTool
-                        ? translated
-                        : findClosestMatch(typed, candidates, name -> !isReadOnlyCommand(parent, isRoot, name)));
+        return formatDidYouMean(findClosestMatch(typed, candidates, name -> !isReadOnlyCommand(parent, isRoot, name)));
     }
 
     private static boolean isReadOnlyCommand(CommandSpec parent, boolean isRoot, String name) {
@@ -83,7 +65,8 @@ final class TypoSuggestions {
         return Normalizer.normalize(typed, Normalizer.Form.NFKC);
     }
 
-    private static List<String> findClosestMatch(String typed, List<String> candidates, Predicate<String> isHarmful) {
+    private static @Nullable String findClosestMatch(
+            String typed, List<String> candidates, Predicate<String> isHarmful) {
         String best = null;
         int bestRank = Integer.MAX_VALUE;
         for (String name : candidates) {
@@ -97,10 +80,10 @@ final class TypoSuggestions {
                 bestRank = rank;
             }
         }
-        return best == null ? List.of() : List.of(best);
+        return best;
     }
 
-    private static String formatDidYouMean(List<String> suggestions) {
-        return suggestions.isEmpty() ? "" : " Did you mean '" + String.join("' or '", suggestions) + "'?";
+    private static String formatDidYouMean(@Nullable String suggestion) {
+        return suggestion == null ? "" : " Did you mean '" + suggestion + "'?";
     }
 }

@@ -10,6 +10,7 @@ import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.shell.HelpPrinter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
+import kvctl.cli.core.syntax.CommandSynonyms;
 import kvctl.cli.core.syntax.CommandTable;
 import kvctl.cli.core.syntax.InvisibleCharacters;
 import kvctl.cli.core.syntax.PastedPromptDetector;
@@ -114,6 +115,8 @@ final class UsageErrorHandler
         String helpHint = escapedLine == null || error instanceof UnmatchedArgumentException
                 ? "kvctl help" + (name.equals("kvctl") ? "" : " " + name)
                 : DOUBLE_DASH_HINT + ": " + escapedLine;
+        CommandSynonyms.Advice advice = CommandSynonyms.findAdvice(args);
+        helpHint = advice == null || advice.hint() == null ? helpHint : advice.hint();
         if (error instanceof UnmatchedArgumentException unmatched
                 && !unmatched.getUnmatched().isEmpty()) {
             String arg = unmatched.getUnmatched().get(0);
@@ -200,14 +203,6 @@ final class UsageErrorHandler
     private UserException unmatchedArgumentError(
             CommandLine command, String arg, @Nullable String escapedLine, String helpHint, List<String> args) {
         String name = command.getCommandName();
-        if (name.equals("get") && arg.equals("--prefix")) {
-            List<String> keys =
-                    command.getCommandSpec().positionalParameters().get(0).originalStringValues();
-            return UserException.usage(
-                    "Unknown option '--prefix'.",
-                    "to read all keys with a prefix: "
-                            + CliText.commandForHint("scan", keys.isEmpty() ? "PREFIX" : keys.get(0), ""));
-        }
         if (arg.startsWith("-") && arg.length() > 1) {
             List<String> optionNames = new ArrayList<>();
             command.getCommandSpec().options().forEach(option -> optionNames.addAll(List.of(option.names())));
@@ -222,26 +217,19 @@ final class UsageErrorHandler
             }
             return UserException.usage("Unknown option '" + arg + "'." + dashHint, helpHint);
         }
+        CommandSynonyms.Advice advice = CommandSynonyms.findAdvice(args);
+        boolean hasHint = advice != null && advice.hint() != null;
         if (!command.getSubcommands().isEmpty()) {
-            int at = args.indexOf(arg);
-            UserException explained = command.getParent() != null || at < 0
-                    ? null
-                    : GuessedCommandHints.explainUnknownCommand(
-                            args.subList(at, args.size()),
-                            ("kvctl " + CliText.joinForHint(args.subList(0, at))).strip());
-            if (explained != null) {
-                return explained;
-            }
-            String suggestion = TypoSuggestions.suggestCommand(shell, command.getCommandSpec(), arg);
+            String suggestion = TypoSuggestions.suggestCommand(shell, command.getCommandSpec(), arg, advice);
             return UserException.usage(
                     "Unknown command '" + arg + "'" + describeLookalikeChar(arg) + "." + suggestion,
-                    suggestion.isEmpty() ? helpHint : null);
+                    suggestion.isEmpty() || hasHint ? helpHint : null);
         }
         return UserException.usage(
                 "Too many arguments for '" + name + "': '" + arg + "'.",
                 looksLikeGlobExpansion(command, args)
                         ? "the shell expands * to file names; keys are found by prefix: kvctl keys user:"
-                        : suggestQuotingValue(command.getCommandSpec(), args, helpHint));
+                        : hasHint ? helpHint : suggestQuotingValue(command.getCommandSpec(), args, helpHint));
     }
 
     /**
@@ -258,8 +246,7 @@ final class UsageErrorHandler
 
     /**
      * Returns a hint that repeats the command line with its value in quotes, if the extra arguments look like a value
-     * that contains spaces, or with the equivalent options if they are Redis options. Otherwise returns
-     * {@code helpHint}.
+     * that contains spaces. Otherwise returns {@code helpHint}.
      */
     private static String suggestQuotingValue(CommandSpec command, List<String> args, String helpHint) {
         int valueIndex = command.positionalParameters().size() - 1;
@@ -270,17 +257,6 @@ final class UsageErrorHandler
                 || !hasNoOptions
                 || first + valueIndex >= args.size()) {
             return helpHint;
-        }
-        int valueEnd = first + valueIndex + 1;
-        String options = GuessedCommandHints.translateSetOptions(args.subList(valueEnd, args.size()));
-        if (options != null) {
-            if (options.isEmpty() || !command.qualifiedName().equals("kvctl put")) {
-                return "the options of the Redis command SET do not apply here: " + helpHint;
-            }
-            String line = "kvctl " + CliText.joinForHint(args.subList(0, valueEnd));
-            return (options.contains("--if-version") ? "to store it only if the key is new: " : "to expire the key: ")
-                    + (line.length() < MAX_SUGGESTION_LENGTH ? line : "add")
-                    + options;
         }
         List<String> commandArgs = new ArrayList<>(args.subList(first, first + valueIndex));
         commandArgs.add(String.join(" ", args.subList(first + valueIndex, args.size())));

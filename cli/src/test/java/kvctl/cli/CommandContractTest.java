@@ -458,26 +458,9 @@ final class CommandContractTest extends FakeNodeTestBase {
 
     @Test
     void commandNamesFromOtherToolsSuggestKvctlEquivalent() {
-        Map<String, String> equivalents = Map.ofEntries(
-                Map.entry("set", "put"),
-                Map.entry("GET", "get"),
-                Map.entry("ls", "scan"),
-                Map.entry("del", "delete"),
-                Map.entry("cat", "get"),
-                Map.entry("ps", "status"),
-                Map.entry("stats", "status"),
-                Map.entry("leader", "status"),
-                Map.entry("partitions", "shards"),
-                Map.entry("list", "cluster list' or 'scan"),
-                Map.entry("up", "cluster up"),
-                Map.entry("down", "cluster down"),
-                Map.entry("web", "ui"),
-                Map.entry("logs", "cluster logs"),
-                Map.entry("use", "cluster use"));
+        Map<String, String> equivalents = Map.of("del", "delete", "partitions", "shards", "multi", "txn");
         equivalents.forEach((foreign, equivalent) ->
                 assertError(2, "Unknown command '" + foreign + "'. Did you mean '" + equivalent + "'?", foreign, "a"));
-        assertError(2, "Unknown command 'ls'. Did you mean 'list'?", "cluster", "ls");
-        assertError(2, "Unknown command 'logs'. Did you mean 'cluster logs'?", "help", "logs");
         assertThat(kv.run("version")).isZero();
         assertThat(kv.out()).startsWith("kvctl ");
     }
@@ -495,7 +478,7 @@ final class CommandContractTest extends FakeNodeTestBase {
         assertError(2, "Unknown command 'rm'.", "cluster", "rm");
         assertError(2, "Unknown command 'stat'.", "nemesis", "stat");
         assertError(2, "Unknown option '--urge'.", "cluster", "down", "--urge");
-        Map.of("stpo", "stop", "kil", "kill", "leav", "leave", "restrat", "restart", "ptu", "put", "KILL", "kill")
+        Map.of("stpo", "stop", "kil", "kill", "leav", "leave", "restrat", "restart", "ptu", "put", "KIL", "kill")
                 .forEach((typed, suggested) ->
                         assertError(2, "Unknown command '" + typed + "'. Did you mean '" + suggested + "'?", typed));
         assertError(2, "Unknown option '--purg'. Did you mean '--purge'?", "cluster", "down", "--purg");

@@ -14,6 +14,7 @@ import kvctl.cli.core.shell.GlobalSettings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CommandTable;
 import kvctl.cluster.process.CdsArchive;
+import kvctl.node.topology.Topology;
 import org.junit.jupiter.api.Test;
 import picocli.CommandLine;
 
@@ -29,9 +30,10 @@ final class HelpTest {
         assertThat(help.lines())
                 .hasSizeLessThan(24)
                 .allSatisfy(line -> assertThat(line).hasSizeLessThanOrEqualTo(80));
-        List<String> tokens = Arrays.asList(help.split("\\s+"));
+        List<String> tokens = Arrays.asList(help.split("[\\s,]+"));
         CommandTable.helpGroups()
                 .forEach(group -> assertThat(tokens).contains(group.name()).containsAll(group.commands()));
+        assertThat(help).contains("YAML");
         assertThat(kv.run("--help")).isZero();
         assertThat(kv.out()).isEqualTo(help);
         assertThat(kv.run("-h", "-o", "json")).isZero();
@@ -48,7 +50,7 @@ final class HelpTest {
         assertThat(kv.out()).contains("--timeout=TIME", "-f=FILE", "'kvctl help exit-codes'");
         assertThat(kv.run("help", "break")).isZero();
         assertThat(kv.out())
-                .startsWith("Break: inject and remove faults")
+                .startsWith("Faults: inject and remove faults")
                 .contains("\n  isolate ")
                 .doesNotContain("put");
         assertThat(kv.run("help", "start")).isZero();
@@ -56,6 +58,33 @@ final class HelpTest {
         kv.env.put("COLUMNS", "80");
         kv.run("help", "--all");
         assertThat(kv.out().lines()).allSatisfy(line -> assertThat(line).hasSizeLessThanOrEqualTo(80));
+    }
+
+    @Test
+    void topicsKeepTheirEarlierNames() {
+        Map.of("judge", "testing", "care", "operations", "look", "monitoring", "nodes", "sharding", "learn", "learning")
+                .forEach((earlier, name) -> {
+                    assertThat(kv.run("help", name)).isZero();
+                    String topic = kv.out();
+                    assertThat(kv.run("help", earlier)).isZero();
+                    assertThat(kv.out()).isEqualTo(topic);
+                });
+        assertThat(kv.run("help", "faults")).isZero();
+        assertThat(kv.out()).contains("Usage: kvctl faults", "Faults: inject and remove faults");
+    }
+
+    @Test
+    void helpAcceptsSynonyms() {
+        assertThat(kv.run("help", "add", "node")).isZero();
+        assertThat(kv.out()).contains("Usage: kvctl node add");
+    }
+
+    @Test
+    void helpTopologyShowsValidFile() {
+        assertThat(kv.run("help", "topology")).isZero();
+        String yaml =
+                kv.out().substring(kv.out().indexOf("    nodes:"), kv.out().indexOf("  Write a commented"));
+        assertThat(Topology.parse("lab.yaml", yaml).nodes()).hasSize(5);
     }
 
     @Test
@@ -120,12 +149,12 @@ final class HelpTest {
      */
     @Test
     void launcherScriptListsAllCpuIntensiveCommands() throws IOException {
-        CommandTable.HelpGroup judge = CommandTable.helpGroups().stream()
-                .filter(group -> group.name().equals("judge"))
+        CommandTable.HelpGroup testing = CommandTable.helpGroups().stream()
+                .filter(group -> group.name().equals("testing"))
                 .findFirst()
                 .orElseThrow();
         assertThat(Files.readString(Path.of("src/main/launcher/kvctl.sh")))
-                .contains(" run | " + String.join(" | ", judge.commands()) + ")");
+                .contains(" run | " + String.join(" | ", testing.commands()) + ")");
     }
 
     /**
@@ -141,10 +170,7 @@ final class HelpTest {
         assertThat(Files.readString(Path.of("src/main/launcher/kvctl.sh"))).contains("  " + casePattern + ")");
     }
 
-    /**
-     * Every command class listed in {@code CommandTable} must be instantiable, and the getting-started commands in the
-     * help overview must parse.
-     */
+    /** Every command class listed in {@code CommandTable} must be instantiable. */
     @Test
     void commandTableMatchesCommandTree() {
         CommandDispatcher commands =
@@ -154,10 +180,5 @@ final class HelpTest {
                 .containsExactlyElementsOf(CommandTable.helpGroups().stream()
                         .flatMap(group -> group.commands().stream())
                         .toList());
-        for (CommandTable.BeginnerCommand first : CommandTable.beginnerCommands()) {
-            assertThat(commands.validateArguments(first.commandLine().split(" ")))
-                    .as(first.commandLine())
-                    .isZero();
-        }
     }
 }

@@ -65,7 +65,7 @@ final class HintSafetyTest extends FakeNodeTestBase {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"put s v NX", "put s v XX", "put s v KEEPTTL", "put s v EXAT 17 GET", "append s v EX 10"})
+    @ValueSource(strings = {"put s v XX", "put s v KEEPTTL", "put s v EXAT 17 GET", "append s v EX 10"})
     void redisOptionsAreNotSuggestedAsPartOfValue(String line) {
         assertThat(kv.run(line.split(" "))).isEqualTo(2);
         assertThat(kv.err()).doesNotContain("'v ");

@@ -12,6 +12,7 @@ import kvctl.cli.command.launch.LocalNodeStarter;
 import kvctl.cli.command.launch.StartupProgressPrinter;
 import kvctl.cli.command.topology.TopologyDiff;
 import kvctl.cli.command.topology.UnappliedChanges;
+import kvctl.cli.core.options.TildeExpansion;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.RowWriter;
@@ -77,7 +78,10 @@ final class ClusterUpCommand implements Callable<Integer> {
     private final Shell shell;
     private final CommandRunner commands;
 
-    @Parameters(paramLabel = "NAME", arity = "0..1", description = "The name of an existing cluster.")
+    @Parameters(
+            paramLabel = "NAME",
+            arity = "0..1",
+            description = "The name of an existing cluster, or a topology file.")
     private @Nullable String existingName;
 
     @Option(
@@ -149,6 +153,10 @@ final class ClusterUpCommand implements Callable<Integer> {
     public Integer call() throws IOException {
         long waitMs = LocalNodeStarter.startTimeoutMs(shell, wait);
         Path home = KvctlHome.locate(shell.console().env());
+        if (file == null && existingName != null && isTopologyFile(home, existingName)) {
+            file = Path.of(TildeExpansion.expandPath(shell, existingName));
+            existingName = null;
+        }
         if (apply && file == null) {
             throw UserException.usage("--apply needs the topology: -f FILE.", null);
         }
@@ -280,11 +288,20 @@ final class ClusterUpCommand implements Callable<Integer> {
             throw UserException.usage("Name the cluster once: '" + existingName + "' or --name " + name + ".", null);
         }
         if (existingName != null) {
-            return file == null ? ClusterDir.known(home, existingName).name() : existingName;
+            boolean mayBeNew = file != null || nodes != null || groups != null || basePort != null;
+            return mayBeNew
+                    ? existingName
+                    : ClusterDir.known(home, existingName).name();
         }
         return name != null || file != null || programOptions.toProgram(0) != null
                 ? name
                 : shell.settings().cluster();
+    }
+
+    /** Returns whether the argument names a topology file. An existing cluster of that name takes precedence. */
+    private static boolean isTopologyFile(Path home, String argument) {
+        return argument.matches("(?i).*(\\.ya?ml|\\.json|/.*)")
+                && !(Topology.isName(argument) && ClusterDir.of(home, argument).exists());
     }
 
     private boolean shouldOpenRepl() {

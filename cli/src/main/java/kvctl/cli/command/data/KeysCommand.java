@@ -3,17 +3,20 @@ package kvctl.cli.command.data;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Console;
+import kvctl.cli.core.output.KeyTextCodec;
 import kvctl.cli.core.output.OutputFormat;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.ClusterConnection;
 import kvctl.cli.core.shell.ConsistencyLevels;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
+import kvctl.client.Reads;
 import kvctl.client.Scan;
 import kvctl.protocol.Response;
 import kvctl.text.Bytes;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -56,6 +59,7 @@ public final class KeysCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         ClusterConnection connection = shell.keyValueConnection();
+        prefix = resolveTrailingWildcard(shell, prefix, shell.settings().reads());
         Scan scan = connection.scan(
                 Bytes.fromText(prefix),
                 new byte[0],
@@ -88,6 +92,20 @@ public final class KeysCommand implements Callable<Integer> {
         ConsistencyLevels.printReadFreshness(shell, scan.oldest());
         connection.printNoteIfListEmpty(keys, prefix);
         return 0;
+    }
+
+    /**
+     * Returns the prefix without its trailing {@code *} if no key begins with the literal text. Output for programs
+     * always uses the literal text, because a script may delete the keys that it is given.
+     */
+    static String resolveTrailingWildcard(Shell shell, String prefix, @Nullable Reads reads) {
+        String start = KeyTextCodec.prefixBeforeWildcard(prefix);
+        if (!shell.console().isStdoutTty() || !shell.isTableOutput() || start == null || !prefix.equals(start + "*")) {
+            return prefix;
+        }
+        ClusterConnection connection = shell.keyValueConnection();
+        Scan literal = connection.scan(Bytes.fromText(prefix), new byte[0], 1, reads);
+        return connection.await(literal.rest()).isEmpty() ? start : prefix;
     }
 
     /**

@@ -80,6 +80,7 @@ public final class ScanCommand implements Callable<Integer> {
         if (limit != null && limit < 1) {
             throw UserException.usage("--limit must be 1 or more, not " + limit + ".", null);
         }
+        prefix = KeysCommand.resolveTrailingWildcard(shell, prefix, ReadOptions.resolveReadMode(shell, level, node));
         if (countOnly) {
             return printCount();
         }

@@ -108,8 +108,20 @@ public final class TopologyExportCommand implements Callable<Integer> {
     /** The {@code topology} parent command, which only groups subcommands and provides help text. */
     @Command(
             name = "topology",
-            header = "Deploy a cluster with the same topology elsewhere.",
-            footer = {"  Write the files for Docker Compose:", "    kvctl topology export --format compose"})
+            header = "Describe a cluster in a YAML file, or deploy it elsewhere.",
+            footer = {
+                "  A topology file, in which only the nodes are required:",
+                "    nodes: [a, b, c, d, e]  # or a number, or a list of host:port",
+                "    groups:                 # or a number; each stores a share of the keys",
+                "      g1: [a, b, c]",
+                "      g2: [c, d, e]",
+                "    shards: 16",
+                "  Write a commented file to start from, and start its nodes:",
+                "    kvctl topology init lab.yaml",
+                "    kvctl cluster up -f lab.yaml",
+                "  Write the files for Docker Compose:",
+                "    kvctl topology export --format compose"
+            })
     static final class TopologyParentCommand {}
 
     @Override

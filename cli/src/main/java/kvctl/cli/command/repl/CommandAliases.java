@@ -3,6 +3,9 @@ package kvctl.cli.command.repl;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import kvctl.cli.core.shell.CommandLineExecutor;
+import kvctl.cli.core.shell.CommandRunner;
+import kvctl.cli.core.syntax.CliText;
 import kvctl.cli.core.syntax.PastedPromptDetector;
 import kvctl.cli.core.syntax.Tokenizer;
 import org.jspecify.annotations.Nullable;
@@ -44,6 +47,20 @@ final class CommandAliases {
             }
         }
         return result.toString();
+    }
+
+    /** Returns the line with synonyms replaced, so that the prompt and a recording see the command that runs. */
+    static String replaceSynonyms(CommandRunner commands, String text) {
+        Tokenizer.TokenizedLine line = Tokenizer.tokenize(text);
+        String[] typed = CommandLineExecutor.stripPastedPrompt(line.args());
+        List<String> resolved = List.of(commands.resolveSynonyms(typed));
+        if (line.state() != Tokenizer.LineState.COMPLETE || resolved.equals(List.of(typed))) {
+            return text;
+        }
+        List<Tokenizer.Token> tokens = line.tokens();
+        return text.substring(0, tokens.get(tokens.size() - typed.length).start())
+                + String.join(" ", resolved.stream().map(CliText::quote).toList())
+                + text.substring(tokens.get(tokens.size() - 1).end());
     }
 
     /**

@@ -456,7 +456,7 @@ public final class Repl {
 
     /** Returns the line with aliases and upper-case command names replaced by the canonical names. */
     String expandAliases(String text) {
-        return CommandAliases.canonicalize(root, text);
+        return CommandAliases.replaceSynonyms(commands, CommandAliases.canonicalize(root, text));
     }
 
     /** Runs a regular (non-backslash) command, prints its timing if that is enabled, and returns its exit code. */

@@ -111,10 +111,9 @@ public final class ReplCompleter implements Completer {
         return new Candidate(candidate.value(), text, candidate.group(), null, null, null, candidate.complete());
     }
 
-    /** Adds the commands that the help overview recommends to beginners. The full list would not fit on the screen. */
+    /** Adds the commands that a beginner needs first. The full list would not fit on the screen. */
     private void addBasicCommandCandidates(List<Candidate> candidates) {
-        for (CommandTable.BeginnerCommand command : CommandTable.beginnerCommands()) {
-            String name = command.commandLine().split(" ")[0];
+        for (String name : List.of("cluster", "put", "get", "status", "ui", "kill", "mend", "lesson")) {
             String[] header = root.getSubcommands()
                     .get(name)
                     .getCommandSpec()

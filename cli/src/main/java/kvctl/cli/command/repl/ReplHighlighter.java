@@ -1,7 +1,10 @@
 package kvctl.cli.command.repl;
 
+import java.util.Arrays;
 import java.util.List;
+import kvctl.cli.core.shell.CommandLineExecutor;
 import kvctl.cli.core.syntax.CommandReader;
+import kvctl.cli.core.syntax.CommandSynonyms;
 import kvctl.cli.core.syntax.PastedPromptDetector;
 import kvctl.cli.core.syntax.Tokenizer;
 import org.jline.reader.Highlighter;
@@ -74,7 +77,8 @@ final class ReplHighlighter implements Highlighter {
                 inArgs = next == null;
             } else if (!inArgs && !command.getSubcommands().isEmpty() && !isOptionValue(command, tokens, i)) {
                 boolean isKeyword = List.of("exit", "quit", "kvctl").contains(token.text());
-                style = i == prefixTokens && isKeyword ? COMMAND_STYLE : typing ? null : ERROR_STYLE;
+                inArgs = isSynonym(CommandLineExecutor.stripPastedPrompt(line.args()));
+                style = inArgs || i == prefixTokens && isKeyword ? COMMAND_STYLE : typing ? null : ERROR_STYLE;
             } else {
                 inArgs = inArgs || command.getSubcommands().isEmpty();
             }
@@ -87,6 +91,10 @@ final class ReplHighlighter implements Highlighter {
             applyStyle(styles, line.errorOffset(), length, ERROR_STYLE);
         }
         return styles;
+    }
+
+    private static boolean isSynonym(String[] args) {
+        return !Arrays.equals(args, CommandSynonyms.resolve(args, (line, option) -> option == null));
     }
 
     private static boolean isOption(CommandLine command, String token) {

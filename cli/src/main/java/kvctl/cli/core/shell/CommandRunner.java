@@ -19,6 +19,9 @@ public interface CommandRunner {
      */
     OptionalInt tryRunSimpleWrite(String... args);
 
+    /** Returns the arguments with accepted synonyms replaced, as {@link #run} does before it runs them. */
+    String[] resolveSynonyms(String... args);
+
     /** Runs a command like {@link #run}, but nested in the running command, whose settings serve as the defaults. */
     int runNested(String... args);
 

@@ -16,6 +16,20 @@ public final class HelpOverview {
     public static final String TAGLINE =
             "kvctl runs a replicated key-value cluster and breaks it, to show what survives.";
 
+    private static final int TOPIC_WIDTH = 12;
+    private static final int COMMAND_WIDTH = 24;
+
+    private static final String CENTRAL_COMMANDS = """
+            cluster up [-d] [FILE]  Start three nodes, or those of a YAML topology.
+                                    A shell opens; -d runs them in the background.
+            cluster down            Stop the nodes and keep their data.
+            put, get, append        Write and read keys: 'put city Delhi', 'get city'.
+            status, ui              Show nodes and leaders, here or in a browser.
+            join, leave, move       Add or remove a group, or move a shard.
+            kill, partition, delay  Break nodes and links. 'mend' undoes everything.
+            lesson                  Learn Raft and sharding on this cluster.
+            """;
+
     private HelpOverview() {}
 
     static void print(Shell shell) {
@@ -24,44 +38,40 @@ public final class HelpOverview {
         if (!isRepl) {
             console.println(TAGLINE + "\n");
         }
-        List<CommandTable.BeginnerCommand> starters = CommandTable.beginnerCommands();
-        starters.forEach(each -> printEntry(console, each.commandLine(), 20, each.description()));
-        console.println("All other commands, by purpose:");
-        printGroups(
-                console,
-                starters.stream().map(CommandTable.BeginnerCommand::commandLine).toList());
-        if (isRepl) {
-            printEntry(console, "prompt", 9, "TAB completes, Ctrl-R searches, \\? lists the backslash commands");
+        List<String> explained = new ArrayList<>();
+        for (String line : CENTRAL_COMMANDS.split("\n")) {
+            String commands = line.substring(0, COMMAND_WIDTH).strip();
+            printEntry(console, commands, COMMAND_WIDTH, line.substring(COMMAND_WIDTH));
+            explained.addAll(List.of(commands.split(", ")));
         }
-        String kvctl = isRepl ? "" : "kvctl ";
-        console.println(
-                "For more, type '" + kvctl + "help COMMAND', '" + kvctl + "help GROUP' or '" + kvctl + "help --all'.");
+        String help = isRepl ? "'help" : "'kvctl help";
+        console.println("\nMore commands: " + help + " TOPIC' or " + help + " --all'");
+        printGroups(console, explained);
+        if (isRepl) {
+            printEntry(
+                    console, "prompt", TOPIC_WIDTH, "TAB completes, Ctrl-R searches, \\? lists the backslash commands");
+        }
+        console.println(help + " COMMAND' shows examples, and " + help + " topology' a YAML file.");
         console.flush();
     }
 
     /** Prints the command names by group, one group per line, omitting the commands in {@code excluded}. */
     public static void printGroups(Console console, List<String> excluded) {
-        List<String> excludedNames = excluded.stream()
-                // Keep the "cluster" command in the help even if one of its subcommands is excluded, because it has
-                // many others.
-                .filter(each -> !each.startsWith("cluster "))
-                .map(each -> each.split(" ")[0])
-                .toList();
         for (CommandTable.HelpGroup group : CommandTable.helpGroups()) {
             List<String> lines = new ArrayList<>(List.of(""));
             for (String name : group.commands()) {
                 String line = lines.get(lines.size() - 1);
-                if (excludedNames.contains(name)) {
+                if (excluded.contains(name)) {
                     continue;
                 }
-                if (line.length() + name.length() + 12 > WIDTH) {
+                if (line.length() + name.length() + TOPIC_WIDTH + 3 > WIDTH) {
                     lines.add(name);
                 } else {
                     lines.set(lines.size() - 1, line.isEmpty() ? name : line + " " + name);
                 }
             }
             for (int i = 0; i < lines.size(); i++) {
-                printEntry(console, i == 0 ? group.name() : "", 9, lines.get(i));
+                printEntry(console, i == 0 ? group.name() : "", TOPIC_WIDTH, lines.get(i));
             }
         }
     }

@@ -46,8 +46,8 @@ public final class CommandTable {
      * are indented below their parent:
      *
      * <pre>
-     *   name  {@link ClusterEffect}  {@link InterruptPolicy}  class  tag  : synonyms / synonyms after the parent command
-     *   &gt; starter command for beginners : its description
+     *   = topic  other names of the topic : purpose
+     *   name  {@link ClusterEffect}  {@link InterruptPolicy}  class  tag
      * </pre>
      *
      * <p>The class name is relative to {@code kvctl.cli}. A trailing star means that the command and its subcommands
@@ -60,51 +60,46 @@ public final class CommandTable {
      * </ul>
      */
     private static final String TABLE = """
-            = start : local clusters and kvctl itself
+            = clusters : local clusters and kvctl itself
             cluster       reads    quick           command.cluster.ParentCommands$ClusterParentCommand
-              up          changes  process_control command.cluster.ClusterUpCommand                 : up run serve / start run create new
-              > cluster up : Start three nodes and a shell. Exiting stops them.
-              down        changes  process_control command.cluster.ClusterDownCommand               : down shutdown halt / stop halt shutdown
+              up          changes  process_control command.cluster.ClusterUpCommand
+              down        changes  process_control command.cluster.ClusterDownCommand
               restart     changes  process_control command.node.ClusterRestartCommand
               repair      changes  process_control command.node.RepairCorruptNodeCommand*
-              status      reads    read            command.node.ClusterStatusCommand               : / ps info top nodes
-              list        reads    quick           command.cluster.ClusterListCommand               : clusters list / ls
-              use         reads    quick           command.cluster.ClusterUseCommand                : use switch connect / switch select
-              logs        reads    read            command.node.LogsCommand                        : logs tail / log tail
+              status      reads    read            command.node.ClusterStatusCommand
+              list        reads    quick           command.cluster.ClusterListCommand
+              use         reads    quick           command.cluster.ClusterUseCommand
+              logs        reads    read            command.node.LogsCommand
               certs       writes   repeatable      command.certs.CertsCommand
               clean       changes  repeatable      command.cluster.ClusterCleanCommand
               verify      reads    read            command.backup.VerifyReplicasCommand
             repl          reads    quick           command.repl.ReplCommand                  person
             setup         writes   repeatable      command.cluster.CdsArchiveSetupCommand
             completion    reads    quick           CompletionCommand              person
-            version       reads    quick           VersionCommand                 person : ver
-            help          reads    quick           HelpCommand                    person : man usage
+            version       reads    quick           VersionCommand                 person
+            help          reads    quick           HelpCommand                    person
             = data : keys and their values
-            put           writes   write           command.data.PutCommand                   page   : set add insert write mset setex
-              > put KEY VALUE : Store a value under a key.
-            get           reads    read            command.data.GetCommand                   page   : read cat exists mget
-              > get KEY : Print the value of a key.
+            put           writes   write           command.data.PutCommand                   page
+            get           reads    read            command.data.GetCommand                   page
             append        writes   write           command.data.AppendCommand                page
-            delete        writes   bulk_write      command.data.DeleteCommand                page   : del rm remove unset unlink
-            cas           writes   write           command.data.CasCommand                   page   : setnx
-            incr          writes   write           command.data.IncrCommand*                        : incrby increment
-            ttl           writes   write           command.data.TtlCommand*                         : expire pexpire pttl
+            delete        writes   bulk_write      command.data.DeleteCommand                page
+            cas           writes   write           command.data.CasCommand                   page
+            incr          writes   write           command.data.IncrCommand*
+            ttl           writes   write           command.data.TtlCommand*
             persist       writes   write           command.data.TtlCommand$RemoveTtlCommand*
-            txn           writes   write           command.data.TxnCommand*                         : multi exec begin transaction
-            lock          writes   workload        command.lock.LockCommand*                        : flock mutex
-            scan          reads    read            command.data.ScanCommand                         : ls list dir find range
+            txn           writes   write           command.data.TxnCommand*
+            lock          writes   workload        command.lock.LockCommand*
+            scan          reads    read            command.data.ScanCommand
             keys          reads    read            command.data.KeysCommand
             import        writes   bulk_write      command.importexport.ImportKeysCommand
             export        reads    save            command.importexport.ExportKeysCommand
             send          writes   write           command.data.SendMaelstromMessageCommand
-            = look : what the cluster is doing
-            status        reads    read            command.status.StatusOverviewCommand             : ps info nodes member members leader leaders state stat stats health healthy ping endpoint
-              > status : Show which nodes are running and which are leaders.
-            doctor        reads    read            command.status.DoctorCommand*                    : diagnose checkup
-            ui            reads    service         ui.web.UiCommand                          person : browser gui page web
-              > ui : Watch the cluster at work, in a browser.
+            = monitoring look : what the cluster is doing
+            status        reads    read            command.status.StatusOverviewCommand
+            doctor        reads    read            command.status.DoctorCommand*
+            ui            reads    service         ui.web.UiCommand                          person
             top           reads    service         ui.top.TopCommand                         person
-            watch         reads    read            command.data.WatchCommand*                       : subscribe follow
+            watch         reads    read            command.data.WatchCommand*
             log           reads    read            ui.timeline.RaftLogCommand
             timeline      reads    read            ui.timeline.TimelineCommand
             explain       writes   quick           ui.timeline.ExplainCommand*
@@ -112,19 +107,18 @@ public final class CommandTable {
               append      writes   write           ui.timeline.ExplainCommand$WriteSubcommand
               get         reads    read            ui.timeline.ExplainCommand$ReadSubcommand
               join        moves    read            command.shard.ExplainJoinCommand
-            shards        reads    read            command.status.ShardsCommand*                    : partitions slots regions
+            shards        reads    read            command.status.ShardsCommand*
             locate        reads    read            command.status.LocateCommand*
             query         reads    read            command.shard.QueryConfigurationCommand*
-            = break : inject and remove faults
-            kill          changes  process_control command.node.NodeProcessCommand          page   : crash
-              > kill leader-of:KEY : Kill the leader of a key. Another node takes over.
+            = faults break : inject and remove faults
+            kill          changes  process_control command.node.NodeProcessCommand          page
             stop          changes  process_control command.node.NodeProcessCommand          page
-            start         changes  process_control command.node.NodeProcessCommand          page   : revive
-            restart       changes  process_control command.node.NodeProcessCommand          page   : reboot
-            pause         breaks   process_control command.node.NodeProcessCommand          page   : freeze suspend
-            resume        changes  process_control command.node.NodeProcessCommand          page   : unpause unfreeze
-            partition     breaks   fault           command.fault.NetworkPartitionCommand     page   : split
-            isolate       breaks   fault           command.fault.IsolateNodesCommand         page   : disconnect
+            start         changes  process_control command.node.NodeProcessCommand          page
+            restart       changes  process_control command.node.NodeProcessCommand          page
+            pause         breaks   process_control command.node.NodeProcessCommand          page
+            resume        changes  process_control command.node.NodeProcessCommand          page
+            partition     breaks   fault           command.fault.NetworkPartitionCommand     page
+            isolate       breaks   fault           command.fault.IsolateNodesCommand         page
             cut           breaks   fault           command.fault.LinkFaultCommand            page
             delay         breaks   fault           command.fault.DelayMessagesCommand        page
             drop          breaks   fault           command.fault.LinkFaultCommand            page
@@ -138,9 +132,8 @@ public final class CommandTable {
             client        writes   quick           command.data.ClientPlacementCommand
             faults        reads    read            command.fault.ListFaultsCommand
             heal          changes  fault           command.fault.HealFaultsCommand           page
-            mend          changes  process_control command.node.RestoreClusterHealthCommand  page   : fix repair recover reset undo
-              > mend : Undo everything you broke: faults, kills and pauses.
-            = judge : check the cluster's guarantees and measure its performance
+            mend          changes  process_control command.node.RestoreClusterHealthCommand  page
+            = testing judge : check the cluster's guarantees and measure its performance
             check         changes  read            verify.check.CheckCommand
               run         changes  workload        verify.check.CheckCommand$RunSubcommand
               start       changes  workload        verify.check.CheckCommand$StartSubcommand
@@ -153,14 +146,13 @@ public final class CommandTable {
               stop        changes  workload        verify.check.NemesisCommand$StopSubcommand plain
             simulate      reads    workload        verify.simulate.SimulateCommand
             verify        changes  workload        verify.suite.VerifyCommand
-            bench         writes   workload        verify.bench.BenchCommand                        : benchmark
+            bench         writes   workload        verify.bench.BenchCommand
               compare     writes   quick           verify.bench.BenchCompareCommand
-            = learn : Raft and weaker consistency, demonstrated on the running cluster
+            = learning learn : Raft and weaker consistency, demonstrated on the running cluster
             lesson        writes   workload        ui.lesson.LessonCommand                   class
-              > lesson : Learn Raft on this cluster: predict, then watch.
             slow          breaks   fault           command.fault.SlowMotionCommand*          page
             demo          writes   workload        verify.suite.DemoCommand*
-            = nodes : add, remove and move nodes and shards
+            = sharding nodes : add, remove and move nodes and shards
             node          moves    quick           command.cluster.ParentCommands$NodeParentCommand
               add         moves    repeatable      command.node.NodeAddCommand*
               remove      moves    repeatable      command.node.NodeRemoveCommand*
@@ -181,7 +173,7 @@ public final class CommandTable {
               slow        moves    reconfiguration command.shard.MigrationControlCommand$SlowMigrationsCommand plain
               throttle    moves    reconfiguration command.shard.MigrationControlCommand$ThrottleMigrationsCommand plain
             migrations    reads    read            command.shard.ListMigrationsCommand*
-            = care : backups, checkpoints and deployment to other machines
+            = operations care : backups, checkpoints, topology files and deployment
             backup        reads    save            command.backup.BackupCommand*
             restore       moves    restore         command.backup.RestoreBackupCommand*
             checkpoint    changes  quick           command.cluster.ParentCommands$CheckpointParentCommand
@@ -190,6 +182,7 @@ public final class CommandTable {
               list        reads    quick           command.checkpoint.CheckpointListCommand
               delete      changes  repeatable      command.checkpoint.CheckpointDeleteCommand    plain
             topology      writes   quick           command.deploy.TopologyExportCommand$TopologyParentCommand
+              init        writes   quick           command.deploy.TopologyInitCommand
               export      writes   quick           command.deploy.TopologyExportCommand
             = scripts : helper commands for scripts
             wait          reads    read            command.script.WaitCommand
@@ -209,8 +202,6 @@ public final class CommandTable {
      * @param requiresBuiltInStore whether the command is rejected for a cluster that runs a user's external program
      * @param tag {@code page} (allowed in the web UI), {@code person} (interactive), {@code class} (a lesson),
      *     {@code plain} (prints no result) or the empty string
-     * @param synonyms the names that other tools use for the command
-     * @param subcommandSynonyms the names that other tools use for the subcommand after its parent command
      */
     public record CommandInfo(
             String name,
@@ -218,9 +209,7 @@ public final class CommandTable {
             InterruptPolicy interruptPolicy,
             String className,
             boolean requiresBuiltInStore,
-            String tag,
-            List<String> synonyms,
-            List<String> subcommandSynonyms) {
+            String tag) {
         /**
          * Returns whether the web UI may run the command. Such a command terminates without user input and relates to
          * the cluster state that the web UI displays.
@@ -263,42 +252,34 @@ public final class CommandTable {
      * A group of related commands in the help.
      *
      * @param name the group's one-word name
+     * @param aliases other names that {@code help} accepts for the group
      * @param purpose a short description of what the commands are for
      * @param commands the names of the group's top-level commands
      */
-    public record HelpGroup(String name, String purpose, List<String> commands) {}
-
-    /** A command that the help overview recommends to beginners, with its description. */
-    public record BeginnerCommand(String commandLine, String description) {}
+    public record HelpGroup(String name, List<String> aliases, String purpose, List<String> commands) {}
 
     private static final List<HelpGroup> GROUPS = new ArrayList<>();
     private static final Map<String, CommandInfo> COMMANDS = new LinkedHashMap<>();
-    private static final List<BeginnerCommand> STARTER_COMMANDS = new ArrayList<>();
 
     static {
         String parent = "";
         for (String line : TABLE.split("\n")) {
             int colon = line.indexOf(" : ");
             List<String> fields = splitAtSpaces(colon < 0 ? line : line.substring(0, colon));
-            String afterColon = colon < 0 ? "" : line.substring(colon + 3);
-            switch (fields.get(0)) {
-                case "=" -> GROUPS.add(new HelpGroup(fields.get(1), afterColon, new ArrayList<>()));
-                case ">" ->
-                    STARTER_COMMANDS.add(
-                            new BeginnerCommand(String.join(" ", fields.subList(1, fields.size())), afterColon));
-                default -> {
-                    boolean isSubcommand = line.startsWith(" ");
-                    parent = isSubcommand ? parent : fields.get(0);
-                    addCommand(isSubcommand ? parent + " " + fields.get(0) : parent, fields, afterColon);
-                }
+            if (fields.get(0).equals("=")) {
+                List<String> aliases = fields.subList(2, fields.size());
+                GROUPS.add(new HelpGroup(fields.get(1), aliases, line.substring(colon + 3), new ArrayList<>()));
+            } else {
+                boolean isSubcommand = line.startsWith(" ");
+                parent = isSubcommand ? parent : fields.get(0);
+                addCommand(isSubcommand ? parent + " " + fields.get(0) : parent, fields);
             }
         }
     }
 
     private CommandTable() {}
 
-    private static void addCommand(String name, List<String> fields, String afterColon) {
-        int slash = afterColon.indexOf('/');
+    private static void addCommand(String name, List<String> fields) {
         COMMANDS.put(
                 name,
                 new CommandInfo(
@@ -309,9 +290,7 @@ public final class CommandTable {
                         fields.get(3).endsWith("*")
                                 || name.indexOf(' ') > 0
                                         && lookup(name.split(" ")[0]).requiresBuiltInStore(),
-                        fields.size() > 4 ? fields.get(4) : "",
-                        splitAtSpaces(slash < 0 ? afterColon : afterColon.substring(0, slash)),
-                        splitAtSpaces(slash < 0 ? "" : afterColon.substring(slash + 1))));
+                        fields.size() > 4 ? fields.get(4) : ""));
         if (name.indexOf(' ') < 0) {
             GROUPS.get(GROUPS.size() - 1).commands().add(name);
         }
@@ -335,9 +314,20 @@ public final class CommandTable {
         return COMMANDS.values();
     }
 
-    /** Returns the commands that the help overview recommends to beginners. */
-    public static List<BeginnerCommand> beginnerCommands() {
-        return STARTER_COMMANDS;
+    /** Returns the index of the first argument after the global options, or the number of arguments if there is none. */
+    public static int indexOfCommand(String... args) {
+        for (int i = 0; i < args.length; i++) {
+            int equals = args[i].indexOf('=');
+            switch (equals < 0 ? args[i] : args[i].substring(0, equals)) {
+                case "-c", "--cluster", "--token-file", "--tls", "-o", "--output", "--color", "--timeout" ->
+                    i += equals < 0 ? 1 : 0;
+                case "-q", "--quiet", "--no-header", "--no-pager", "--debug" -> {}
+                default -> {
+                    return i;
+                }
+            }
+        }
+        return args.length;
     }
 
     /** Returns the subcommands of the named command. */

@@ -58,8 +58,8 @@ final class ReplTest {
     }
 
     @Test
-    void emptyScanAndRedisOptionsAreExplained() throws IOException {
-        assertThat(typeLines("scan", "SET s v NX")).contains("There are no keys.", "new: put s v --if-version 0\n");
+    void emptyScanIsExplainedAndRedisOptionsAreAccepted() throws IOException {
+        assertThat(typeLines("scan", "SET s v NX")).contains("There are no keys.", "> ok  version 1\n");
     }
 
     @Test
@@ -172,22 +172,22 @@ final class ReplTest {
                 "PUT City Delhi",
                 "record on " + script,
                 "GET City",
-                "Cluster List",
+                "Cluster ls",
                 "? PUT",
                 "clear",
                 "record off",
                 "get '?'",
                 "history 2",
                 "histroy",
-                "keys C*",
+                "keys X*y",
                 "?",
                 "put city New Delhi",
                 "EXIT",
                 "echo not reached");
         assertThat(output)
-                .contains("> Delhi\n", "Store a value under a key.", "get '?'\n", "All other commands")
-                .contains("Did you mean 'history'?", "Key '?' not found", "  history 2\n", "prompt   TAB completes")
-                .contains("No key begins with 'C*'. This takes a prefix, not a pattern: keys C\n")
+                .contains("> Delhi\n", "Store a value under a key.", "get '?'\n", "More commands")
+                .contains("Did you mean 'history'?", "Key '?' not found", "  history 2\n", "prompt      TAB completes")
+                .contains("No key begins with 'X*y'. This takes a prefix, not a pattern: keys X\n")
                 .contains("hint: a value with spaces goes in quotes: put city 'New Delhi'")
                 .containsOnlyOnce("Unknown command")
                 .doesNotContain("not reached\n");

@@ -1,0 +1,379 @@
+package kvctl.cli.core.syntax;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.function.BiPredicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The table of command lines that users guess or know from other tools. A guess that is unambiguous and harmless is
+ * rewritten to the kvctl command. Any other guess only gets a hint. A rule applies only to a command line that the
+ * parser rejects, so no rule can change the meaning of a valid command.
+ */
+public final class CommandSynonyms {
+    /**
+     * The rules, of which the first that matches applies:
+     *
+     * <pre>
+     *   pattern = the command that runs instead
+     *   pattern ~ the command that the error suggests
+     *   pattern ? the hint of the error, with NAME for $1, or nothing to suppress the spelling suggestion
+     * </pre>
+     *
+     * <p>A pattern matches the first arguments in any case, and the remaining arguments are kept. {@code a|b} matches
+     * either word, and {@code .} requires that no operand follows. {@code *} matches any operand, and {@code #} a
+     * number, each with the suffix that follows it. They are inserted for {@code $1}, {@code $2} and {@code $3}, and
+     * the last other word for {@code $0}. An option at the end of a pattern matches anywhere before
+     * {@code --}, and is replaced in place.
+     */
+    private static final String TABLE = """
+            --json = -o json
+            --csv = -o csv
+            --format|--write-out = -o
+            --endpoint|--endpoints|--context = -c
+
+            up|down|logs|use = cluster $0
+            serve|launch = cluster up
+            apply = cluster up --detach
+            shutdown|halt = cluster down
+            clusters . = cluster list
+            clusters = cluster
+            switch|connect = cluster use
+            tail = cluster logs
+            run|create *.yaml|*.yml = cluster up $1
+            create|new cluster = cluster create
+            cluster create|new *.yaml|*.yml = cluster up $1
+            cluster create|new * = cluster up --name $1
+            cluster start|run|create|new = cluster up
+            cluster apply = apply
+            cluster stop|halt|shutdown = cluster down
+            cluster ls = cluster list
+            cluster switch|select = cluster use
+            cluster log|tail = cluster logs
+            cluster ps = cluster status
+            cluster info|nodes|members|health|show|describe = status
+            cluster clear|purge|delete|rm|remove|destroy ? to stop it and keep its data: kvctl cluster down; to delete its data too, add --purge
+            cluster up -n = cluster up --nodes
+            cluster up --port = cluster up --base-port
+            cluster up --config|--topology = cluster up --file
+            cluster up --background|--daemon = cluster up --detach
+            cluster logs -f = cluster logs --follow
+            cluster logs --tail|--lines = cluster logs -n
+            run -f|--file = -f
+            start|run . ? to start a cluster: kvctl cluster up; to start a stopped node: kvctl start NODE; to run a script: kvctl -f FILE
+            stop . ? to stop the cluster: kvctl cluster down; to stop one node: kvctl stop NODE
+            init = topology init
+            yaml|config . = topology --help
+            topology new|create|generate = topology init
+            topology example|sample|template = topology init -
+            topology validate|check -f|--file = topology validate
+            topology validate|check * = cluster up --dry-run --file $1
+            topology show|status = status
+            run check|nemesis = $0 run
+            run bench|benchmark = bench
+            bench run|start = bench
+            benchmark = bench
+            run|source * = -f $1
+            *.kv = -f $1
+            shell|console = repl
+            ver = version
+            man|usage = help
+            lessons|tutorial = lesson
+
+            set|write|insert = put
+            setnx * * = put $1 $2 --if-version 0
+            setex * # * = put $1 $3 --ttl $2s
+            psetex * # * = put $1 $3 --ttl $2ms
+            put * * nx = put $1 $2 --if-version 0
+            put * * ex|ttl # = put $1 $2 --ttl $3s
+            put * * px # = put $1 $2 --ttl $3ms
+            put * * ex|ttl #ms|#s|#m|#h = put $1 $2 --ttl $3
+            put|append * * nx|xx|get|keepttl . ? the options of the Redis command SET do not apply here: kvctl help put
+            put|append * * ex|px|exat|pxat # ? the options of the Redis command SET do not apply here: kvctl help put
+            put --expire|--expires = put --ttl
+            mset ? run one 'put' for each key; for keys of one shard, see also: kvctl help txn
+            read|cat|mget = get
+            exists ~ get
+            get --prefix = scan
+            get --stale = get --read stale
+            get --consistency = get --read
+            incrby|increment = incr
+            decr|decrby|decrement * # = incr $1 -$2
+            decr|decrement * = incr $1 -1
+            expire * # ~ ttl $1 $2s
+            pexpire * # ~ ttl $1 $2ms
+            expire|pexpire|pttl ~ ttl
+            multi|exec|begin|transaction ~ txn
+            flock|mutex ~ lock
+            dbsize|count = scan --count
+            dump = export
+            export -f|--file = export --out
+            import -f|--file = import
+            backup save|create * = backup $1
+            backup -f|--file|--out = backup
+            snapshot ? to save the keys in a file: kvctl backup FILE; to save a local cluster: kvctl checkpoint save NAME
+            checkpoints . = checkpoint list
+            checkpoint ls = checkpoint list
+            checkpoint create|new = checkpoint save
+            save checkpoint = checkpoint save
+
+            list|ls|show|describe node|nodes|members|group|groups|replicas|leader|leaders|cluster|status = status
+            list|ls|show|describe keys|shards|faults|migrations|clusters|checkpoints|lessons = $0
+            list . ? for keys: kvctl scan; for nodes: kvctl status; for clusters: kvctl cluster list
+            list|ls|dir = scan
+            find|range ~ scan
+            nodes|member|members|group|groups|replicas|leader|leaders|endpoint . = status
+            nodes|member|members = node
+            groups = group
+            replicas = replica
+            node|group|replica|endpoint list|ls|status|health . = status
+            node|group status|show|info|describe * = status
+            status cluster|nodes|groups|all = status
+            ps|info|state|stat|stats|health|healthy|ping|cluster-info = status
+            diagnose|checkup = doctor
+            browser|gui|page|web|dashboard = ui
+            subscribe|follow = watch
+            events = timeline
+            timeline -f = timeline --follow
+            log -f = log --follow
+            where|which = locate
+            partitions|slots|regions ~ shards
+            shard . = shards
+            shard|shards list|ls|show|status|map . = shards
+
+            node kill|stop|start|restart|pause|resume|isolate|logs = $0
+            crash = kill
+            revive = start
+            reboot = restart
+            freeze|suspend = pause
+            unpause|unfreeze = resume
+            disconnect = isolate
+            split ~ partition
+            latency|lag = delay
+            slow * * = delay $1 $2
+            fault|faults list|ls|show|status = faults
+            fault|faults clear|heal = heal
+            reconnect|unisolate|unpartition = heal
+            fix|recover|undo = mend
+            repair|reset ~ mend
+
+            add|create|new node|nodes|member = node add
+            add|create|new replica|replicas = replica add
+            add|create|new group|groups = join
+            add-node = node add
+            add-group = join
+            node create|new|join = node add
+            group add|create|new|join = join
+            join --nodes = join
+            remove group|groups = leave
+            group remove|leave = leave
+            remove-group = leave
+            shard|shards move = move
+            move shard * * = move $1 $2
+            move * to * = move $1 $2
+            move --to = move
+            leader transfer|move = transfer
+            transfer-leader|move-leader = transfer
+            transfer leader|leadership * * = transfer $1 $2
+            transfer * to * = transfer $1 $2
+            transfer --to = transfer
+            migrate|migration status|list = migrations
+            balance = rebalance
+            reshard|scale ? to add a group: kvctl join GROUP NODE NODE NODE; to remove one: kvctl leave GROUP; to add a node: kvctl node add NAME
+            elect|election ? to elect one of your own processes, in a system shell: kvctl lock NAME -- COMMAND; to change the leader of a group: kvctl transfer GROUP NODE
+            add * ? for a node: kvctl node add NAME; for a group: kvctl join NAME NODE NODE NODE; for a key: kvctl put NAME VALUE
+
+            remove|rm|del node|nodes|member ~ node remove
+            remove-node ~ node remove
+            node rm|del|delete ~ node remove
+            remove|rm|del replica|replicas ~ replica remove
+            rm|del group|groups ~ leave
+            group rm|del|delete ~ leave
+            checkpoint rm|remove|del ~ checkpoint delete
+            remove * ? for a group: kvctl leave NAME; for a node: kvctl node remove NAME; for a key: kvctl delete NAME
+            del|rm|remove|unset|unlink ~ delete
+            nemesis stat|stats|state ?
+            clear|head|heap|lease|mode|more|parse|step ?
+            """;
+
+    /** The limit on the number of rules that are applied to one command line, one after the other. */
+    private static final int MAX_REWRITES = 8;
+
+    private static final List<Rule> RULES = new ArrayList<>();
+
+    static {
+        for (String line : TABLE.split("\n")) {
+            if (!line.isEmpty()) {
+                RULES.add(Rule.parse(List.of(line.split(" "))));
+            }
+        }
+    }
+
+    /**
+     * The advice for a guess that is not accepted.
+     *
+     * @param command the name of the command that was probably meant, or null if there is none or more than one
+     * @param hint the hint, or null if there is none
+     */
+    public record Advice(@Nullable String command, @Nullable String hint) {}
+
+    private CommandSynonyms() {}
+
+    /**
+     * Returns the command line with all accepted guesses replaced.
+     *
+     * @param isRejected whether the parser rejects a command line; if the second argument is not null, whether it
+     *     rejects that option
+     */
+    public static String[] resolve(String[] args, BiPredicate<String[], @Nullable String> isRejected) {
+        String[] current = args;
+        for (int i = 0; i < MAX_REWRITES; i++) {
+            String[] next = rewriteOnce(current, isRejected);
+            if (next == null) {
+                break;
+            }
+            current = next;
+        }
+        return current;
+    }
+
+    private static String @Nullable [] rewriteOnce(String[] args, BiPredicate<String[], @Nullable String> isRejected) {
+        int start = CommandTable.indexOfCommand(args);
+        String name = start < args.length ? args[start].toLowerCase(Locale.ROOT) : "";
+        if (CommandTable.isTopLevelCommand(name) && !name.equals(args[start])) {
+            String[] lowerCase = args.clone();
+            lowerCase[start] = name;
+            return lowerCase;
+        }
+        for (Rule rule : RULES) {
+            Match match = rule.match(List.of(args), start);
+            if (match != null && isRejected.test(args, match.option())) {
+                return rule.operator().equals("=") ? match.rewrite().toArray(String[]::new) : null;
+            }
+        }
+        return null;
+    }
+
+    /** Returns the advice for a command line that the parser has rejected, or null if the table has none. */
+    public static @Nullable Advice findAdvice(List<String> args) {
+        int start = CommandTable.indexOfCommand(args.toArray(String[]::new));
+        for (Rule rule : RULES) {
+            Match match = rule.operator().equals("=") ? null : rule.match(args, start);
+            if (match != null && rule.operator().equals("~")) {
+                String command = CommandTable.lookup(rule.result().toArray(String[]::new))
+                        .name();
+                return new Advice(command, rule.pattern().size() == 1 ? null : match.formatLine());
+            } else if (match != null) {
+                return new Advice(null, rule.result().isEmpty() ? null : match.formatHint());
+            }
+        }
+        return null;
+    }
+
+    /** One line of the table. */
+    private record Rule(List<String> pattern, String operator, List<String> result) {
+        static Rule parse(List<String> words) {
+            int at = 0;
+            while (!List.of("=", "~", "?").contains(words.get(at))) {
+                at++;
+            }
+            return new Rule(words.subList(0, at), words.get(at), words.subList(at + 1, words.size()));
+        }
+
+        @Nullable
+        Match match(List<String> args, int start) {
+            List<String> captured = new ArrayList<>(List.of(""));
+            int next = start;
+            for (String word : pattern) {
+                if (word.startsWith("-")) {
+                    return matchOption(word, args, start, next);
+                }
+                boolean isOperand = next < args.size() && !args.get(next).startsWith("-");
+                if (word.equals(".") ? isOperand : !isOperand || !matches(word, args.get(next))) {
+                    return null;
+                } else if (word.startsWith("*") || word.startsWith("#")) {
+                    captured.add(args.get(next++));
+                } else if (!word.equals(".")) {
+                    captured.set(0, args.get(next++).toLowerCase(Locale.ROOT));
+                }
+            }
+            return new Match(this, args.subList(0, start), captured, args.subList(next, args.size()), -1);
+        }
+
+        private @Nullable Match matchOption(String names, List<String> args, int start, int next) {
+            for (int i = next; i < args.size() && !args.get(i).equals("--"); i++) {
+                if (args.get(i).startsWith("-")
+                        && List.of(names.split("\\|")).contains(args.get(i).split("=")[0])) {
+                    return new Match(
+                            this, args.subList(0, start), List.of(), args.subList(next, args.size()), i - next);
+                }
+            }
+            return null;
+        }
+
+        private static boolean matches(String word, String arg) {
+            String lower = arg.toLowerCase(Locale.ROOT);
+            for (String each : word.split("\\|")) {
+                if (each.startsWith("#")
+                        ? lower.matches("[0-9]+" + each.substring(1))
+                        : each.startsWith("*") ? lower.endsWith(each.substring(1)) : each.equals(lower)) {
+                    return true;
+                }
+            }
+            return false;
+        }
+    }
+
+    /**
+     * A command line that matches a rule.
+     *
+     * @param before the global options before the command
+     * @param captured the text for {@code $0}, {@code $1} and so on
+     * @param rest the arguments after those that the pattern's words matched
+     * @param optionIndex the index in {@code rest} of the option that the pattern matched, or -1
+     */
+    private record Match(Rule rule, List<String> before, List<String> captured, List<String> rest, int optionIndex) {
+        @Nullable
+        String option() {
+            return optionIndex < 0 ? null : rest.get(optionIndex).split("=")[0];
+        }
+
+        /** Returns the new arguments. New options follow the remaining operands, which another rule may then match. */
+        List<String> rewrite() {
+            List<String> line = new ArrayList<>(before);
+            List<String> options = new ArrayList<>();
+            for (String word : rule.result()) {
+                (word.startsWith("-") || !options.isEmpty() ? options : line).add(substitute(word));
+            }
+            List<String> remaining = new ArrayList<>(rest);
+            if (optionIndex < 0) {
+                remaining.addAll(rest.contains("--") ? rest.indexOf("--") : rest.size(), options);
+            } else {
+                String[] nameAndValue = remaining.remove(optionIndex).split("=", 2);
+                options.addAll(List.of(nameAndValue).subList(1, nameAndValue.length));
+                remaining.addAll(optionIndex, options);
+            }
+            line.addAll(remaining);
+            return line;
+        }
+
+        private String substitute(String word) {
+            int at = word.indexOf('$');
+            return at < 0
+                    ? word
+                    : word.substring(0, at) + captured.get(word.charAt(at + 1) - '0') + word.substring(at + 2);
+        }
+
+        String formatLine() {
+            return "kvctl " + CliText.joinForHint(rewrite());
+        }
+
+        /** Returns the rule's hint, with each alternative on its own line. */
+        String formatHint() {
+            String program = ("kvctl " + CliText.joinForHint(before)).strip();
+            String text = String.join(" ", rule.result()).replace("; ", "\n").replace("kvctl", program);
+            return captured.size() < 2 ? text : text.replace("NAME", CliText.quoteForHint(captured.get(1)));
+        }
+    }
+}
