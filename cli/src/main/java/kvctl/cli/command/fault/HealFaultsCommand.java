@@ -3,6 +3,7 @@ package kvctl.cli.command.fault;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
+import kvctl.cli.core.diagnosis.Diagnosis;
 import kvctl.cli.core.diagnosis.DiagnosisText;
 import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.output.Column;
@@ -24,7 +25,7 @@ import picocli.CommandLine.Parameters;
         footer = {
             "  Remove all faults:", "    kvctl heal",
             "  Remove a single one:", "    kvctl heal f3",
-            "  Remove those that affect n1 or one of its links:", "    kvctl heal n1"
+            "  Remove the faults of n1 and its links:", "    kvctl heal n1"
         })
 public final class HealFaultsCommand implements Callable<Integer> {
     private final Shell shell;
@@ -65,7 +66,7 @@ public final class HealFaultsCommand implements Callable<Integer> {
             reporter.print(
                     nodes.isEmpty()
                             ? "There was no fault to heal."
-                            : "No fault affects " + DiagnosisText.list(nodes, "or") + ".");
+                            : "There was no fault to heal on " + DiagnosisText.list(nodes, "or") + ".");
         }
         if (!unresponsive.isEmpty()) {
             throw ActiveFaults.nodesTimedOutError(unresponsive, "kvctl heal");
@@ -95,8 +96,7 @@ public final class HealFaultsCommand implements Callable<Integer> {
         }
         List<Integer> nodeIds = nodes.stream().map(resolver::nodeId).toList();
         active.entries().stream()
-                .filter(entry ->
-                        entry.rules().stream().anyMatch(rule -> nodeIds.stream().anyMatch(rule::concerns)))
+                .filter(entry -> nodeIds.stream().anyMatch(id -> Diagnosis.isFaultOf(id, entry.rules())))
                 .forEach(entry -> ids.add(entry.id()));
         return ids;
     }

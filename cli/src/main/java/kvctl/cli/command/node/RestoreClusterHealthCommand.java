@@ -11,6 +11,7 @@ import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
 import kvctl.cli.command.launch.ClusterLock;
 import kvctl.cli.command.launch.LocalNodeStarter;
+import kvctl.cli.core.diagnosis.Diagnosis;
 import kvctl.cli.core.diagnosis.DiagnosisText;
 import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.options.NodeSelector;
@@ -23,7 +24,10 @@ import kvctl.cluster.RunningFaults;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.NodeRun.State;
 import kvctl.cluster.process.NodeProcessManager;
+import kvctl.cluster.view.NetworkPartitions;
 import kvctl.node.topology.Topology;
+import kvctl.protocol.Fault;
+import kvctl.protocol.FaultStatus;
 import kvctl.protocol.Request;
 import kvctl.protocol.ShardMap;
 import kvctl.text.Durations;
@@ -58,7 +62,7 @@ public final class RestoreClusterHealthCommand implements Callable<Integer> {
     @Parameters(
             arity = "0..*",
             paramLabel = "NODE",
-            description = "Repair only these nodes, and remove only the faults that affect them (default: all).")
+            description = "Repair only these nodes, and remove only their own faults (default: all).")
     private List<String> selectors = List.of();
 
     @Option(
@@ -198,11 +202,12 @@ public final class RestoreClusterHealthCommand implements Callable<Integer> {
                 .map(cluster::nodeId)
                 .toList();
         Map<String, String> descriptions = new LinkedHashMap<>();
-        faults.inForce().stream()
-                .filter(fault -> isAll
-                        || fault.rules().stream()
-                                .anyMatch(rule -> nodeIds.stream().anyMatch(rule.fault()::concerns)))
-                .forEach(fault -> descriptions.putIfAbsent(fault.id(), fault.description()));
+        DiagnosisText.groupBy(faults.inForce(), FaultStatus::id).forEach((id, reports) -> {
+            List<Fault> rules = NetworkPartitions.linkBlockingRules(reports, true);
+            if (isAll || nodeIds.stream().anyMatch(nodeId -> Diagnosis.isFaultOf(nodeId, rules))) {
+                descriptions.put(id, reports.get(0).description());
+            }
+        });
         List<String> unresponsive = faults.heal(isAll ? List.of("") : descriptions.keySet()).stream()
                 .filter(isSelected)
                 .toList();

@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.function.BiFunction;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
+import kvctl.cli.core.diagnosis.Diagnosis;
 import kvctl.cli.core.monitor.NodeState;
 import kvctl.cli.core.syntax.Tokenizer;
 import kvctl.cli.ui.lesson.LessonCluster.CommandResult;
@@ -236,8 +237,11 @@ abstract class SimulatedCommandRunner {
             } else {
                 for (int nodeId : parseNodeIds(List.of(arg))) {
                     cluster.faults().stream()
-                            .filter(fault -> fault.rules().stream()
-                                    .anyMatch(rule -> rule.fault().concerns(nodeId)))
+                            .filter(fault -> Diagnosis.isFaultOf(
+                                    nodeId,
+                                    fault.rules().stream()
+                                            .map(FaultStatus.Rule::fault)
+                                            .toList()))
                             .forEach(fault -> ids.add(fault.id()));
                 }
             }

@@ -86,10 +86,22 @@ final class FaultReportTest {
             assertThat(unwrap(shell.run("heal n1").assertSuccess().out()))
                     .startsWith("Healed 'delay n1-n2 5ms'.")
                     .contains("'disk n3 slow 5ms' is active.");
-            assertThat(shell.run("heal n1").assertSuccess().out()).startsWith("No fault affects n1.");
+            assertThat(shell.run("heal n1").assertSuccess().out()).startsWith("There was no fault to heal on n1.");
             assertThat(shell.run("heal n9").assertExitCode(7).err()).contains("There is no fault or node 'n9'.");
             assertThat(shell.run("mend n3").assertSuccess().out())
                     .isEqualTo("Healed 'disk n3 slow 5ms'.\nThe cluster is healthy.\n");
+        }
+    }
+
+    @ParameterizedTest
+    @CsvSource({"heal n1", "mend n1"})
+    void repairingANodeLeavesAnotherNodeIsolated(String repair) {
+        try (SimulatedShell shell = SimulatedShell.onTerminal(1, 3, home)) {
+            shell.run("isolate n3").assertSuccess();
+            shell.run("delay n1 5ms").assertSuccess();
+            assertThat(unwrap(shell.run(repair).assertSuccess().out()))
+                    .startsWith("Healed 'delay n1 5ms'.")
+                    .contains("n3 is cut off");
         }
     }
 

@@ -65,15 +65,24 @@ class FaultUndoTest {
                     .isEqualTo(before);
 
             kvctl.run(fault.line()).assertSuccess();
-            int nodeId = 1 + random.nextInt(nodeCount);
-            Diagnosis broken = kvctl.diagnose();
-            List<FaultStatus> others = broken.faults().stream()
-                    .filter(each ->
-                            each.rules().stream().noneMatch(rule -> rule.fault().concerns(nodeId)))
-                    .toList();
-            String report = kvctl.run("heal n" + nodeId).assertSuccess().out();
-            assertThat(report).startsWith(others.equals(broken.faults()) ? "No fault affects" : "Healed '");
-            assertThat(ids(kvctl.diagnose().faults())).isEqualTo(ids(others));
+            String node = "n" + (1 + random.nextInt(nodeCount));
+            int nodeId = kvctl.cluster().map().nodeId(node);
+            List<FaultStatus> active = kvctl.diagnose().faults();
+            String report = kvctl.run("heal " + node).assertSuccess().out().replace('\n', ' ');
+            Diagnosis after = kvctl.diagnose();
+            for (FaultStatus each : active) {
+                boolean isHealed = !ids(after.faults()).contains(each.id());
+                List<Boolean> concernsNode = each.rules().stream()
+                        .map(rule -> rule.fault().concerns(nodeId))
+                        .distinct()
+                        .toList();
+                if (concernsNode.size() == 1) {
+                    assertThat(isHealed).as("%s after 'heal %s'", each, node).isEqualTo(concernsNode.get(0));
+                }
+                if (isHealed) {
+                    assertThat(report).startsWith("Healed '").contains(DiagnosisText.faultName(each));
+                }
+            }
         }
     }
 

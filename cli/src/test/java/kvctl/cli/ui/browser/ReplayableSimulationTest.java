@@ -170,7 +170,7 @@ final class ReplayableSimulationTest {
 
     @ParameterizedTest
     @CsvSource(delimiter = ';', textBlock = """
-            cut n1;                   8;  heal n2
+            cut n1;                   8;  heal n1
             cut n1 n2;                2;  heal n2
             delay n1 200ms;           8;  mend n1
             partition n1 | n2 n3;     16; heal n1
