@@ -59,6 +59,17 @@ final class CommandSynonymsTest extends FakeNodeTestBase {
         "node stop n1, stop n1",
         "crash n2, kill n2",
         "slow n2 200ms, delay n2 200ms",
+        "bench --for 1s, bench --duration 1s",
+        "isolate n1 --duration=5s, isolate n1 --for 5s",
+        "check run --duration 5s, check run --for 5s",
+        "join g3 n1 --dry-run, join g3 n1 --plan",
+        "rebalance --dry-run, rebalance --plan",
+        "nemesis run --dry-run, nemesis run --plan",
+        "cluster up --plan, cluster up --dry-run",
+        "start n1 --no-wait, start n1 --wait 0",
+        "timeline --limit 5, timeline -n 5",
+        "scan -n 5, scan --limit 5",
+        "watch a -n 5, watch a --count 5",
         "fix, mend"
     })
     void guessIsRewrittenToValidCommand(String guess, String command) {

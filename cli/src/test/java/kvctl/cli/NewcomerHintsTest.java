@@ -29,7 +29,8 @@ final class NewcomerHintsTest extends FakeNodeTestBase {
                 "elect leader; kvctl transfer GROUP NODE",
                 "scan --bogus x; kvctl help scan",
                 "repair; Did you mean 'mend'?",
-                "partition solo all --one-way; kvctl partition 'solo | all' --one-way"
+                "pause solo --for 5s; kvctl isolate NODE --for 10s",
+                "partition solo all; kvctl partition 'n1,n2 | n3'"
             })
     void usageErrorSuggestsIntendedCommand(String line, String suggestion) {
         assertThat(kv.run(line.split(" "))).isEqualTo(2);

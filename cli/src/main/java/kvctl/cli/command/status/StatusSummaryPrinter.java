@@ -10,6 +10,7 @@ import kvctl.cli.core.diagnosis.GroupDiagnosis;
 import kvctl.cli.core.diagnosis.NodeCondition;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.MessageWrapper;
+import kvctl.cli.core.shell.FaultReporter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.Target;
 import kvctl.cluster.local.ProgramHostDir;
@@ -70,15 +71,7 @@ final class StatusSummaryPrinter {
     }
 
     private void printProblem(String sentence) {
-        if (shell.isTableOutput()) {
-            // A command that does not fit behind its sentence gets its own line.
-            boolean fits = wrap(sentence).equals(sentence);
-            shell.console()
-                    .println(shell.formatHint(
-                            wrap(fits ? sentence : sentence.replaceFirst(" (undo|hint): ", "\n$1: "))));
-        } else {
-            shell.printInfo(sentence);
-        }
+        new FaultReporter(shell).print(sentence);
     }
 
     private String wrap(String sentence) {

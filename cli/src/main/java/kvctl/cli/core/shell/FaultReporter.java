@@ -19,7 +19,10 @@ public record FaultReporter(Shell shell) {
     /** Prints a sentence in place of a table, or as a note if standard output is for a program. */
     public void print(String sentence) {
         if (shell.isTableOutput()) {
-            shell.console().println(MessageWrapper.wrap(shell.console(), sentence, 0));
+            // A command that does not fit behind its sentence gets its own line.
+            boolean fits = MessageWrapper.wrap(shell.console(), sentence, 0).equals(sentence);
+            String lines = fits ? sentence : sentence.replaceFirst(" (undo|hint): ", "\n$1: ");
+            shell.console().println(shell.formatHint(MessageWrapper.wrap(shell.console(), lines, 0)));
         } else {
             shell.printInfo(sentence);
         }

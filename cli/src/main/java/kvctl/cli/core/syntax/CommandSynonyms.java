@@ -33,6 +33,30 @@ public final class CommandSynonyms {
             --format|--write-out = -o
             --endpoint|--endpoints|--context = -c
 
+            bench --for = bench --duration
+            --duration = --for
+            join --dry-run = join --plan
+            leave --dry-run = leave --plan
+            move --dry-run = move --plan
+            rebalance --dry-run = rebalance --plan
+            replica add --dry-run = replica add --plan
+            replica remove --dry-run = replica remove --plan
+            replica move --dry-run = replica move --plan
+            nemesis run --dry-run = nemesis run --plan
+            cluster up --plan = cluster up --dry-run
+            cluster clean --plan = cluster clean --dry-run
+            import --plan = import --dry-run
+            start --no-wait = start --wait 0
+            restart --no-wait = restart --wait 0
+            mend --no-wait = mend --wait 0
+            cluster up --no-wait = cluster up --wait 0
+            log --limit = log -n
+            timeline --limit = timeline -n
+            cluster logs --limit = cluster logs -n
+            scan -n = scan --limit
+            watch -n|--limit = watch --count
+            kill|stop|pause|slow --for ? this lasts until you undo it: kvctl mend; for a fault that ends by itself: kvctl isolate NODE --for 10s
+
             up|down|logs|use = cluster $0
             serve|launch = cluster up
             apply = cluster up --detach
