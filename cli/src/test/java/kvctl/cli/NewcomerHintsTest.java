@@ -25,6 +25,7 @@ final class NewcomerHintsTest extends FakeNodeTestBase {
                 "start; to start a cluster: kvctl cluster up",
                 "list; for clusters: kvctl cluster list",
                 "cluster destroy; kvctl cluster down",
+                "cluster down -v; kvctl cluster down --purge",
                 "elect; kvctl lock NAME -- COMMAND",
                 "elect leader; kvctl transfer GROUP NODE",
                 "scan --bogus x; kvctl help scan",

@@ -33,6 +33,8 @@ final class ClusterListCommand implements Callable<Integer> {
     public Integer call() {
         Path home = KvctlHome.locate(shell.console().env());
         ClusterDir current = CurrentCluster.resolve(shell).orElse(null);
+        List<ClusterDir> clusters =
+                ClusterDir.all(home).stream().filter(ClusterDir::exists).toList();
         try (RowWriter rows = shell.openRowWriter(
                 "cluster-list",
                 Column.ofText("current").withHeading(""),
@@ -42,11 +44,10 @@ final class ClusterListCommand implements Callable<Integer> {
                 Column.ofText("mode"),
                 Column.ofText("started"),
                 Column.ofText("dir"))) {
-            for (ClusterDir dir : ClusterDir.all(home)) {
-                if (dir.exists()) {
-                    printCluster(dir, dir.equals(current), rows);
-                }
-            }
+            clusters.forEach(dir -> printCluster(dir, dir.equals(current), rows));
+        }
+        if (clusters.isEmpty() && shell.isTableOutput()) {
+            shell.printInfo("There are no clusters. To start one: kvctl cluster up");
         }
         return 0;
     }

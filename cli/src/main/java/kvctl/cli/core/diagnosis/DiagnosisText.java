@@ -24,6 +24,7 @@ import org.jspecify.annotations.Nullable;
 public final class DiagnosisText {
     private static final int MAX_LISTED_NAMES = 6;
     private static final int MAX_LISTED_REMEDIES = 3;
+    private static final int MAX_LISTED_MAJORITIES = 3;
 
     private final Diagnosis diagnosis;
     private final String commandPrefix;
@@ -125,6 +126,11 @@ public final class DiagnosisText {
             reason = "";
         } else if (isSameMajority && working.size() > 1) {
             reason = ", because " + nodeNames(working, "and") + " are a majority";
+        } else if (all.size() <= MAX_LISTED_MAJORITIES && diagnosis.sides().size() > 1) {
+            reason = ", because every group keeps a majority: "
+                    + all.stream()
+                            .map(group -> group.name() + " on " + nodeNames(group.working(), "and"))
+                            .collect(Collectors.joining("; "));
         } else {
             reason = ", because every group keeps a majority";
         }

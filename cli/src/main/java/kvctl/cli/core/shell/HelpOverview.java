@@ -22,7 +22,7 @@ public final class HelpOverview {
     private static final String CENTRAL_COMMANDS = """
             cluster up [-d] [FILE]  Start three nodes, or those of a YAML topology.
                                     A shell opens; -d runs them in the background.
-            cluster down            Stop the nodes and keep their data.
+            cluster down            Stop the nodes. They keep their data without --purge.
             put, get, append        Write and read keys: 'put city Delhi', 'get city'.
             status, ui              Show nodes and leaders, here or in a browser.
             join, leave, move       Add or remove a group, or move a shard.

@@ -78,6 +78,7 @@ public final class CommandSynonyms {
             cluster ps = cluster status
             cluster info|nodes|members|health|show|describe = status
             cluster clear|purge|delete|rm|remove|destroy ? to stop it and keep its data: kvctl cluster down; to delete its data too, add --purge
+            cluster down -v|--volumes|--delete|--rm ? to delete the data too: kvctl cluster down --purge
             cluster up -n = cluster up --nodes
             cluster up --port = cluster up --base-port
             cluster up --config|--topology = cluster up --file

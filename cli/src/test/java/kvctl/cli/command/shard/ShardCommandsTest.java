@@ -441,6 +441,7 @@ final class ShardCommandsTest extends FakeNodeTestBase {
         kv.simulateTerminal();
         assertThat(kv.run("shards")).isZero();
         assertThat(kv.out()).startsWith("""
+                FROM  GROUP OF EACH SHARD
                    0  1 1>2 .
                       1 g1 (2)  2 g2 (1)  . without a group  > moving
 
