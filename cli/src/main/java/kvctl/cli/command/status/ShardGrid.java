@@ -41,7 +41,7 @@ public final class ShardGrid {
 
     void draw() {
         int[] owners = map.shardGroups();
-        console.println(console.colorize(Color.DIM, "FROM  GROUP OF EACH SHARD"));
+        console.println(console.colorize(Color.BOLD, "FROM  GROUP OF EACH SHARD"));
         for (int first = 0; first < owners.length; first += SHARDS_PER_LINE) {
             StringBuilder line = new StringBuilder(String.format("%4d  ", first));
             for (int shard = first; shard < Math.min(first + SHARDS_PER_LINE, owners.length); shard++) {
