@@ -137,7 +137,7 @@ final class VisualizationIT {
                 "[...document.querySelectorAll('#overview .side')].map(each => each.colSpan + ' ' + each.textContent)",
                 "2 majority of every group,1 no majority");
         page.awaitExpressionValue(
-                "/^n2 is cut off because of 'isolate n2'. undo: heal f/m.test(document.querySelector('#overview .summary').textContent)",
+                "/^n2 is cut off because of 'isolate n2'. undo: heal f/m.test(document.querySelector('#overview .summary div').textContent)",
                 "true");
         page.awaitExpressionValue(
                 cells

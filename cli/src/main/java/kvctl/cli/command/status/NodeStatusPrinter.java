@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
 import kvctl.cli.core.diagnosis.Diagnosis;
+import kvctl.cli.core.diagnosis.DiagnosisText;
 import kvctl.cli.core.diagnosis.GroupDiagnosis;
 import kvctl.cli.core.diagnosis.NodeCondition;
 import kvctl.cli.core.output.Color;
@@ -68,9 +69,7 @@ final class NodeStatusPrinter {
                     + (names.length() <= MAX_GROUP_LIST_LENGTH ? names : CliText.formatCount(leads.size(), "group"));
         }
         String roles = node.status().replicas().stream()
-                .map(replica -> replica.is(Role.LEADER)
-                        ? "old leader"
-                        : replica.is(Role.FORGETFUL) ? "recovering" : replica.role())
+                .map(replica -> replica.is(Role.LEADER) ? "old leader" : DiagnosisText.roleWord(replica.role()))
                 .distinct()
                 .collect(Collectors.joining(", "));
         return roles.isEmpty() ? "in no group" : roles;

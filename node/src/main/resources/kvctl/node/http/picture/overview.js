@@ -6,7 +6,7 @@ const compactNumber = new Intl.NumberFormat('en', {notation: 'compact'});
 
 export class OverviewView {
   #table = element('table', '');
-  #summary = Object.assign(element('p', 'summary'), {tabIndex: 0}); // The keyboard can scroll it.
+  #summary = Object.assign(element('div', 'summary', element('b', ''), element('div', '')), {tabIndex: 0}); // The keyboard can scroll it.
   #structure = '';  // the nodes, groups and sides for which the table was built
   #headings = [];   // the button of each node
   #rows = [];       // {cells, shards, rate} of each group
@@ -40,7 +40,8 @@ export class OverviewView {
     const sideOf = ({id}) => [...sides, {nodes: [id]}].findIndex(side => side.nodes.includes(id)); // Nodes that do not respond come last.
     const nodes = frame.nodes.map(node => ({...node, name: scene.name(node.id)})).sort((one, other) => sideOf(one) - sideOf(other));
     this.#build(nodes, groups, sides);
-    update(this.#summary, 'summary', frame.sentences.join('\n'));
+    update(this.#summary.firstChild, '', frame.sentences[0] ?? '');
+    update(this.#summary.lastChild, '', frame.sentences.slice(1).join('\n'));
     this.#summary.hidden = !frame.sentences.length;
     nodes.forEach((node, i) => {
       const state = node.condition === 'up' && node.faultKinds.length ? `${node.faultKinds[0]} fault` : node.condition;
