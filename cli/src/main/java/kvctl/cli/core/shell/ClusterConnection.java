@@ -1,6 +1,5 @@
 package kvctl.cli.core.shell;
 
-import kvctl.cli.core.diagnosis.NodeCondition;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
@@ -12,6 +11,7 @@ import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import kvctl.cli.core.diagnosis.Diagnosis;
+import kvctl.cli.core.diagnosis.NodeCondition;
 import kvctl.cli.core.output.KeyTextCodec;
 import kvctl.cli.core.shell.FailureExplanation.FailedRequest;
 import kvctl.cli.core.shell.FailureExplanation.Kind;
@@ -545,7 +545,8 @@ public final class ClusterConnection implements AutoCloseable {
     /** Names the directory of a local node whose disk has really filled up, or returns null if there is none. */
     private @Nullable String locateFullDisk(Diagnosis diagnosis) {
         return diagnosis.nodes().stream()
-                .filter(node -> node.condition() == NodeCondition.FULL && node.causes().isEmpty())
+                .filter(node ->
+                        node.condition() == NodeCondition.FULL && node.causes().isEmpty())
                 .filter(node -> target.dir() != null)
                 .map(node -> node.name() + " stores its data in " + target.dir().dataDir(node.name()) + ".")
                 .findFirst()

@@ -454,7 +454,9 @@ final class ShardCommandsTest extends FakeNodeTestBase {
                 .endsWith("],\"configuration\":3}\n");
         kv.env.remove("NO_COLOR");
         kv.run("shards");
-        assertThat(kv.out()).startsWith("\u001b[1mFROM  GROUP OF EACH SHARD\u001b[0m\n   0  \u001b[32m1\u001b[0m \u001b[32m1\u001b[0m>\u001b[36m2\u001b[0m .");
+        assertThat(kv.out())
+                .startsWith(
+                        "\u001b[1mFROM  GROUP OF EACH SHARD\u001b[0m\n   0  \u001b[32m1\u001b[0m \u001b[32m1\u001b[0m>\u001b[36m2\u001b[0m .");
         kv.simulatePipes();
         cluster.groupWithoutLeader = 2;
         kv.run("shards", "--no-header");
