@@ -1,24 +1,47 @@
 package kvctl.client;
 
+import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.WeakHashMap;
 import java.util.concurrent.CompletableFuture;
-import org.jspecify.annotations.Nullable;
 
 /**
- * Creates copies of a future that may stay incomplete for years, so that callers can cancel them or set timeouts. With
- * {@link CompletableFuture#copy}, the source would retain every copy until it completes. Here, a copy is released when
- * it is cancelled or times out, and an application that polls gets the same copy again. This class is thread-safe.
+ * Creates independent copies of a future that may stay incomplete for years, so that callers can cancel them or set
+ * timeouts. With {@link CompletableFuture#copy}, the source would retain every copy until it completes, and an
+ * application that polls would run out of memory. Here, an older copy on which nothing depends is kept only as long as
+ * its caller refers to it. This class is thread-safe.
  */
 final class FutureCopies<T> {
-    /** The number of incomplete copies from which on the latest one is reused, if nothing depends on it. */
-    private static final int REUSE_THRESHOLD = 32;
+    /**
+     * The number of new copies that are kept in any case. That gives a caller time to pass its copy to a method such as
+     * {@link CompletableFuture#anyOf}, which does not notify the copy.
+     */
+    private static final int MAX_RECENT_COPIES = 32;
 
     private final Transport transport;
     private final CompletableFuture<T> source;
-    private final Set<CompletableFuture<T>> pending = new LinkedHashSet<>(2);
-    private @Nullable CompletableFuture<T> latest;
+    private final ArrayDeque<Copy> recent = new ArrayDeque<>(2);
+    private final Set<Copy> retained = new LinkedHashSet<>(2);
+    private final Map<Copy, Boolean> unused = new WeakHashMap<>(2);
+
+    /** A copy that is retained once a stage has been derived from it. */
+    private final class Copy extends ClientFuture<T> {
+        private boolean isHandedOut;
+
+        Copy() {
+            super(transport);
+        }
+
+        @Override
+        public <U> CompletableFuture<U> newIncompleteFuture() {
+            retain(this);
+            return super.newIncompleteFuture();
+        }
+    }
 
     FutureCopies(Transport transport, CompletableFuture<T> source) {
         this.transport = transport;
@@ -27,18 +50,33 @@ final class FutureCopies<T> {
     }
 
     synchronized CompletableFuture<T> get() {
-        CompletableFuture<T> copy = new ClientFuture<>(transport);
+        Copy copy = new Copy();
         if (source.isDone()) {
             completeLikeSource(copy);
             return copy;
         }
-        // The only dependent of an unused copy is the callback that releases it.
-        if (pending.size() < REUSE_THRESHOLD || latest == null || latest.getNumberOfDependents() != 1) {
-            pending.add(copy);
-            copy.whenComplete((value, failure) -> release(copy));
-            latest = copy;
+        copy.whenComplete((value, failure) -> release(copy));
+        copy.isHandedOut = true;
+        recent.add(copy);
+        if (recent.size() > MAX_RECENT_COPIES) {
+            Copy oldest = recent.remove();
+            unused.put(oldest, true);
+            // The only dependent of an unused copy is the callback that releases it.
+            if (oldest.getNumberOfDependents() > 1) {
+                retain(oldest);
+            }
         }
-        return latest;
+        return copy;
+    }
+
+    private synchronized void retain(Copy copy) {
+        if (copy.isHandedOut && !copy.isDone()) {
+            retained.add(copy);
+        }
+    }
+
+    private synchronized void release(Copy copy) {
+        retained.remove(copy);
     }
 
     private void completeLikeSource(CompletableFuture<T> copy) {
@@ -51,12 +89,10 @@ final class FutureCopies<T> {
         });
     }
 
-    private synchronized List<CompletableFuture<T>> pendingCopies() {
-        return List.copyOf(pending);
-    }
-
-    private synchronized void release(CompletableFuture<T> copy) {
-        pending.remove(copy);
-        latest = copy.equals(latest) ? null : latest;
+    private synchronized List<Copy> pendingCopies() {
+        List<Copy> all = new ArrayList<>(retained);
+        all.addAll(recent);
+        all.addAll(unused.keySet());
+        return all;
     }
 }

@@ -3,10 +3,12 @@ package kvctl.client;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
+import java.lang.ref.WeakReference;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import kvctl.protocol.KeyEvent;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
@@ -67,18 +69,21 @@ class ClientFutureTest {
     }
 
     @Test
-    void pollingReusesCopiesWithoutAffectingCallbacks() {
+    void copiesStayIndependentAndOnlyUnusedOnesAreCollected() {
         CompletableFuture<String> source = new CompletableFuture<>();
         FutureCopies<String> copies = new FutureCopies<>(net, source);
-        CompletableFuture<String> kept = copies.get();
-        assertThat(Stream.generate(copies::get).limit(10_000).distinct().count())
-                .isLessThan(100);
-
-        CompletableFuture<String> callback = copies.get().thenApply(value -> value + "!");
+        WeakReference<?> polled = new WeakReference<>(copies.get());
+        CompletableFuture<?> either = CompletableFuture.anyOf(copies.get(), new CompletableFuture<>());
+        List<CompletableFuture<String>> older =
+                Stream.generate(copies::get).limit(100).collect(Collectors.toList());
+        CompletableFuture<String> callback = older.remove(0).thenApply(value -> value + "!");
         copies.get().cancel(false);
-        CompletableFuture<String> later = copies.get();
+
+        System.gc();
+        assertThat(polled.get()).isNull();
         source.complete("lost");
         assertThat(callback).isCompletedWithValue("lost!");
-        assertThat(List.of(kept, later, copies.get())).allMatch(each -> "lost".equals(each.getNow(null)));
+        assertThat(either).isCompleted();
+        assertThat(older).allMatch(each -> "lost".equals(each.getNow(null)));
     }
 }
