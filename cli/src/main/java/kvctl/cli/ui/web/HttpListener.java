@@ -22,7 +22,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.Executor;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -108,8 +107,8 @@ final class HttpListener implements AutoCloseable {
         }
         try {
             request.read();
-        } catch (IOException | RejectedExecutionException e) {
-            request.close();
+        } catch (IOException | RuntimeException e) {
+            request.close(); // No request may end the thread that serves all others.
         }
     }
 

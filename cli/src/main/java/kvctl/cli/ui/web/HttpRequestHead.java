@@ -46,7 +46,7 @@ record HttpRequestHead(String method, String path, Map<String, String> headers, 
         try {
             String path = new URI(target).getPath();
             return path == null ? "" : path;
-        } catch (URISyntaxException e) {
+        } catch (URISyntaxException | NumberFormatException e) { // An IPv6 literal may have a number that overflows.
             throw new ProtocolException("The address is not valid.");
         }
     }

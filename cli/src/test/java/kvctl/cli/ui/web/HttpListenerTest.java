@@ -73,6 +73,7 @@ class HttpListenerTest {
                 "GET /% HTTP/1.1",
                 "GET / HTTP/1.1\nHost",
                 "POST / HTTP/1.1\nContent-Length: -1",
+                "GET //[::1.2.3.99999999999]/ HTTP/1.1",
                 "POST / HTTP/1.1\nContent-Length: 99999999999",
                 "POST / HTTP/1.1\nTransfer-Encoding: chunked"
             })
