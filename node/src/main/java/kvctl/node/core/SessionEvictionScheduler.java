@@ -26,13 +26,19 @@ final class SessionEvictionScheduler {
 
     private static final int MAX_PENDING_EVICTIONS = 8 * EvictSessionsCommand.MAX_COUNT;
 
-    /** The state of the evictions in one group. */
+    /** The state of the evictions in one group. It is discarded with the replica, because a new one counts from zero. */
     private static final class GroupEvictions {
+        final KvStateMachine machine;
+
         /** The number of sessions that the proposed and unapplied commands evict. */
         int pendingCount;
 
         /** The value of {@link KvStateMachine#sessionGrowthBytes} at which the next check is due. */
         long nextCheckAtBytes;
+
+        GroupEvictions(KvStateMachine machine) {
+            this.machine = machine;
+        }
     }
 
     private final LocalGroups groups;
@@ -51,20 +57,26 @@ final class SessionEvictionScheduler {
     /** Proposes evictions in the groups whose sessions have outgrown their limit. Called after each iteration. */
     void proposeDueEvictions() {
         Map<Integer, KvStateMachine> machines = groups.replicaManager().stateMachinesByGroup();
-        if (evictionsByGroup.size() > machines.size()) {
-            evictionsByGroup.keySet().retainAll(machines.keySet());
-        }
+        evictionsByGroup.entrySet().removeIf(each -> !each.getValue().machine.equals(machines.get(each.getKey())));
         machines.forEach((groupId, machine) -> {
             if (groups.raft().isLeaderWithNoopApplied(groupId)) {
-                GroupEvictions evictions = evictionsByGroup.computeIfAbsent(groupId, id -> new GroupEvictions());
+                GroupEvictions evictions = evictionsByGroup.computeIfAbsent(groupId, id -> new GroupEvictions(machine));
                 if (evictions.pendingCount == 0
                         && machine.sessionGrowthBytes() >= evictions.nextCheckAtBytes
-                        && groups.reporter().allNodesSupportProtocolVersion(Hello.SESSION_EVICTION_VERSION)
+                        && canAllNodesApplyEvictions()
                         && groups.checkDiskSpace(groupId, true) == null) {
                     checkGroup(groupId, machine, evictions);
                 }
             }
         });
+    }
+
+    /** In a cluster that this release or a later one has created, a node that is down does not delay evictions. */
+    private boolean canAllNodesApplyEvictions() {
+        int version = Hello.SESSION_EVICTION_VERSION;
+        return groups.reporter().allNodesSupportProtocolVersion(version)
+                || groups.replicaManager().wasBootstrappedWithProtocolAtLeast(version)
+                        && groups.reporter().findOutdatedNode(version, false) == null;
     }
 
     private void checkGroup(int groupId, KvStateMachine machine, GroupEvictions evictions) {

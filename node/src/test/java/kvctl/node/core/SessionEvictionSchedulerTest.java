@@ -68,6 +68,14 @@ class SessionEvictionSchedulerTest {
     }
 
     @Test
+    void nodeThatIsDownDoesNotDelayEvictionsInClusterOfThisRelease() {
+        node.setPeerVersion(SingleNodeFixture.UNKNOWN_VERSION);
+        node.send(putsWithIdempotencyKeys(3_000, true));
+
+        assertThat(storedSessionBytes()).isLessThanOrEqualTo(LIMIT_BYTES);
+    }
+
+    @Test
     void limitFollowsTheSizeOfTheDisk() {
         SingleNodeFixture small = new SingleNodeFixture(SHARDS, limits -> limits);
         small.disk().setFreeBytes(80 << 20);

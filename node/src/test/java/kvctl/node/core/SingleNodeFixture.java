@@ -19,9 +19,13 @@ import kvctl.storage.MemoryDisk;
 import kvctl.storage.Storage;
 import kvctl.storage.common.StorageConfig;
 import kvctl.storage.common.StorageIdentity;
+import org.jspecify.annotations.Nullable;
 
 /** A test fixture that runs the core of a node, which has the only replica of group 1, on an in-memory disk. */
 final class SingleNodeFixture {
+    /** The protocol version of a node that has not connected yet. */
+    static final int UNKNOWN_VERSION = 0;
+
     private final MemoryDisk disk = new MemoryDisk();
     private final Topology topology;
     private final UnaryOperator<CoreLimits> limits;
@@ -88,6 +92,11 @@ final class SingleNodeFixture {
             @Override
             public boolean allNodesSupportProtocolVersion(int version) {
                 return peerVersion >= version;
+            }
+
+            @Override
+            public @Nullable String findOutdatedNode(int version, boolean connectedOnly) {
+                return peerVersion == UNKNOWN_VERSION || peerVersion >= version ? null : "n2";
             }
         };
         MemoryBudget memory = new MemoryBudget(MemoryBudget.DEFAULT_HEAP_BYTES);
