@@ -12,7 +12,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import kvctl.net.HostResolver;
 import kvctl.protocol.NodeStatus;
@@ -106,11 +105,12 @@ class MultipleAddressesTest {
     }
 
     @Test
-    void nameIsResolvedAlthoughTheJdkHasCachedThatItIsUnknown() {
-        Map<String, List<InetAddress>> jdkCache = new ConcurrentHashMap<>(Map.of("kv.test", List.of()));
+    void unknownNameIsLookedUpAgainUntilItResolves() {
+        AtomicLong lookups = new AtomicLong();
         AtomicLong clockMs = new AtomicLong();
         HostResolver resolver = new HostResolver(
-                host -> jdkCache.getOrDefault(host, List.of(nodeAddress)), () -> clockMs.addAndGet(1000));
+                host -> lookups.incrementAndGet() <= 2 ? List.of() : List.of(nodeAddress),
+                () -> clockMs.addAndGet(1000));
         try (KvClient client = builder().build(new SocketTransport(null, resolver))) {
             assertThat(client.get("a")).isNull();
         }
