@@ -126,10 +126,14 @@ public final class JoinGroupCommand implements Callable<Integer> {
         return shell.connection().diagnose(shell.connection().fetchClusterView(map));
     }
 
-    /** Returns whether a name can be meant for a group. In {@code join n4}, it is meant for a new node. */
+    /** Returns whether a name is numbered like the groups. Another one, as in {@code join n4}, may be meant for a node. */
     private static boolean isGroupName(ShardMap map, String name) {
         String stem = name.replaceAll("[0-9]", "");
         return Topology.isName(name)
+                && (stem.equals("g")
+                        || map.dataGroups().stream()
+                                .anyMatch(group ->
+                                        group.name().replaceAll("[0-9]", "").equals(stem)))
                 && map.nodes().stream()
                         .noneMatch(node -> node.name().replaceAll("[0-9]", "").equals(stem));
     }

@@ -60,7 +60,7 @@ public final class CommandSynonyms {
             up|down|logs|use = cluster $0
             serve|launch = cluster up
             apply = cluster up --detach
-            shutdown|halt = cluster down
+            shutdown|halt ~ cluster down
             clusters . = cluster list
             clusters = cluster
             switch|connect = cluster use
@@ -106,7 +106,8 @@ public final class CommandSynonyms {
             man|usage = help
             lessons|tutorial = lesson
 
-            set|write|insert = put
+            set|write = put
+            insert ~ put
             setnx * * = put $1 $2 --if-version 0
             setex * # * = put $1 $3 --ttl $2s
             psetex * # * = put $1 $3 --ttl $2ms
@@ -180,8 +181,8 @@ public final class CommandSynonyms {
             fault|faults list|ls|show|status = faults
             fault|faults clear|heal = heal
             reconnect|unisolate|unpartition = heal
-            fix|recover|undo = mend
-            repair|reset ~ mend
+            fix|recover = mend
+            repair|reset|undo ~ mend
 
             add|create|new node|nodes|member = node add
             add|create|new replica|replicas = replica add
