@@ -11,6 +11,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import kvctl.cli.core.diagnosis.Diagnosis;
+import kvctl.cli.core.diagnosis.DiagnosisText;
 import kvctl.cli.core.diagnosis.GroupDiagnosis;
 import kvctl.cli.core.diagnosis.NodeDiagnosis;
 import kvctl.cli.core.monitor.PollingConnection;
@@ -242,9 +243,11 @@ final class ReplClusterPoller implements CompletionSource, AutoCloseable {
                 notices.add(notice);
             }
         }
-        for (GroupDiagnosis group : current.diagnosis().groups()) {
-            addLeaderChangeNotice(previous.diagnosis(), now, group, notices);
-        }
+        DiagnosisText.groupBy(
+                        current.diagnosis().groups(), group -> describeLeaderChange(previous.diagnosis(), now, group))
+                .forEach((change, groups) -> notices.add(DiagnosisText.list(
+                                groups.stream().map(GroupDiagnosis::name).toList(), "and")
+                        + ": " + change));
         addMigrationNotices(before.map(), now.map(), notices);
         return notices;
     }
@@ -261,19 +264,19 @@ final class ReplClusterPoller implements CompletionSource, AutoCloseable {
         }
     }
 
-    private static void addLeaderChangeNotice(
-            Diagnosis before, ClusterView now, GroupDiagnosis group, List<String> notices) {
+    /** Describes how a group's leader has changed, or returns null if it has not. */
+    private static @Nullable String describeLeaderChange(Diagnosis before, ClusterView now, GroupDiagnosis group) {
         int groupId = group.group().groupId();
         int oldId = before.group(groupId) == null ? 0 : before.group(groupId).leaderId();
-        if (oldId != group.leaderId()) {
-            ClusterView.Node leader = now.node(group.leaderId());
-            notices.add(group.name() + ": leader "
-                    + (oldId == 0 ? "none" : before.map().nodeName(oldId)) + " -> "
-                    + (leader == null
-                            ? "none"
-                            : leader.info().name() + " (term "
-                                    + leader.replica(groupId).term() + ")"));
+        if (oldId == group.leaderId()) {
+            return null;
         }
+        ClusterView.Node leader = now.node(group.leaderId());
+        return "leader " + (oldId == 0 ? "none" : before.map().nodeName(oldId)) + " -> "
+                + (leader == null
+                        ? "none"
+                        : leader.info().name() + " (term "
+                                + leader.replica(groupId).term() + ")");
     }
 
     @Override

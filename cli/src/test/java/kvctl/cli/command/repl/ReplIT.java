@@ -164,7 +164,7 @@ final class ReplIT {
         terminal.typeLine("kill leader(g1)");
         // The REPL reports either no leader ("-> none") and then the new leader, or only the new leader if the election
         // was fast.
-        awaitNotice("g1: leader n");
+        awaitNotice(": leader n");
         terminal.awaitText(" down)>");
         terminal.typeLine("wait leader(g1)");
         terminal.typeLine("get user:1");
