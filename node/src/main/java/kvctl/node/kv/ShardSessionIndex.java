@@ -5,8 +5,8 @@ import kvctl.storage.GroupTables;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What one replica has learned about the session rows of a shard: where they begin, how much space they take, and which
- * sessions are evicted next. It is not replicated, and starts empty whenever the rows are loaded or replaced. The
+ * One replica's index of the session rows of a shard: where they begin, how much space they take, and which sessions
+ * are evicted next. It is not replicated, and starts empty whenever the rows are loaded or replaced. The
  * {@link SessionTable} reports every row that it writes or deletes.
  */
 final class ShardSessionIndex {

@@ -49,7 +49,7 @@ public final class SlowMotionCommand implements Callable<Integer> {
                 rows.writeRow(factor);
             }
         } else if (!shell.settings().isQuiet()) {
-            reporter.print("The cluster runs " + (factor == 1 ? "at its normal speed." : factor + " times slower."));
+            reporter.print(factor == 1 ? "Slow motion is off." : "The cluster runs " + factor + " times slower.");
         }
         if (factor > 1) {
             reporter.printUndo("slow off");

@@ -79,7 +79,10 @@ final class QuorumPrecheck {
         }
     }
 
-    /** Returns the sources and targets of the moves that cannot serve writes now. They must have joined already. */
+    /**
+     * Returns the sources and targets of the moves that cannot serve writes now. They must have joined already. A source
+     * needs no space, so that shards can leave a full group.
+     */
     static List<GroupDiagnosis> findUnavailableGroups(Diagnosis diagnosis, List<Configuration.Move> moves) {
         return moves.stream()
                 .flatMap(move -> Stream.of(move.fromGroupId(), move.toGroupId()))
@@ -88,6 +91,10 @@ final class QuorumPrecheck {
                 .sorted()
                 .map(diagnosis::group)
                 .filter(group -> group != null && group.state() != GroupDiagnosis.State.AVAILABLE)
+                .filter(group -> group.state() != GroupDiagnosis.State.FULL
+                        || moves.stream()
+                                .anyMatch(move ->
+                                        move.toGroupId() == group.group().groupId()))
                 .toList();
     }
 

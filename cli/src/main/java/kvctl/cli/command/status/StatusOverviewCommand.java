@@ -26,7 +26,7 @@ import picocli.CommandLine.Command;
                 + " has not noticed yet that it has lost its majority. BEHIND is the number of committed log"
                 + " entries that it has not applied. DATA is what it stores on disk or in memory. A narrow"
                 + " terminal omits some columns.%n%nGroups: LEADER accepts the writes, TERM counts its elections,"
-                + " and REPLICAS are the nodes with a copy of its data. Those in parentheses do not count toward"
+                + " and REPLICAS are the nodes with a copy of its data. Nodes in parentheses do not count toward"
                 + " its majority now. KEYS is an estimate during heavy writes."
                 + "%n%nPiped output has one row for"
                 + " each node, with more columns. 'groups' 1/3 means that the node leads 1 of its 3 groups."

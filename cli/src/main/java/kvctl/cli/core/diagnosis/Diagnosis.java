@@ -136,7 +136,7 @@ public final class Diagnosis {
         if (group.state() != GroupDiagnosis.State.NO_MAJORITY) {
             return group.leaderId() != 0 && !network.areConnected(id, group.leaderId());
         }
-        // Between sides, the main side decides who is cut off.
+        // A member on another side is cut off only if that is not the main side.
         return !group.working().contains(id)
                 && sides.stream().anyMatch(side -> side.contains(id) && side.containsAll(group.working()))
                 && network.connectedTo(id, group.working()).size()

@@ -10,8 +10,10 @@ import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import kvctl.cli.core.diagnosis.GroupDiagnosis.State;
+import kvctl.cli.core.syntax.CliText;
 import kvctl.cluster.local.NodeRun;
 import kvctl.protocol.FaultStatus;
+import kvctl.protocol.MigrationPhase;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
 import kvctl.text.Bytes;
@@ -99,12 +101,29 @@ public final class DiagnosisText {
         boolean isDegraded = all.stream()
                 .anyMatch(group -> group.working().size() < group.members().size());
         String more = isDegraded ? " too" : "";
-        return (margin == 0
-                        ? "All keys are available, but would not be if " + nodeNames(critical, "or") + " failed" + more
-                        : "All keys are available, and would still be if "
+        String blockedMoves = describeBlockedMoves();
+        return (blockedMoves == null ? "All keys" : blockedMoves + " All other keys")
+                + (margin == 0
+                        ? " are available, but would not be if " + nodeNames(critical, "or") + " failed" + more
+                        : " are available, and would still be if "
                                 + (margin == 1 ? "any one" : "any " + margin) + (isDegraded ? " more" : "")
                                 + (margin == 1 ? " node" : " nodes") + " failed")
                 + "." + describeController();
+    }
+
+    /** Describes the shards that may be frozen and cannot arrive, or returns null if there are none. */
+    private @Nullable String describeBlockedMoves() {
+        ShardMap map = diagnosis.map();
+        boolean isPaused = map.steering().pauseAt() == MigrationPhase.FREEZE;
+        long count = Arrays.stream(map.movingTo())
+                .filter(target -> target != ShardMap.NO_GROUP)
+                .mapToObj(diagnosis::group)
+                .filter(target -> isPaused || target != null && target.needsRepair())
+                .count();
+        return count == 0
+                ? null
+                : "The keys of " + CliText.formatCount((int) count, "moving shard") + " may be unavailable, because "
+                        + (isPaused ? "moves are paused." : "the target has no majority.");
     }
 
     /** Says what a fault that has just been injected does to reads and writes. */
@@ -199,9 +218,17 @@ public final class DiagnosisText {
     /** Says why members of the groups do not count, as in {@code n1 is down and n3 is cut off}. */
     public String describeMissingMembers(Collection<GroupDiagnosis> groups) {
         return describeConditions(diagnosis.nodes().stream()
-                .filter(node ->
-                        groups.stream().anyMatch(group -> group.members().contains(node.nodeId())))
+                .filter(node -> groups.stream().anyMatch(group -> isMissing(node, group)))
+                .map(node -> groups.stream().anyMatch(group -> group.full().contains(node.nodeId()))
+                        ? node.withCondition(NodeCondition.FULL)
+                        : node)
                 .toList());
+    }
+
+    /** A working member may be cut off from the main side, which matters only if its group has no majority. */
+    private static boolean isMissing(NodeDiagnosis node, GroupDiagnosis group) {
+        return group.members().contains(node.nodeId())
+                && (group.state() == State.NO_MAJORITY || !group.working().contains(node.nodeId()));
     }
 
     /** Names the condition of each of a group's members that is not up. */

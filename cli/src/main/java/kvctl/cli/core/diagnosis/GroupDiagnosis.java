@@ -17,10 +17,17 @@ import kvctl.protocol.Voice;
  * @param leaderId the leader, or 0 if no replica that leads is connected to a majority
  * @param members the voting members. While replicas move, these differ from the nodes in the shard map.
  * @param working the members that have space and are connected to the leader, or to the best candidate
+ * @param full the members that would be working if they had space, if that is what keeps the group from writing
  * @param margin the number of further members that may fail. If it is negative, that many must return.
  */
 public record GroupDiagnosis(
-        ShardMap.Group group, State state, int leaderId, List<Integer> members, List<Integer> working, int margin) {
+        ShardMap.Group group,
+        State state,
+        int leaderId,
+        List<Integer> members,
+        List<Integer> working,
+        List<Integer> full,
+        int margin) {
     /** The availability of a group, with the one word that all output for people uses for it. */
     public enum State {
         AVAILABLE("available"),
@@ -73,7 +80,10 @@ public record GroupDiagnosis(
         } else {
             state = isLed ? State.AVAILABLE : State.ELECTING;
         }
-        return new GroupDiagnosis(group, state, isLed ? leader : 0, members, working, working.size() - quorum);
+        List<Integer> full = connected.stream()
+                .filter(id -> state == State.FULL && !working.contains(id))
+                .toList();
+        return new GroupDiagnosis(group, state, isLed ? leader : 0, members, working, full, working.size() - quorum);
     }
 
     /**

@@ -19,6 +19,10 @@ public record NodeDiagnosis(
         NodeRun.@Nullable State process,
         List<Integer> unreachablePeers,
         List<FaultStatus> causes) {
+    NodeDiagnosis withCondition(NodeCondition other) {
+        return new NodeDiagnosis(nodeId, name, other, process, unreachablePeers, causes);
+    }
+
     /** Returns the command that brings the node's process back, without {@code kvctl}, or null if there is none. */
     public @Nullable String processRemedy() {
         if (condition == NodeCondition.PAUSED) {

@@ -5,16 +5,18 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.Collectors;
 import kvctl.client.KvException;
 import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.view.ClusterView;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Role;
+import kvctl.protocol.ShardMap;
 import kvctl.protocol.Voice;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What is known about one node by itself, as the input of a {@link Diagnosis}.
+ * The state of one node by itself, as the input of a {@link Diagnosis}.
  *
  * @param condition any condition other than {@link NodeCondition#CUT_OFF}, which depends on the other nodes
  * @param process the state of the node's process, or null if the commands on this machine do not control it
@@ -42,6 +44,14 @@ public record NodeReport(
     public record Replica(String role, long term, int leaderId, long lastLogIndex, List<NodeStatus.Peer> followers)
             implements Voice {
         static final long UNKNOWN_INDEX = -1;
+    }
+
+    /** Returns the ids of the named nodes. A node that is cut off may still name a peer that has been removed. */
+    public static Set<Integer> idsOf(ShardMap map, Collection<String> names) {
+        return map.nodes().stream()
+                .filter(node -> names.contains(node.name()))
+                .map(ShardMap.Node::nodeId)
+                .collect(Collectors.toSet());
     }
 
     /** Returns the report of a node that does not respond. */

@@ -3,7 +3,6 @@ package kvctl.cli.core.monitor;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.stream.Collectors;
 import kvctl.cli.core.diagnosis.Diagnosis;
 import kvctl.cli.core.diagnosis.GroupDiagnosis;
 import kvctl.cli.core.diagnosis.NodeReport;
@@ -91,14 +90,14 @@ public record ClusterSnapshot(
                     NodeReport.conditionOf(replicas.values(), health.isFull()),
                     null,
                     replicas,
-                    health.disconnectedPeers().stream().map(map::nodeId).collect(Collectors.toSet()),
+                    NodeReport.idsOf(map, health.disconnectedPeers()),
                     health.hasJustStarted(),
                     false);
         }
     }
 
     /**
-     * What a diagnosis needs to know about a node in addition to its replicas and faults.
+     * The facts about a node that a diagnosis needs in addition to its replicas and faults.
      *
      * @param disconnectedPeers the names of the nodes to which it reports no connection
      * @param hasJustStarted whether it may still be opening its connections, so that missing ones prove nothing

@@ -3,10 +3,10 @@ package kvctl.cli.core.shell;
 import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.stream.Collectors;
 import kvctl.cli.core.diagnosis.Diagnosis;
 import kvctl.cli.core.diagnosis.NodeReport;
 import kvctl.client.KvClient;
@@ -14,7 +14,6 @@ import kvctl.client.KvException;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.view.ClusterView;
-import kvctl.protocol.ShardMap;
 import kvctl.protocol.Vitals;
 import org.jspecify.annotations.Nullable;
 
@@ -51,14 +50,13 @@ public record ClusterDiagnoser(@Nullable ClusterDir dir, boolean isInjected) {
         Map<Integer, NodeReport> reports = new LinkedHashMap<>();
         for (ClusterView.Node node : view.nodes()) {
             Vitals host = vitals.get(node.info().nodeId());
-            Set<Integer> disconnected = host == null
-                    ? Set.of()
-                    : view.map().nodes().stream()
-                            .filter(peer -> host.links().stream()
-                                    .anyMatch(
-                                            link -> !link.isUp() && link.peer().equals(peer.name())))
-                            .map(ShardMap.Node::nodeId)
-                            .collect(Collectors.toSet());
+            List<String> peers = host == null
+                    ? List.of()
+                    : host.links().stream()
+                            .filter(link -> !link.isUp())
+                            .map(Vitals.Link::peer)
+                            .toList();
+            Set<Integer> disconnected = NodeReport.idsOf(view.map(), peers);
             reports.put(node.info().nodeId(), NodeReport.of(node, processState(node), disconnected));
         }
         return Diagnosis.of(view.map(), reports, view.activeFaults());

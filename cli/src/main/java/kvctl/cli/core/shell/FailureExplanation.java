@@ -28,7 +28,7 @@ final class FailureExplanation {
         static final FailedRequest CONTROLLER = new FailedRequest(Kind.CONTROLLER, null);
     }
 
-    /** What a request needs from the cluster. */
+    /** The kinds of requests, which need different groups. */
     enum Kind {
         READ,
         WRITE,
@@ -120,7 +120,7 @@ final class FailureExplanation {
     private List<String> findHints() {
         String remedy = broken.isEmpty() || diagnosis.map().isOfPrograms() ? null : text.remedyHint(broken);
         if (remedy != null) {
-            return List.of(remedy);
+            return List.of(request.kind() == Kind.ANY ? text.describeUnavailable(broken) + " " + remedy : remedy);
         }
         boolean isMigrationPaused = request.key() != null
                 && diagnosis.map().taker(shardId()) != null
@@ -148,6 +148,13 @@ final class FailureExplanation {
 
     /** Returns what has kept the request from completing, or null if the diagnosis does not show it. */
     private @Nullable String describeCause() {
+        // The client knows best why a request id has expired, and which groups a request without a key has needed.
+        if (request.kind() == Kind.ANY
+                || request.kind() == Kind.WRITE
+                        && error.outcome() == KvException.Outcome.UNKNOWN
+                        && error.requestId().isEmpty()) {
+            return null;
+        }
         List<GroupDiagnosis> electing = needed.stream()
                 .filter(group -> group.state() == GroupDiagnosis.State.ELECTING)
                 .toList();

@@ -6,6 +6,8 @@ import kvctl.cli.core.diagnosis.NodeCondition;
 import kvctl.cli.core.diagnosis.NodeReport;
 import kvctl.cli.core.output.MessageWrapper;
 import kvctl.client.KvException;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.ProgramHostDir;
 import kvctl.protocol.ShardMap;
 import kvctl.text.UserException;
 
@@ -32,8 +34,10 @@ public record FaultReporter(Shell shell) {
     public void printEffect(ShardMap map) {
         try {
             ClusterConnection connection = shell.connection();
-            print(shell.describe(connection.diagnose(connection.fetchClusterView(map)))
-                    .effect());
+            if (usesQuorums()) {
+                print(shell.describe(connection.diagnose(connection.fetchClusterView(map)))
+                        .effect());
+            }
         } catch (KvException | UserException e) {
             print("Reads and writes will fail: no node responds.");
         }
@@ -59,8 +63,16 @@ public record FaultReporter(Shell shell) {
             return;
         }
         DiagnosisText text = shell.describe(diagnosis);
-        print(diagnosis.isHealthy() ? "The cluster is healthy." : text.availability());
+        if (diagnosis.isHealthy() || usesQuorums()) {
+            print(diagnosis.isHealthy() ? "The cluster is healthy." : text.availability());
+        }
         text.causes().forEach(this::print);
+    }
+
+    /** A program that listens on its own port may not use quorums. A Redis master, for example, is not elected. */
+    private boolean usesQuorums() {
+        ClusterDir dir = shell.connection().targetCluster().dir();
+        return !ProgramHostDir.existsIn(dir) || !ProgramHostDir.programListensOnPort(dir);
     }
 
     private static boolean hasReconnected(Diagnosis diagnosis) {

@@ -27,7 +27,7 @@ final class BrokenCluster implements AutoCloseable {
     private final SplittableRandom random;
     private final List<String> nodes;
 
-    /** The nodes that enforce a fault alone, so that nobody can report it while they are paused. */
+    /** The nodes that enforce a fault alone, so that no other node can report it while they are paused. */
     private final Set<String> withOwnFaults = new TreeSet<>();
 
     private boolean hasBrokenLinks;

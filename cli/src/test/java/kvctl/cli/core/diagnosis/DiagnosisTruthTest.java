@@ -63,6 +63,7 @@ class DiagnosisTruthTest {
         TerminalViews.checkAgreement(cluster, diagnosis);
         Map<Integer, CommandResult> failures = checkAvailabilityPredictsPuts(diagnosis);
         if (!failures.isEmpty()) {
+            assertThat(new DiagnosisText(diagnosis, "").availability()).doesNotContain("All keys are available");
             List<Integer> shards = List.copyOf(failures.keySet());
             int shard = shards.get(cluster.random().nextInt(shards.size()));
             checkHintRepairs(diagnosis, shard, failures.get(shard));

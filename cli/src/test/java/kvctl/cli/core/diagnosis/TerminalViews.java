@@ -108,7 +108,7 @@ final class TerminalViews {
         assertThat(findings.stream().anyMatch(finding -> finding.startsWith("problem groups ")))
                 .as("%s", findings)
                 .isEqualTo(diagnosis.groups().stream().anyMatch(group -> group.state() != State.AVAILABLE));
-        if (!availability.startsWith("All keys are available")) {
+        if (availability.contains("rites fail")) {
             assertThat(findings).contains("problem groups " + availability);
         }
     }
