@@ -303,13 +303,18 @@ public final class DiagnosisText {
             List<Integer> peers = node.unreachablePeers().stream()
                     .filter(peer -> peer > node.nodeId()
                             && diagnosis.network().isBroken(node.nodeId(), peer)
-                            && diagnosis.node(peer).condition() != NodeCondition.CUT_OFF)
+                            && !isCutOffByNetwork(diagnosis.node(peer)))
                     .toList();
-            if (!peers.isEmpty() && node.condition() != NodeCondition.CUT_OFF) {
+            if (!peers.isEmpty() && !isCutOffByNetwork(node)) {
                 lines.add(node.name() + " has no connection to " + nodeNames(peers, "and") + ". Check the network.");
             }
         }
         return lines;
+    }
+
+    /** Returns whether the node's own sentence already blames the network. */
+    private static boolean isCutOffByNetwork(NodeDiagnosis node) {
+        return node.condition() == NodeCondition.CUT_OFF && node.causes().isEmpty();
     }
 
     private static List<Object> causeKey(NodeDiagnosis node) {

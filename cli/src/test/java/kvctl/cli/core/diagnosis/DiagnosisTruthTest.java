@@ -60,6 +60,9 @@ class DiagnosisTruthTest {
     private void checkCluster() {
         Diagnosis diagnosis = cluster.kvctl.diagnose();
         checkNodes(diagnosis);
+        assertThat(String.join(" ", new DiagnosisText(diagnosis, "").causes()).contains("Check the network"))
+                .as("a failure of the network is mentioned")
+                .isEqualTo(countBrokenLinks(diagnosis) > 0);
         TerminalViews.checkAgreement(cluster, diagnosis);
         Map<Integer, CommandResult> failures = checkAvailabilityPredictsPuts(diagnosis);
         if (!failures.isEmpty()) {
