@@ -31,7 +31,7 @@ final class HintQuotingTest extends FakeNodeTestBase {
                 List.of("cas", "--", key, "nine", "v"),
                 List.of("txn", "--", "if", key + 1, "absent"),
                 List.of("get", "--", key + "*"),
-                List.of("keys", "--", key + "*"),
+                List.of("keys", "--", key + "?"),
                 List.of("scan", "--limit", "1", "--", key))) {
             kv.run(args.toArray(String[]::new)); // The console validates the hint.
             assertThat(kv.err()).as("%s", args).contains("kvctl ");
