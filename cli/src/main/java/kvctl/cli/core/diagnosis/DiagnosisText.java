@@ -113,9 +113,8 @@ public final class DiagnosisText {
 
     /** Describes the shards that may be frozen and cannot arrive, or returns null if there are none. */
     private @Nullable String describeBlockedMoves() {
-        ShardMap map = diagnosis.map();
-        boolean isPaused = map.steering().pauseAt() == MigrationPhase.FREEZE;
-        long count = Arrays.stream(map.movingTo())
+        boolean isPaused = arePausedWhileFrozen();
+        long count = Arrays.stream(diagnosis.map().movingTo())
                 .filter(target -> target != ShardMap.NO_GROUP)
                 .mapToObj(diagnosis::group)
                 .filter(target -> isPaused || target != null && target.needsRepair())
@@ -124,6 +123,10 @@ public final class DiagnosisText {
                 ? null
                 : "The keys of " + CliText.formatCount((int) count, "moving shard") + " may be unavailable, because "
                         + (isPaused ? "moves are paused." : "the target has no majority.");
+    }
+
+    private boolean arePausedWhileFrozen() {
+        return diagnosis.map().steering().pauseAt() == MigrationPhase.FREEZE;
     }
 
     /** Says what a fault that has just been injected does to reads and writes. */
@@ -308,6 +311,9 @@ public final class DiagnosisText {
             if (!peers.isEmpty() && !isCutOffByNetwork(node)) {
                 lines.add(node.name() + " has no connection to " + nodeNames(peers, "and") + ". Check the network.");
             }
+        }
+        if (arePausedWhileFrozen() && describeBlockedMoves() != null) {
+            lines.add("Moves are paused at freeze. undo: " + command("migrate resume"));
         }
         return lines;
     }

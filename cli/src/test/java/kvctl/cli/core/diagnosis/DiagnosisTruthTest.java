@@ -63,10 +63,14 @@ class DiagnosisTruthTest {
         assertThat(String.join(" ", new DiagnosisText(diagnosis, "").causes()).contains("Check the network"))
                 .as("a failure of the network is mentioned")
                 .isEqualTo(countBrokenLinks(diagnosis) > 0);
+        String availability = new DiagnosisText(diagnosis, "").availability();
+        if (availability.contains("moves are paused")) {
+            assertThat(new DiagnosisText(diagnosis, "").causes()).anyMatch(line -> line.endsWith("migrate resume"));
+        }
         TerminalViews.checkAgreement(cluster, diagnosis);
         Map<Integer, CommandResult> failures = checkAvailabilityPredictsPuts(diagnosis);
         if (!failures.isEmpty()) {
-            assertThat(new DiagnosisText(diagnosis, "").availability()).doesNotContain("All keys are available");
+            assertThat(availability).doesNotContain("All keys are available");
             List<Integer> shards = List.copyOf(failures.keySet());
             int shard = shards.get(cluster.random().nextInt(shards.size()));
             checkHintRepairs(diagnosis, shard, failures.get(shard));
