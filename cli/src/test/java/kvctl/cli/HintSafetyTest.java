@@ -52,6 +52,8 @@ final class HintSafetyTest extends FakeNodeTestBase {
                 "isolate m2; There is no node 'm2'.; nodes: solo, n2",
                 "node remove g2; 'g2' is a group, not a node.; nodes: solo, n2",
                 "transfer n2 g2; 'n2' is a node, not a group.; groups: ",
+                "transfer n2; 'transfer' needs NODE.; kvctl transfer GROUP NODE",
+                "log n2; 'n2' is a node, not a group.; kvctl cluster logs n2",
                 "move 1 n2; 'n2' is a node, not a group.; groups: g1, g2",
                 "move 1 n1; There is no group 'n1'.; groups: g1, g2",
                 "move g1 g2; 'move' takes a shard number. 'g1' is a group.; kvctl move SHARD g2",

@@ -99,6 +99,9 @@ public final class ClusterDownCommand implements Callable<Integer> {
                 }
             }
         }
+        if (!purge && !all && shell.isTableOutput()) {
+            shell.printInfo("The data is kept. kvctl cluster up " + dirs.get(0).name() + " starts the cluster again.");
+        }
         CurrentCluster.reportChange(shell, before, CurrentCluster.resolve(shell));
         buildCdsArchives(shell);
         return code;

@@ -204,6 +204,7 @@ public final class CommandSynonyms {
             transfer leader|leadership * * = transfer $1 $2
             transfer * to * = transfer $1 $2
             transfer --to = transfer
+            transfer * . ? name the group first, and then the node: kvctl transfer GROUP NODE
             migrate|migration status|list = migrations
             balance = rebalance
             reshard|scale ? to add a group: kvctl join GROUP NODE NODE NODE; to remove one: kvctl leave GROUP; to add a node: kvctl node add NAME

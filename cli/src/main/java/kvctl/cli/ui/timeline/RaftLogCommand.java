@@ -33,7 +33,7 @@ import picocli.CommandLine.Parameters;
         header = "Show the Raft logs of a group's replicas side by side.",
         description = "%nEach entry is shown as its term, and the last entries also with their contents; ?"
                 + " marks an entry that is not committed yet, x one that will be overwritten. A node that"
-                + " is cut off shows its own copy of the log. For the nodes' log files, see 'kvctl cluster" + " logs'.",
+                + " is cut off shows its own copy of the log. For the nodes' log files, see 'kvctl cluster logs'.",
         footer = {
             "  Compare the logs of a group:",
             "    kvctl log g1",
@@ -94,6 +94,11 @@ public final class RaftLogCommand implements Callable<Integer> {
         }
         LiveClusterInfo resolver = new LiveClusterInfo(shell);
         ShardMap map = shell.connection().fetchShardMap();
+        if (name != null && map.group(name) == null && resolver.nodeNames().contains(name)) {
+            throw UserException.usage(
+                    NodeSelector.unknownGroupMessage(map, name, List.of()),
+                    "for its log file: kvctl cluster logs " + name + "\nfor its Raft log: kvctl log GROUP " + name);
+        }
         List<ShardMap.Group> groups = NodeSelector.resolveGroups(map, name);
         List<String> selectedNodes = node == null
                 ? resolver.nodeNames()
