@@ -134,7 +134,18 @@ final class FaultsIT {
         assertThat(put.code())
                 .as("a deposed leader may have accepted the write")
                 .isIn(5, 6);
-        assertThat(put.err()).contains("f2 (cut all", "'kvctl heal' removes ");
+        assertThat(put.err()).contains("n1, n2 and n3 are cut off", "'kvctl heal f2' restores the majority");
+    }
+
+    @Test
+    void pauseOfAllNodesDoesNotWaitForThemToRespond() throws Exception {
+        Process pause = kvctl.startCommand("--timeout", "1h", "pause", "all").process();
+        try {
+            await().atMost(TIMEOUT).until(() -> !pause.isAlive());
+            assertThat(pause.exitValue()).isZero();
+        } finally {
+            pause.destroyForcibly();
+        }
     }
 
     /**

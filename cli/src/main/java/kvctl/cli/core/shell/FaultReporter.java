@@ -7,6 +7,7 @@ import kvctl.cli.core.diagnosis.NodeReport;
 import kvctl.cli.core.output.MessageWrapper;
 import kvctl.client.KvException;
 import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.local.ProgramHostDir;
 import kvctl.protocol.ShardMap;
 import kvctl.text.UserException;
@@ -17,6 +18,7 @@ import kvctl.text.UserException;
  */
 public record FaultReporter(Shell shell) {
     private static final long POLL_INTERVAL_MS = 50;
+    private static final String TOTAL_OUTAGE = "Reads and writes will fail: no node responds.";
 
     /** Prints a sentence in place of a table, or as a note if standard output is for a program. */
     public void print(String sentence) {
@@ -34,13 +36,24 @@ public record FaultReporter(Shell shell) {
     public void printEffect(ShardMap map) {
         try {
             ClusterConnection connection = shell.connection();
-            if (usesQuorums()) {
+            if (areAllProcessesHalted(map)) {
+                print(TOTAL_OUTAGE); // A request to paused nodes would wait for its whole timeout.
+            } else if (usesQuorums()) {
                 print(shell.describe(connection.diagnose(connection.fetchClusterView(map)))
                         .effect());
             }
         } catch (KvException | UserException e) {
-            print("Reads and writes will fail: no node responds.");
+            print(TOTAL_OUTAGE);
         }
+    }
+
+    private boolean areAllProcessesHalted(ShardMap map) {
+        ClusterDir dir = shell.connection().targetCluster().dir();
+        return dir != null
+                && map.nodes().stream()
+                        .allMatch(node -> dir.run(node.name())
+                                .filter(run -> run.now() != NodeRun.State.RUNNING)
+                                .isPresent());
     }
 
     /** Prints the command, given without {@code kvctl}, that undoes what has just been done. */
