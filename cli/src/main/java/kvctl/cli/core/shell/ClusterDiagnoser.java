@@ -32,12 +32,19 @@ public record ClusterDiagnoser(@Nullable ClusterDir dir, boolean isInjected) {
         return dir != null || isInjected;
     }
 
-    /** Completes a view to a diagnosis. Only the nodes of an unhealthy cluster are asked for their links. */
+    /**
+     * Completes a view to a diagnosis. In a healthy cluster, only the nodes without replicas are asked for their links,
+     * because nothing else shows that they are cut off.
+     */
     public CompletableFuture<Diagnosis> diagnose(KvClient client, ClusterView view) {
-        if (view.isHealthy() || view.map().isOfPrograms()) {
+        if (view.map().isOfPrograms()) {
             return CompletableFuture.completedFuture(diagnose(view, Map.of()));
         }
-        return view.queryEachNode(id -> client.admin().hostMetricsAsync(id, LINK_TIMEOUT))
+        boolean isHealthy = view.isHealthy();
+        return view.<Vitals>queryEachNode(
+                        id -> isHealthy && !view.node(id).status().replicas().isEmpty()
+                                ? CompletableFuture.completedFuture(null)
+                                : client.admin().hostMetricsAsync(id, LINK_TIMEOUT))
                 .thenApply(vitals -> diagnose(view, vitals));
     }
 

@@ -20,6 +20,7 @@ import kvctl.sim.SeedRange;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Compares what kvctl says about generated broken clusters with what is true of them. See
@@ -46,6 +47,7 @@ class DiagnosisTruthTest {
 
     @ParameterizedTest
     @MethodSource("seeds")
+    @ValueSource(longs = 482) // The network fails around a node that is in no group.
     void whatKvctlSaysAboutABrokenClusterIsTrue(long seed) {
         try (BrokenCluster broken = new BrokenCluster(seed, home)) {
             cluster = broken;
