@@ -1,6 +1,7 @@
 package kvctl.cli.core.diagnosis;
 
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -69,9 +70,14 @@ public record GroupDiagnosis(
         boolean isLed = leader != null && network.connectedTo(leader, voters).size() >= quorum;
         List<Integer> connected =
                 isLed ? network.connectedTo(leader, voters) : bestElectorate(voters, replicas, network, quorum);
-        List<Integer> working = connected.stream()
+        List<Integer> withSpace = connected.stream()
                 .filter(id -> reports.get(id).condition() != NodeCondition.FULL)
                 .toList();
+        // A full leader accepts no writes, so members that are connected only through it do not form a majority.
+        List<Integer> working = withSpace.stream()
+                .map(id -> network.connectedTo(id, withSpace))
+                .max(Comparator.comparingInt(List::size))
+                .orElse(List.of());
         State state;
         if (QuorumHealth.allRolesUnknown(replicas.values())) {
             state = State.UNKNOWN;
@@ -81,7 +87,7 @@ public record GroupDiagnosis(
             state = isLed ? State.AVAILABLE : State.ELECTING;
         }
         List<Integer> full = connected.stream()
-                .filter(id -> state == State.FULL && !working.contains(id))
+                .filter(id -> state == State.FULL && !withSpace.contains(id))
                 .toList();
         return new GroupDiagnosis(group, state, isLed ? leader : 0, members, working, full, working.size() - quorum);
     }

@@ -47,7 +47,11 @@ class DiagnosisTruthTest {
 
     @ParameterizedTest
     @MethodSource("seeds")
-    @ValueSource(longs = 482) // The network fails around a node that is in no group.
+    @ValueSource(
+            longs = {
+                482, // The network fails around a node that is in no group.
+                1516 // Two nodes are connected only through a full one.
+            })
     void whatKvctlSaysAboutABrokenClusterIsTrue(long seed) {
         try (BrokenCluster broken = new BrokenCluster(seed, home)) {
             cluster = broken;
