@@ -16,9 +16,9 @@ final class WebLessonControllerTest {
 
     @Test
     void startingOverReadsFileAgainAndKeepsLessonIfFileHasMistake() {
-        LessonCluster cluster = SimulatedLessonClusters.startSharded();
-        WebLessonController controller =
-                new WebLessonController(() -> LessonRecorder.parse(fileText), () -> cluster, lastEvents::put);
+        // Each run needs its own handle, because a cancellation may arrive after the run has ended.
+        WebLessonController controller = new WebLessonController(
+                () -> LessonRecorder.parse(fileText), SimulatedLessonClusters::startSharded, lastEvents::put);
         try {
             controller.handleRequest("begin mine");
             awaitSlide("Draft");
