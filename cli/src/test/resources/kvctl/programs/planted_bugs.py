@@ -39,6 +39,10 @@ class AcceptsOldTerms(Raft):
     def on_append(self, sender: str, body: Body) -> None:
         super().on_append(sender, {**body, "term": max(body["term"], self.term)})
 
+    def apply(self) -> None:
+        self.commit = min(self.commit, len(self.log) - 1)
+        super().apply()
+
 
 class IgnoresPreviousTerm(Raft):
     def on_append(self, sender: str, body: Body) -> None:
