@@ -52,6 +52,7 @@ final class LayeringTest {
         "kvctl.node.migration..",
         "kvctl.node.control..",
         "kvctl.node.controller..",
+        "kvctl.node.placement..",
         "kvctl.node.kv.."
     };
 
@@ -194,6 +195,7 @@ final class LayeringTest {
                     "kvctl.node.migration..",
                     "kvctl.node.control..",
                     "kvctl.node.controller..",
+                    "kvctl.node.placement..",
                     "kvctl.node.kv..",
                     "kvctl.node.memory..",
                     "kvctl.node.topology..",

@@ -139,7 +139,10 @@ public final class AdminClient {
         return sendToNode("faults", nodeId, request, timeout);
     }
 
-    /** Requests that a group's leader transfer leadership to the replica on another node. */
+    /**
+     * Requests that a group's leader transfer leadership to the replica on another node. If that node already leads
+     * the group, its leadership is pinned instead: balancing no longer moves it.
+     */
     public CompletableFuture<Result> transferLeadershipAsync(int groupId, int toNodeId) {
         Request request = new Request.TransferLeadership(groupId, toNodeId);
         Call.Builder builder = new Call.Builder("transfer", tag -> request);

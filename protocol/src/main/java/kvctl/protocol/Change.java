@@ -95,7 +95,7 @@ public sealed interface Change {
     }
 
     /**
-     * Rebalances the replicas of all groups evenly across the nodes.
+     * Spreads the replicas of each group over the failure domains, and those of all groups evenly over the nodes.
      *
      * @param without the ids of the nodes that must not host any replicas
      */
@@ -116,8 +116,14 @@ public sealed interface Change {
      * @param name the name of the node, such as {@code n4}
      * @param host the host name or IP address at which other nodes and clients reach the node
      * @param port the TCP port on which the node listens
+     * @param zone the name of the node's zone, or an empty string if it has none
      */
-    record AddNode(String name, String host, int port) implements Change {}
+    record AddNode(String name, String host, int port, String zone) implements Change {
+        /** Creates the change for a node that has no zone. */
+        public AddNode(String name, String host, int port) {
+            this(name, host, port, "");
+        }
+    }
 
     /** Permanently removes a node from the cluster. The node must not host any replicas. */
     record RemoveNode(int nodeId) implements Change {}

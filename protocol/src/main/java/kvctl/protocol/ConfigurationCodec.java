@@ -15,6 +15,7 @@ public final class ConfigurationCodec {
     private static final int SPREAD = 5;
     private static final int ADD_NODE = 6;
     private static final int REMOVE_NODE = 7;
+    private static final int ADD_NODE_IN_ZONE = 8;
 
     /**
      * Takes the place of the shard count to announce a ring, after which the real count follows. No cluster has 0
@@ -94,10 +95,13 @@ public final class ConfigurationCodec {
             out.u8(SPREAD);
             writeNodeIds(out, spread.without());
         } else if (change instanceof Change.AddNode add) {
-            out.u8(ADD_NODE);
+            out.u8(add.zone().isEmpty() ? ADD_NODE : ADD_NODE_IN_ZONE);
             out.string(add.name());
             out.string(add.host());
             out.varint(add.port());
+            if (!add.zone().isEmpty()) {
+                out.string(add.zone());
+            }
         } else if (change instanceof Change.RemoveNode remove) {
             out.u8(REMOVE_NODE);
             out.varint(remove.nodeId());
@@ -122,9 +126,18 @@ public final class ConfigurationCodec {
             case PLACE -> new Change.Place(in.readList(2, each -> new Change.Placed(each.string(), readNodeIds(each))));
             case SPREAD -> new Change.Spread(readNodeIds(in));
             case ADD_NODE -> new Change.AddNode(in.string(), in.string(), in.varint(65535));
+            case ADD_NODE_IN_ZONE -> new Change.AddNode(in.string(), in.string(), in.varint(65535), readZone(in));
             case REMOVE_NODE -> new Change.RemoveNode(in.varintAsInt());
             default -> throw new ProtocolException("unknown kind of change: " + kind);
         };
+    }
+
+    private static String readZone(BytesReader in) throws ProtocolException {
+        String zone = in.string();
+        if (zone.isEmpty()) {
+            throw new ProtocolException("a zone without a name");
+        }
+        return zone;
     }
 
     /** Writes nothing for the balanced placement, so that older releases can decode the result. */

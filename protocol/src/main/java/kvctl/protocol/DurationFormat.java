@@ -35,7 +35,7 @@ public final class DurationFormat {
     }
 
     /** Formats a duration in the largest single unit, up to hours, that represents it exactly. */
-    static String format(int ms) {
+    public static String format(int ms) {
         for (String unit : OUTPUT_UNITS) {
             if (ms != 0 && ms % millisPerUnit(unit) == 0) {
                 return ms / millisPerUnit(unit) + unit;

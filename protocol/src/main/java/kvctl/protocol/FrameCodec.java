@@ -35,6 +35,11 @@ public final class FrameCodec {
     /** The magic number that follows the frame type in every hello: the ASCII letters "kvct". */
     private static final int MAGIC = 0x6b766374;
 
+    // The values of the byte that precedes the shard map in a hello reply.
+    private static final int NO_MAP = 0;
+    private static final int MAP = 1;
+    private static final int MAP_WITH_ZONES = 2;
+
     private FrameCodec() {}
 
     /**
@@ -243,9 +248,9 @@ public final class FrameCodec {
         out.varint(accepted.nodeId());
         out.string(accepted.name());
         out.varint(accepted.incarnation());
-        out.bool(accepted.map() != null);
+        out.u8(accepted.map() == null ? NO_MAP : ShardMapCodec.hasZones(accepted.map()) ? MAP_WITH_ZONES : MAP);
         if (accepted.map() != null) {
-            ShardMapCodec.write(out, accepted.map());
+            ShardMapCodec.writeWithZones(out, accepted.map());
         }
     }
 
@@ -255,12 +260,16 @@ public final class FrameCodec {
             return new HelloReply.Refused(codes[in.varint(codes.length - 1)], in.string());
         }
         return new HelloReply.Accepted(
-                in.varintAsInt(),
-                in.string(),
-                in.varintAsInt(),
-                in.string(),
-                in.varint(),
-                in.bool() ? ShardMapCodec.read(in) : null);
+                in.varintAsInt(), in.string(), in.varintAsInt(), in.string(), in.varint(), readOptionalMap(in));
+    }
+
+    private static @Nullable ShardMap readOptionalMap(BytesReader in) throws ProtocolException {
+        return switch (in.u8()) {
+            case NO_MAP -> null;
+            case MAP -> ShardMapCodec.read(in);
+            case MAP_WITH_ZONES -> ShardMapCodec.readWithZones(in);
+            default -> throw new ProtocolException("unknown kind of shard map");
+        };
     }
 
     private static int crc32c(byte[] bytes, int from, int length) {

@@ -32,7 +32,7 @@ public record Hello(
         String token)
         implements Frame {
     /** The newest protocol version that this build supports. */
-    public static final int VERSION = 10;
+    public static final int VERSION = 11;
 
     /** The first protocol version that supports group membership changes and the log entries that record them. */
     public static final int CHANGES_MEMBERS = 2;
@@ -78,6 +78,9 @@ public record Hello(
 
     /** The first protocol version in which a log entry can evict client sessions. */
     public static final int SESSION_EVICTION_VERSION = 10;
+
+    /** The first protocol version with zones, and with the reports on which automatic placement relies. */
+    public static final int PLACEMENT_VERSION = 11;
 
     /** The oldest protocol version that this build still supports. */
     public static final int OLDEST_VERSION = 1;

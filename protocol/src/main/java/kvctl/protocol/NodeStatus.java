@@ -17,6 +17,8 @@ import java.util.List;
  * @param store the space that the logs and tables use, and the space that is left
  * @param replicas one entry for each group of which the node hosts a replica
  * @param faults the ids of the injected faults that are active on the node; empty on a healthy node
+ * @param hasSlowDisk whether the node's disk has stayed much slower than those of its peers, so that it leads no group
+ * @param pinnedGroupIds the groups that the node leads because a user chose it
  */
 public record NodeStatus(
         int nodeId,
@@ -28,7 +30,24 @@ public record NodeStatus(
         long rssBytes,
         Store store,
         List<Replica> replicas,
-        List<String> faults) {
+        List<String> faults,
+        boolean hasSlowDisk,
+        List<Integer> pinnedGroupIds) {
+
+    /** Creates the status of a node that has no slow disk and no pinned leadership. */
+    public NodeStatus(
+            int nodeId,
+            String name,
+            long pid,
+            long uptimeMs,
+            long incarnation,
+            long dataBytes,
+            long rssBytes,
+            Store store,
+            List<Replica> replicas,
+            List<String> faults) {
+        this(nodeId, name, pid, uptimeMs, incarnation, dataBytes, rssBytes, store, replicas, faults, false, List.of());
+    }
     /**
      * The storage usage of the node's logs and tables.
      *

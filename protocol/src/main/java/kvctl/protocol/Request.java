@@ -442,7 +442,14 @@ public sealed interface Request {
      * @param planOnly whether this is a dry run, which returns the plan and changes nothing
      */
     record Reconfigure(long idMs, long idRandom, long expectedNumber, boolean planOnly, Change change)
-            implements Request {}
+            implements Request {
+        @Override
+        public int leastVersion() {
+            boolean hasZone =
+                    change instanceof Change.AddNode add && !add.zone().isEmpty();
+            return hasZone ? Hello.PLACEMENT_VERSION : Hello.OLDEST_VERSION;
+        }
+    }
 
     /**
      * Reads the cluster configuration with the given number linearizably. The number 0 selects the latest

@@ -47,6 +47,8 @@ final class ResponseCodec {
     private static final int HOST_HEALTH = 71;
     private static final int MEMORY_USAGE = 73;
     private static final int MIGRATIONS = 92;
+    private static final int SHARD_MAP_WITH_ZONES = 93;
+    private static final int STATUS_WITH_PLACEMENT = 94;
 
     private static final Response.Code[] CODES = Response.Code.values();
     private static final Freshness.Level[] LEVELS = Freshness.Level.values();
@@ -127,10 +129,10 @@ final class ResponseCodec {
 
     private static void writeAdminResponse(BytesWriter out, Response response) {
         if (response instanceof Response.MapReply reply) {
-            out.u8(SHARD_MAP);
-            ShardMapCodec.write(out, reply.map());
+            out.u8(ShardMapCodec.hasZones(reply.map()) ? SHARD_MAP_WITH_ZONES : SHARD_MAP);
+            ShardMapCodec.writeWithZones(out, reply.map());
         } else if (response instanceof Response.StatusReply reply) {
-            out.u8(STATUS);
+            out.u8(hasPlacement(reply.status()) ? STATUS_WITH_PLACEMENT : STATUS);
             writeNodeStatus(out, reply.status());
         } else if (response instanceof Response.VersionReply reply) {
             out.u8(VERSION);
@@ -216,7 +218,8 @@ final class ResponseCodec {
                 new Response.ViewPage(in.u64(), readScanPage(in, kind == SNAPSHOT_PAGE_WITH_TTLS));
             case MERGED_PAGE -> readMergedPage(in);
             case SHARD_MAP -> new Response.MapReply(ShardMapCodec.read(in));
-            case STATUS -> new Response.StatusReply(readNodeStatus(in));
+            case SHARD_MAP_WITH_ZONES -> new Response.MapReply(ShardMapCodec.readWithZones(in));
+            case STATUS, STATUS_WITH_PLACEMENT -> new Response.StatusReply(readNodeStatus(in, kind != STATUS));
             case VERSION -> new Response.VersionReply(in.string());
             case DIAGNOSTICS -> new Response.SightReply(DiagnosticsCodec.read(in));
             case ENTRY_SUMMARIES -> new Response.EntryTextsReply(in.readList(4, DiagnosticsCodec::readLogEntrySummary));
@@ -406,6 +409,14 @@ final class ResponseCodec {
             }
         }
         out.writeList(status.faults(), BytesWriter::string);
+        if (hasPlacement(status)) {
+            out.bool(status.hasSlowDisk());
+            ConfigurationCodec.writeNodeIds(out, status.pinnedGroupIds());
+        }
+    }
+
+    private static boolean hasPlacement(NodeStatus status) {
+        return status.hasSlowDisk() || !status.pinnedGroupIds().isEmpty();
     }
 
     private static void writeStorageUsage(BytesWriter out, NodeStatus.Store store) {
@@ -421,7 +432,7 @@ final class ResponseCodec {
         return new NodeStatus.Store(in.bool(), in.varint(), in.varint(100), in.varint(), in.varint(), in.varint());
     }
 
-    private static NodeStatus readNodeStatus(BytesReader in) throws ProtocolException {
+    private static NodeStatus readNodeStatus(BytesReader in, boolean hasPlacement) throws ProtocolException {
         return new NodeStatus(
                 in.varintAsInt(),
                 in.string(),
@@ -432,7 +443,9 @@ final class ResponseCodec {
                 in.varint(),
                 readStorageUsage(in),
                 in.readList(12, ResponseCodec::readReplicaStatus),
-                in.readList(1, BytesReader::string));
+                in.readList(1, BytesReader::string),
+                hasPlacement && in.bool(),
+                hasPlacement ? ConfigurationCodec.readNodeIds(in) : List.of());
     }
 
     private static NodeStatus.Replica readReplicaStatus(BytesReader in) throws ProtocolException {

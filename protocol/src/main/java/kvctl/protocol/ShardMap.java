@@ -79,8 +79,14 @@ public record ShardMap(
      * @param name the name of the node, such as {@code n1}
      * @param host the host name or IP address at which the node is reached
      * @param port the TCP port on which the node listens
+     * @param zone the name of the node's zone, or an empty string if it has none
      */
-    public record Node(int nodeId, String name, String host, int port) {}
+    public record Node(int nodeId, String name, String host, int port, String zone) {
+        /** Creates a node that has no zone. */
+        public Node(int nodeId, String name, String host, int port) {
+            this(nodeId, name, host, port, "");
+        }
+    }
 
     /**
      * The pause and throttle settings for shard migrations.

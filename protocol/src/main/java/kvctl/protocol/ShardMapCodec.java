@@ -70,6 +70,48 @@ public final class ShardMapCodec {
         return new ShardMap(revision, number, clusterId, shardGroups, movingTo, groups, nodes, steering);
     }
 
+    /**
+     * Writes a map for a client. If it {@link #hasZones}, which the frame must announce, the zones of all nodes follow.
+     * Nodes neither store nor exchange zones in this way, but take them from the topology and the desired membership.
+     */
+    static void writeWithZones(BytesWriter out, ShardMap map) {
+        write(out, map);
+        if (hasZones(map)) {
+            map.nodes().forEach(node -> out.string(node.zone()));
+        }
+    }
+
+    /** Reads a map that has zones. */
+    static ShardMap readWithZones(BytesReader in) throws ProtocolException {
+        ShardMap map = read(in);
+        List<ShardMap.Node> nodes = new ArrayList<>();
+        for (ShardMap.Node node : map.nodes()) {
+            nodes.add(new ShardMap.Node(node.nodeId(), node.name(), node.host(), node.port(), in.string()));
+        }
+        if (!hasZones(map.withNodes(nodes))) {
+            throw new ProtocolException("the list of zones names none");
+        }
+        return map.withNodes(nodes);
+    }
+
+    static boolean hasZones(ShardMap map) {
+        for (ShardMap.Node node : map.nodes()) {
+            if (!node.zone().isEmpty()) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** Returns the map in a form that a client of the given protocol version can decode. */
+    public static ShardMap adaptToVersion(ShardMap map, int version) {
+        return version >= Hello.PLACEMENT_VERSION
+                ? map
+                : map.withNodes(map.nodes().stream()
+                        .map(node -> new ShardMap.Node(node.nodeId(), node.name(), node.host(), node.port()))
+                        .toList());
+    }
+
     /** Reads the groups and gives the ring, if there is one, to the controller. */
     private static List<ShardMap.Group> readGroups(BytesReader in, @Nullable HashRing ring) throws ProtocolException {
         List<ShardMap.Group> groups = new ArrayList<>();

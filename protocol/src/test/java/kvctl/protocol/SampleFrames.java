@@ -361,7 +361,12 @@ final class SampleFrames {
                         new ShardMap.Group(
                                 ShardMap.CONTROLLER, randomText(), List.of(randomInt()), randomInt(), ringOrNull()),
                         new ShardMap.Group(randomInt(), randomText(), List.of(randomInt(), randomInt()), randomInt())),
-                List.of(new ShardMap.Node(randomInt(), randomText(), randomText(), random.nextInt(65536))),
+                List.of(new ShardMap.Node(
+                        randomInt(),
+                        randomText(),
+                        randomText(),
+                        random.nextInt(65536),
+                        random.nextBoolean() ? "" : "a")),
                 new ShardMap.Steering(random.nextBoolean(), randomLong() >>> 1));
     }
 
@@ -395,7 +400,9 @@ final class SampleFrames {
                         randomLong(),
                         randomLong()),
                 List.of(replica),
-                List.of(randomText(), randomText()));
+                List.of(randomText(), randomText()),
+                random.nextBoolean(),
+                random.nextBoolean() ? List.of() : List.of(randomInt()));
     }
 
     private NodeSight randomNodeDiagnostics() {

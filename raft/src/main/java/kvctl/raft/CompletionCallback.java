@@ -7,6 +7,15 @@ import org.jspecify.annotations.Nullable;
  * (HAZARDS R16).
  */
 public interface CompletionCallback {
+    /** The callback of a caller that repeats its proposal until the replicated state shows the effect. */
+    CompletionCallback IGNORE = new CompletionCallback() {
+        @Override
+        public void onSuccess(long index, @Nullable Object reply) {}
+
+        @Override
+        public void onFailure(Failure failure) {}
+    };
+
     /**
      * Called when a proposal has been committed and applied, when a leader-acknowledged proposal is durable on the
      * leader, or when a read may be served from the state machine.

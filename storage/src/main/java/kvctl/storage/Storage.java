@@ -311,6 +311,12 @@ public final class Storage implements RaftStore {
         });
     }
 
+    /** Writes and syncs the hard state although it has not changed, so that the caller can time an idle disk. */
+    public void syncUnchangedHardState() {
+        hardStateChanged = true;
+        save(List.of());
+    }
+
     private void runWriteUninterruptibly(Runnable work) {
         boolean interrupted = Thread.interrupted();
         try {

@@ -7,6 +7,7 @@ import kvctl.protocol.HelloReply;
 import kvctl.protocol.ListeningSocket;
 import kvctl.protocol.Placement;
 import kvctl.protocol.ShardMap;
+import kvctl.protocol.ShardMapCodec;
 import kvctl.protocol.Tls;
 import org.jspecify.annotations.Nullable;
 
@@ -148,7 +149,12 @@ public record NodeIdentity(
                 ? knownPeers.wasReadmittedAfterDiskLoss(hello.nodeId(), hello.incarnation())
                 : !knownPeers.isLocalNodeNotAdmitted(); // A client that gets no shard map tries another node.
         return new HelloReply.Accepted(
-                version, clusterId, node.id(), node.name(), incarnation, includesMap ? map : null);
+                version,
+                clusterId,
+                node.id(),
+                node.name(),
+                incarnation,
+                includesMap ? ShardMapCodec.adaptToVersion(map, version) : null);
     }
 
     /**

@@ -1,5 +1,6 @@
 package kvctl.node.control;
 
+import java.util.List;
 import kvctl.node.controller.DesiredMembership;
 import kvctl.node.kv.command.ShardChunk;
 import kvctl.protocol.ShardMap;
@@ -76,6 +77,54 @@ public sealed interface ControlMessage {
 
     /** Reports the sender's free disk space level. It is repeated periodically while space is low. */
     record FreeSpaceReport(DiskSpaceTracker.Level level) implements ControlMessage {}
+
+    /** A message of automatic placement. It must not be sent to a node whose release cannot decode it. */
+    sealed interface OfPlacement extends ControlMessage {}
+
+    /**
+     * Requests a {@link PlacementReport}. The controller's leader sends it to every node.
+     *
+     * @param pollMs the time on the sender's clock, which the report repeats
+     * @param slowNodeIds the nodes that have a slow disk
+     * @param needsProbes whether a node that is idle should measure its disk
+     */
+    record PlacementPoll(long pollMs, List<Integer> slowNodeIds, boolean needsProbes) implements OfPlacement {}
+
+    /**
+     * Describes a node in response to a {@link PlacementPoll}.
+     *
+     * @param syncMs the time that the node's recent syncs have taken
+     * @param spareBytes the free space that new replicas may use
+     * @param readyGroupIds the groups in which the node's replica is up to date and votes
+     */
+    record PlacementReport(
+            long pollMs,
+            long uptimeMs,
+            int syncMs,
+            long spareBytes,
+            List<Integer> readyGroupIds,
+            List<LedGroup> ledGroups)
+            implements OfPlacement {}
+
+    /**
+     * A group that the sender of a {@link PlacementReport} leads.
+     *
+     * @param isPinned whether a user has chosen this leader
+     * @param bytes an estimate of the size of the group's keys and values
+     * @param responsiveIds the followers that have responded recently
+     * @param candidateIds those of them that vote, have nearly all entries and have enough space
+     */
+    record LedGroup(
+            int groupId,
+            long term,
+            boolean isPinned,
+            long bytes,
+            List<Integer> voterIds,
+            List<Integer> responsiveIds,
+            List<Integer> candidateIds) {}
+
+    /** Asks the node that leads a group in the given term to transfer its leadership. */
+    record LeadershipTransferRequest(int groupId, long term, int toNodeId) implements OfPlacement {}
 
     /** A probe that shows the fault injector that the link works in this direction. It has no other effect. */
     record LinkProbe(long number) implements ControlMessage {}

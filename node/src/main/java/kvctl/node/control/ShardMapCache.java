@@ -74,14 +74,18 @@ public final class ShardMapCache {
     private void loadStoredMap(byte[] stored) {
         try {
             BytesReader in = new BytesReader(stored);
-            map = withTopologyAddresses(ShardMapCodec.read(in));
+            ShardMap storedMap = ShardMapCodec.read(in);
             desiredMembership = DesiredMembership.read(in);
+            map = withTopologyAddresses(storedMap);
         } catch (ProtocolException e) {
             throw new IllegalStateException("the stored shard map has an unexpected format: " + e.getMessage(), e);
         }
     }
 
-    /** Returns the map with the topology's address for each node that the topology lists. */
+    /**
+     * Returns the map with the topology's address and zone for each node that the topology lists. An added node without
+     * a zone there has the one with which it was added.
+     */
     private ShardMap withTopologyAddresses(ShardMap newMap) {
         return newMap.withNodes(
                 newMap.nodes().stream().map(this::withTopologyAddress).toList());
@@ -89,10 +93,15 @@ public final class ShardMapCache {
 
     private ShardMap.Node withTopologyAddress(ShardMap.Node node) {
         Topology.Node listed = node.nodeId() <= topologyNodes.size() ? topologyNodes.get(node.nodeId() - 1) : null;
+        ShardMap.Node added = desiredMembership.addedNodes().get(node.nodeId());
         // The controller assigns the ids of added nodes, and the file may list them in another order.
-        return listed != null && listed.firstName().equals(node.name())
-                ? new ShardMap.Node(node.nodeId(), node.name(), listed.host(), listed.port())
-                : node;
+        if (listed == null || !listed.firstName().equals(node.name())) {
+            return added == null ? node : added;
+        }
+        String zone = listed.settings().zone().isEmpty() && added != null
+                ? added.zone()
+                : listed.settings().zone();
+        return new ShardMap.Node(node.nodeId(), node.name(), listed.host(), listed.port(), zone);
     }
 
     /** Returns the latest shard map, without leader hints. */
@@ -118,8 +127,8 @@ public final class ShardMapCache {
         ShardMapCodec.write(out, newMap);
         newMembership.write(out);
         metadata.put(METADATA_KEY, out.toBytes());
-        map = withTopologyAddresses(newMap);
         desiredMembership = newMembership;
+        map = withTopologyAddresses(newMap);
         return true;
     }
 

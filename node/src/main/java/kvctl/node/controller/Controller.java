@@ -2,6 +2,7 @@ package kvctl.node.controller;
 
 import java.util.ArrayList;
 import java.util.List;
+import kvctl.node.topology.FailureDomains;
 import kvctl.protocol.Change;
 import kvctl.protocol.Configuration;
 import kvctl.protocol.Request;
@@ -313,6 +314,29 @@ public final class Controller implements StateMachine {
         return configurations.findNumberByRequestId(
                         toReconfigureCommand(request).id())
                 != 0;
+    }
+
+    /**
+     * Replaces a request for a {@link Change.Spread} by one that lists the resulting nodes of each group, if some nodes
+     * share a failure domain. Any other request is returned unchanged. The leader does this before it proposes a
+     * request, because the domains are not part of the replicated state.
+     *
+     * @param nodes the current nodes, with the addresses and zones that the leader knows
+     */
+    public Request.Reconfigure resolveSpread(Request.Reconfigure request, List<ShardMap.Node> nodes) {
+        FailureDomains domains = FailureDomains.of(nodes);
+        if (!(request.change() instanceof Change.Spread spread) || !domains.isAnyShared()) {
+            return request;
+        }
+        try {
+            Change place =
+                    new Change.Place(new ReplicaPlacementPlanner(shardMap(), initialMap.nodes(), desiredMembership())
+                            .spreadReplicas(spread.without(), domains));
+            return new Request.Reconfigure(
+                    request.idMs(), request.idRandom(), request.expectedNumber(), request.planOnly(), place);
+        } catch (InvalidChangeException e) {
+            return request; // It is rejected for the same reason when it is evaluated.
+        }
     }
 
     /** Returns the id that the next added node gets. */

@@ -157,6 +157,10 @@ public record DesiredMembership(
             out.varint(nodeId);
             out.u64(incarnation);
         });
+        // Zones are written only if there are any, because releases without zones reject the additional bytes.
+        if (addedNodes.values().stream().anyMatch(node -> !node.zone().isEmpty())) {
+            addedNodes.values().forEach(node -> out.string(node.zone()));
+        }
     }
 
     /** Decodes a membership from all remaining bytes of the reader. */
@@ -170,8 +174,22 @@ public record DesiredMembership(
                 readIdMap(in, 4, (id, rest) -> new ShardMap.Node(id, rest.string(), rest.string(), rest.varint(65535)));
         SortedMap<Integer, Boolean> removedNodesById = readIdMap(in, 1, (id, rest) -> true);
         SortedMap<Integer, Long> incarnations = readIdMap(in, 9, (id, rest) -> rest.u64());
+        if (in.remaining() > 0) {
+            readZones(in, addedNodes);
+        }
         in.end();
         return new DesiredMembership(assignments, addedNodes, new TreeSet<>(removedNodesById.keySet()), incarnations);
+    }
+
+    private static void readZones(BytesReader in, SortedMap<Integer, ShardMap.Node> nodes) throws ProtocolException {
+        for (ShardMap.Node node : List.copyOf(nodes.values())) {
+            nodes.put(
+                    node.nodeId(),
+                    new ShardMap.Node(node.nodeId(), node.name(), node.host(), node.port(), in.string()));
+        }
+        if (nodes.values().stream().allMatch(node -> node.zone().isEmpty())) {
+            throw new ProtocolException("the list of zones names none");
+        }
     }
 
     /** Decodes the value that follows an id in an encoded map. */

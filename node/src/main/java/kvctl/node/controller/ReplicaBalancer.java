@@ -6,10 +6,13 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import kvctl.node.topology.FailureDomains;
 
 /**
- * Balances replicas across nodes so that the replica counts of any two nodes differ by at most one, while moving as few
- * replicas as possible. The result depends only on the arguments.
+ * Balances replicas across nodes. It first spreads each group as evenly as possible over the failure domains, and then
+ * evens out the nodes as far as that spread allows. A replica moves only if that improves one of the two. The result
+ * depends only on the arguments. For nodes that share no domain, it must be the same in all releases, because the
+ * controller's state machine computes it.
  *
  * <p>A group keeps its size, with two exceptions. It cannot have more replicas than there are nodes, and a group with
  * fewer than three replicas grows to three where possible, because it would not survive the loss of a node.
@@ -20,7 +23,10 @@ final class ReplicaBalancer {
     private final SortedMap<Integer, List<Integer>> groups = new TreeMap<>();
     private final SortedMap<Integer, Integer> load = new TreeMap<>();
 
-    private ReplicaBalancer(SortedMap<Integer, List<Integer>> current, List<Integer> nodeIds) {
+    private final FailureDomains domains;
+
+    private ReplicaBalancer(SortedMap<Integer, List<Integer>> current, List<Integer> nodeIds, FailureDomains domains) {
+        this.domains = domains;
         nodeIds.forEach(nodeId -> load.put(nodeId, 0));
         current.forEach((groupId, hosts) -> {
             List<Integer> staying = new ArrayList<>(hosts);
@@ -37,10 +43,12 @@ final class ReplicaBalancer {
      * @param nodeIds the nodes that may host replicas; must not be empty
      * @return the sorted node ids of each group, by group id
      */
-    static SortedMap<Integer, List<Integer>> balance(SortedMap<Integer, List<Integer>> current, List<Integer> nodeIds) {
-        ReplicaBalancer balancer = new ReplicaBalancer(current, nodeIds);
+    static SortedMap<Integer, List<Integer>> balance(
+            SortedMap<Integer, List<Integer>> current, List<Integer> nodeIds, FailureDomains domains) {
+        ReplicaBalancer balancer = new ReplicaBalancer(current, nodeIds, domains);
         current.forEach((groupId, hosts) -> balancer.addReplicasUpTo(
                 balancer.groups.get(groupId), Math.min(nodeIds.size(), Math.max(MIN_REPLICAS, hosts.size()))));
+        balancer.groups.values().forEach(balancer::spreadOverDomains);
         while (balancer.rebalanceOneReplica()) {
             // Each iteration moves one replica to a less loaded node.
         }
@@ -50,12 +58,24 @@ final class ReplicaBalancer {
 
     private void addReplicasUpTo(List<Integer> hosts, int size) {
         while (hosts.size() < size) {
-            int next = load.keySet().stream()
-                    .filter(nodeId -> !hosts.contains(nodeId))
-                    .min(Comparator.comparing(load::get))
-                    .orElseThrow();
+            int next = domains.chooseNode(hosts, load);
             hosts.add(next);
             load.merge(next, 1, Integer::sum);
+        }
+    }
+
+    /** Moves replicas out of the domains that have the most of them, as long as a node in an emptier one is free. */
+    private void spreadOverDomains(List<Integer> hosts) {
+        while (hosts.size() < load.size()) {
+            int to = domains.chooseNode(hosts, load);
+            int from = Collections.max(
+                    hosts,
+                    Comparator.comparing((Integer nodeId) -> domains.countInDomainOf(nodeId, hosts))
+                            .thenComparing(load::get));
+            if (domains.countInDomainOf(from, hosts) - domains.countInDomainOf(to, hosts) <= 1) {
+                return;
+            }
+            moveReplica(hosts, from, to);
         }
     }
 
@@ -78,13 +98,17 @@ final class ReplicaBalancer {
 
     private boolean tryMoveReplica(int from, int to) {
         for (List<Integer> hosts : groups.values()) {
-            if (hosts.contains(from) && !hosts.contains(to)) {
-                hosts.set(hosts.indexOf(from), to);
-                load.merge(from, -1, Integer::sum);
-                load.merge(to, 1, Integer::sum);
+            if (hosts.contains(from) && !hosts.contains(to) && domains.keepsSpread(hosts, from, to)) {
+                moveReplica(hosts, from, to);
                 return true;
             }
         }
         return false;
+    }
+
+    private void moveReplica(List<Integer> hosts, int from, int to) {
+        hosts.set(hosts.indexOf(from), to);
+        load.merge(from, -1, Integer::sum);
+        load.merge(to, 1, Integer::sum);
     }
 }

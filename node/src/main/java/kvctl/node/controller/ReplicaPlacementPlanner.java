@@ -9,6 +9,7 @@ import java.util.TreeMap;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import kvctl.node.topology.FailureDomains;
 import kvctl.protocol.Change;
 import kvctl.protocol.ShardMap;
 
@@ -54,7 +55,8 @@ final class ReplicaPlacementPlanner {
         if (change instanceof Change.Place place) {
             return placeReplicas(place.groups(), index);
         } else if (change instanceof Change.Spread spread) {
-            return spreadReplicas(spread.without(), index);
+            // Replicas of any release must apply the entry alike, and their topologies may have different zones.
+            return placeReplicas(spreadReplicas(spread.without(), FailureDomains.ofSeparateNodes(map.nodes())), index);
         } else if (change instanceof Change.AddNode add) {
             return addNode(add);
         }
@@ -92,7 +94,8 @@ final class ReplicaPlacementPlanner {
         return sorted.equals(current) ? membership : membership.withAssignment(group, sorted, index);
     }
 
-    private DesiredMembership spreadReplicas(List<Integer> excluded, long index) throws InvalidChangeException {
+    /** Returns the nodes that each group has after a {@link Change.Spread} over the given domains. */
+    List<Change.Placed> spreadReplicas(List<Integer> excluded, FailureDomains domains) throws InvalidChangeException {
         for (int nodeId : excluded) {
             requireNode(nodeId);
         }
@@ -105,12 +108,10 @@ final class ReplicaPlacementPlanner {
         map.groups()
                 .forEach(group -> current.put(
                         group.groupId(), membership.assignmentOf(group).nodeIds()));
-        SortedMap<Integer, List<Integer>> balanced = ReplicaBalancer.balance(current, nodeIds);
-        DesiredMembership next = membership;
-        for (ShardMap.Group group : map.groups()) {
-            next = assignReplicasIfChanged(next, group, balanced.get(group.groupId()), index);
-        }
-        return next;
+        SortedMap<Integer, List<Integer>> balanced = ReplicaBalancer.balance(current, nodeIds, domains);
+        return map.groups().stream()
+                .map(group -> new Change.Placed(group.name(), balanced.get(group.groupId())))
+                .toList();
     }
 
     // --- Node changes ---
@@ -134,6 +135,11 @@ final class ReplicaPlacementPlanner {
                 InvalidChangeException.quoteName(add.host()) + " is not a valid host name or " + "address.");
         InvalidChangeException.throwUnless(
                 add.port() >= 1 && add.port() <= 65535, "The port must be 1 to 65535, not " + add.port() + ".");
+        InvalidChangeException.throwUnless(
+                add.zone().isEmpty()
+                        || ShardingPlanner.NAME_PATTERN.matcher(add.zone()).matches(),
+                InvalidChangeException.quoteName(add.zone()) + " is not a valid zone name: " + ShardingPlanner.NAME_RULE
+                        + ".");
         for (ShardMap.Node node : map.nodes()) {
             InvalidChangeException.throwUnless(
                     !node.name().equals(add.name()), "Node " + name + " already exists; choose another name.");
@@ -141,7 +147,8 @@ final class ReplicaPlacementPlanner {
                     !node.host().equals(add.host()) || node.port() != add.port(),
                     "Node '" + node.name() + "' already uses " + add.host() + ":" + add.port() + ".");
         }
-        return membership.withNodeAdded(new ShardMap.Node(nextNodeId(), add.name(), add.host(), add.port()));
+        return membership.withNodeAdded(
+                new ShardMap.Node(nextNodeId(), add.name(), add.host(), add.port(), add.zone()));
     }
 
     int nextNodeId() {

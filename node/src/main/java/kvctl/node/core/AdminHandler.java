@@ -102,9 +102,14 @@ final class AdminHandler {
      */
     private @Nullable Refused checkNodesSupportMigrationPhases(ShardMap map) {
         int version = Hello.MIGRATION_PHASES_VERSION;
+        return checkNodesSupport(
+                version,
+                map.placement().minProtocolVersion() >= version
+                        || map.steering().controlsPhases());
+    }
+
+    private @Nullable Refused checkNodesSupport(int version, boolean isVersionRequired) {
         Refused outdated = groups.checkNodeProtocolVersions(version, false);
-        boolean isVersionRequired = map.placement().minProtocolVersion() >= version
-                || map.steering().controlsPhases();
         if (outdated != null || isVersionRequired || reporter.allNodesSupportProtocolVersion(version)) {
             return outdated;
         }
@@ -132,11 +137,30 @@ final class AdminHandler {
                 && !controller.hasApplied(change)) {
             rejection = checkNodeFitsTopology(add, controller);
         }
+        Request.Reconfigure resolved =
+                controller.resolveSpread(change, groups.latestMap().nodes());
+        if (isLeader && rejection == null && !resolved.equals(change) && countUnappliedEntries(controller) > 0) {
+            rejection = groups.tooBusyRejection(ShardMap.CONTROLLER); // These entries could outdate the placement.
+        }
         if (rejection != null) {
             pending.respond(rejection);
             return;
         }
-        writes.propose(pending, ShardMap.CONTROLLER, () -> Controller.encodeReconfigure(change));
+        writes.propose(pending, ShardMap.CONTROLLER, () -> Controller.encodeReconfigure(resolved));
+    }
+
+    private long countUnappliedEntries(Controller controller) {
+        return raft.replicaStatus(ShardMap.CONTROLLER).lastLogIndex() - controller.lastApplied();
+    }
+
+    /**
+     * Returns a rejection if some node may be unable to decode a zone, otherwise null. A node that is down is ignored
+     * only if the cluster has zones already, because a topology with zones needs a release that supports them.
+     */
+    private @Nullable Refused checkNodesSupportZones() {
+        boolean hasZones = groups.latestMap().nodes().stream()
+                .anyMatch(node -> !node.zone().isEmpty());
+        return checkNodesSupport(Hello.PLACEMENT_VERSION, hasZones);
     }
 
     /**
@@ -145,6 +169,10 @@ final class AdminHandler {
      * does in older releases.
      */
     private @Nullable Refused checkNodeFitsTopology(Change.AddNode add, Controller controller) {
+        Refused versionRejection = add.zone().isEmpty() ? null : checkNodesSupportZones();
+        if (versionRejection != null) {
+            return versionRejection;
+        }
         List<ShardMap.Node> nodes = controller.shardMap().nodes();
         int freeSlots = Topology.MAX_NODES - nodes.size();
         int freeIds = Topology.MAX_NODE_ID + 1 - controller.nextNodeId();
@@ -161,8 +189,9 @@ final class AdminHandler {
             }
         }
         // Each entry that has not been applied yet may add a node too.
-        long unapplied = raft.replicaStatus(ShardMap.CONTROLLER).lastLogIndex() - controller.lastApplied();
-        return unapplied < Math.min(freeSlots, freeIds) ? null : groups.tooBusyRejection(ShardMap.CONTROLLER);
+        return countUnappliedEntries(controller) < Math.min(freeSlots, freeIds)
+                ? null
+                : groups.tooBusyRejection(ShardMap.CONTROLLER);
     }
 
     private static Refused badRequest(String message) {
@@ -183,7 +212,9 @@ final class AdminHandler {
         if (!leaders.isLeader(groupId)) {
             return leaders.notLeaderRejection(groupId);
         }
-        if (groups.isMemberResponsive(groupId, transfer.toNodeId())) {
+        if (transfer.toNodeId() == self.id()) {
+            leaders.pinLeadership(groupId);
+        } else if (groups.isMemberResponsive(groupId, transfer.toNodeId())) {
             // Do not transfer leadership to an unresponsive node, because writes are blocked until the target has
             // caught up.
             raft.transferLeadership(groupId, transfer.toNodeId(), replicaManager.nowMs());

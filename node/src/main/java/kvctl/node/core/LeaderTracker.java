@@ -33,6 +33,11 @@ final class LeaderTracker {
     private volatile ShardMap map;
     private Map<Integer, Integer> publishedLeaders = Map.of();
 
+    /** The term in which a user chose this node as the leader, by group id. */
+    private final Map<Integer, Long> pinnedTerms = new TreeMap<>();
+
+    private List<Integer> slowNodeIds = List.of();
+
     /**
      * Creates a leader tracker for this node.
      *
@@ -95,6 +100,28 @@ final class LeaderTracker {
         return raft.leaderId(groupId) == self.id();
     }
 
+    /** Exempts this node's leadership of a group from balancing, until the term ends. */
+    void pinLeadership(int groupId) {
+        pinnedTerms.keySet().retainAll(raft.groupIds());
+        pinnedTerms.put(groupId, raft.replicaStatus(groupId).currentTerm());
+    }
+
+    boolean isPinned(int groupId) {
+        Long term = pinnedTerms.get(groupId);
+        return term != null
+                && isLeader(groupId)
+                && term == raft.replicaStatus(groupId).currentTerm();
+    }
+
+    /** Returns the nodes with a slow disk, as last announced by the controller's leader. */
+    List<Integer> slowNodeIds() {
+        return slowNodeIds;
+    }
+
+    void setSlowNodeIds(List<Integer> nodeIds) {
+        slowNodeIds = nodeIds;
+    }
+
     /** Returns the id of the group's leader, or 0 if the leader is unknown or is this node. */
     int remoteLeaderId(int groupId) {
         int leaderId = raft.leaderId(groupId);
@@ -110,8 +137,8 @@ final class LeaderTracker {
     }
 
     /**
-     * Selects the target of a leadership transfer: a responsive follower whose log is nearly up to date. Returns null
-     * if there is none, or if this replica is not the leader.
+     * Selects the target of a leadership transfer: a responsive follower whose log is nearly up to date, and if
+     * possible one without a slow disk. Returns null if there is none, or if this replica is not the leader.
      *
      * @param requiredLevel the worst free-space level that the target may have
      * @param preferred the id of the node to select if it qualifies, or 0 for no preference
@@ -119,17 +146,28 @@ final class LeaderTracker {
     RaftStatus.@Nullable FollowerStatus selectTransferTarget(
             RaftStatus status, DiskSpaceTracker.Level requiredLevel, int preferred, long replicaMs) {
         RaftStatus.FollowerStatus best = null;
+        RaftStatus.FollowerStatus slowFollower = null;
         for (RaftStatus.FollowerStatus peer : status.peers()) {
-            boolean isEligible = isFollowerResponsive(peer, replicaMs)
-                    && status.lastLogIndex() - peer.matchIndex() <= MAX_TRANSFER_LAG_ENTRIES
-                    && peer.matchIndex() + 1 >= status.firstLogIndex()
-                    && watermarks.freeSpaceLevelOf(peer.nodeId()).compareTo(requiredLevel) <= 0;
-            if (isEligible && peer.nodeId() == preferred) {
+            if (!canTakeOver(status, peer, requiredLevel, replicaMs)) {
+                continue;
+            } else if (slowNodeIds.contains(peer.nodeId())) {
+                slowFollower = peer;
+            } else if (peer.nodeId() == preferred) {
                 return peer;
+            } else if (best == null || peer.matchIndex() > best.matchIndex()) {
+                best = peer;
             }
-            best = isEligible && (best == null || peer.matchIndex() > best.matchIndex()) ? peer : best;
         }
-        return best;
+        return best == null ? slowFollower : best;
+    }
+
+    /** Returns whether a follower responds, is nearly up to date, and has at least the required free space. */
+    boolean canTakeOver(
+            RaftStatus status, RaftStatus.FollowerStatus peer, DiskSpaceTracker.Level requiredLevel, long replicaMs) {
+        return isFollowerResponsive(peer, replicaMs)
+                && status.lastLogIndex() - peer.matchIndex() <= MAX_TRANSFER_LAG_ENTRIES
+                && peer.matchIndex() + 1 >= status.firstLogIndex()
+                && watermarks.freeSpaceLevelOf(peer.nodeId()).compareTo(requiredLevel) <= 0;
     }
 
     /** Returns whether the follower has responded within the maximum election timeout. */

@@ -3,6 +3,7 @@ package kvctl.node.core;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SortedMap;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator.SplittableGenerator;
 import kvctl.node.control.ControlMessage;
@@ -52,6 +53,7 @@ public final class NodeCore {
     private final ShardSnapshotRegistry views;
     private final NodeStatusReporter reporter;
     private final RequestRouter router;
+    private final PlacementAgent placement;
     private final MemoryBudget memory;
     private final long maxEntryDelayMs;
     private Outbox messageObserver = (groupId, to, message) -> {};
@@ -175,8 +177,9 @@ public final class NodeCore {
         this.leaders = new LeaderTracker(self, raft, watermarks, mapCache::shardMap);
         this.reporter = new NodeStatusReporter(dependencies, raft, replicaManager, migrator, leaders);
         this.views = new ShardSnapshotRegistry(dependencies.random(), storage);
-        this.router =
-                new RequestRouter(new LocalGroups(raft, replicaManager, leaders, reporter, mapCache::shardMap), views);
+        LocalGroups groups = new LocalGroups(raft, replicaManager, leaders, reporter, mapCache::shardMap);
+        this.router = new RequestRouter(groups, views);
+        this.placement = new PlacementAgent(groups, dependencies, nowMs);
         router.setNowMs(nowMs);
         replicaManager.tryMarkClusterBootstrapped(mapCache.shardMap(), transport::hasHandshakedWith);
         reconcileWithShardMap(nowMs);
@@ -220,6 +223,16 @@ public final class NodeCore {
         router.keyVersionFloorEnforcer().setMinKeyVersion(floor);
     }
 
+    /** Changes the poll interval of automatic placement, for use in simulations. An interval of 0 turns it off. */
+    public void setPlacementIntervalMs(long intervalMs) {
+        placement.setIntervalMs(intervalMs);
+    }
+
+    /** Sets the receiver of the messages that describe each automatic action and its reason. */
+    public void setPlacementLog(Consumer<String> log) {
+        placement.setLog(log);
+    }
+
     // --- Input ---
 
     /**
@@ -254,6 +267,8 @@ public final class NodeCore {
         } else if (message instanceof ControlMessage.MembershipChangeReport
                 || message instanceof ControlMessage.DiskLossReport) {
             membership.handleMessage(from, message, nowMs);
+        } else if (message instanceof ControlMessage.OfPlacement placementMessage) {
+            placement.handleMessage(from, placementMessage, nowMs);
         } else {
             migrator.handleMessage(from, message, nowMs);
         }
@@ -282,6 +297,7 @@ public final class NodeCore {
         router.proposeQueuedPuts();
         watermarks.updateLocalSpaceLevel(storage.freeBytes(), mapCache.shardMap(), nowMs);
         router.keyVersionFloorEnforcer().proposeVersionRaiseWhereNeeded();
+        placement.tick(mapCache.shardMap(), nowMs);
         raft.tickAndCollectSaves(nowMs);
     }
 
@@ -313,12 +329,20 @@ public final class NodeCore {
 
     /** Returns whether {@link #persistState} has anything to write. */
     public boolean hasUnsavedState() {
-        return raft.hasUnsavedState();
+        return raft.hasUnsavedState() || placement.isProbeDue();
     }
 
     /** Persists all state that the rest of this event-loop iteration depends on. */
     public void persistState() {
+        if (placement.isProbeDue() && !raft.hasUnsavedState()) {
+            storage.syncUnchangedHardState();
+        }
         raft.save();
+    }
+
+    /** Records how long {@link #persistState} has taken, so that a slow disk can be detected. */
+    public void recordSyncTime(long durationMs, long nowMs) {
+        placement.recordSync(durationMs, nowMs);
     }
 
     /**
@@ -398,7 +422,8 @@ public final class NodeCore {
      * ignores migrations, membership changes, key expiry and waiting requests.
      */
     public long nextLowPrecisionTimerMs() {
-        return Math.min(raft.nextDeadlineMs(), Math.min(mapCache.nextPollTimeMs(), router.nextWatchTimeoutMs()));
+        long pollMs = Math.min(mapCache.nextPollTimeMs(), placement.nextDeadlineMs());
+        return Math.min(raft.nextDeadlineMs(), Math.min(pollMs, router.nextWatchTimeoutMs()));
     }
 
     /** Performs periodic housekeeping. Call it about once a second. */

@@ -80,7 +80,9 @@ final class NodeStatusReporter {
                 process.rssBytes(),
                 storageStatus(usage),
                 replicas,
-                process.faults());
+                process.faults(),
+                leaders.slowNodeIds().contains(replicaManager.localNode().id()),
+                raft.groupIds().stream().filter(leaders::isPinned).toList());
     }
 
     /**

@@ -2,6 +2,7 @@ package kvctl.node.core;
 
 import java.util.List;
 import java.util.stream.IntStream;
+import kvctl.node.controller.Controller;
 import kvctl.node.kv.KvStateMachine;
 import kvctl.protocol.Freshness;
 import kvctl.protocol.LatencyEstimate;
@@ -227,7 +228,9 @@ final class ReadHandler implements RequestCallback.Handler {
         } else if (request instanceof Request.GetConfiguration get) {
             pending.respond(replicaManager.controllerStateMachine().configuration(get.number()));
         } else {
-            pending.respond(replicaManager.controllerStateMachine().dryRun((Request.Reconfigure) request));
+            Controller controller = replicaManager.controllerStateMachine();
+            pending.respond(controller.dryRun(controller.resolveSpread(
+                    (Request.Reconfigure) request, groups.latestMap().nodes())));
         }
     }
 

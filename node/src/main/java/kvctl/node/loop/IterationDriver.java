@@ -98,6 +98,8 @@ public final class IterationDriver {
     private final List<PendingRequest> requests = new ArrayList<>();
 
     private long sleepMs;
+    private boolean isSaving;
+    private long saveStartMs;
     private long announceAtMs = Long.MAX_VALUE;
     private long lastStatePollMs = Long.MIN_VALUE / 2;
     private long lastMaintenanceMs = Long.MIN_VALUE / 2;
@@ -155,12 +157,17 @@ public final class IterationDriver {
         core.beginIteration(nowMs);
         environment.flushMessages();
         environment.onPhaseCompleted(Phase.SENT, nowMs);
-        return core.hasUnsavedState();
+        isSaving = core.hasUnsavedState();
+        saveStartMs = isSaving ? environment.realTimeMs() : 0;
+        return isSaving;
     }
 
     /** Sends the messages that had to wait for the disk, applies committed entries and responds to clients. */
     public void finish() {
         long nowMs = environment.advanceReplicaClock(0);
+        if (isSaving) {
+            core.recordSyncTime(environment.realTimeMs() - saveStartMs, nowMs);
+        }
         environment.onPhaseCompleted(Phase.SAVED, nowMs);
         core.finishIteration(nowMs);
         environment.onPhaseCompleted(Phase.APPLIED, nowMs);

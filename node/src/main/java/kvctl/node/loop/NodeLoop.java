@@ -82,6 +82,7 @@ public final class NodeLoop {
                 outputs.metrics(),
                 eventLog);
         core.setMessageObserver(eventLog);
+        core.setPlacementLog(message -> LOG.info("placement: {}", message));
         this.tracer = new RequestTracer(core);
         this.clock = new RaftTimerClock(MonotonicClock.nowMs(), System.currentTimeMillis(), faults::toSkewedTimeMs);
         this.driver = new IterationDriver(inbox, core, new ProcessEnvironment());

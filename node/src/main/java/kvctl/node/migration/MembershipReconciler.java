@@ -15,7 +15,6 @@ import kvctl.raft.Members;
 import kvctl.raft.MembershipRisk;
 import kvctl.raft.MultiRaft;
 import kvctl.raft.RaftStatus;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Changes the Raft membership of the groups that this node leads, one step at a time ({@link Members#nextStepToward}),
@@ -27,17 +26,6 @@ import org.jspecify.annotations.Nullable;
  */
 public final class MembershipReconciler {
     private static final long POLL_INTERVAL_MS = 50;
-
-    private static final CompletionCallback IGNORE_RESULT = new CompletionCallback() {
-        @Override
-        public void onSuccess(long index, @Nullable Object reply) {}
-
-        @Override
-        public void onFailure(Failure failure) {
-            // A failed proposal needs no handling: the group's leader, whichever node that is by then, checks the
-            // membership again.
-        }
-    };
 
     private final int nodeId;
     private final MultiRaft raft;
@@ -111,7 +99,8 @@ public final class MembershipReconciler {
         }
         Set<MembershipRisk> risks = raft.assessMembershipRisks(groupId, members -> next, nowMs);
         if (!risks.contains(MembershipRisk.NEW_VOTER_LAGGING) && !risks.contains(MembershipRisk.QUORUM_UNRESPONSIVE)) {
-            raft.changeMembers(groupId, members -> next, IGNORE_RESULT, nowMs);
+            // A failure needs no handling: the group's leader, whichever node that is by then, checks again.
+            raft.changeMembers(groupId, members -> next, CompletionCallback.IGNORE, nowMs);
         }
     }
 

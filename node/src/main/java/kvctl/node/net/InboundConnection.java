@@ -323,8 +323,9 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
 
     @Override
     public void respond(PendingRequest pending, Response original) {
-        Response response =
-                hello.maxVersion() < Hello.KEEPS_TIME ? adaptForOlderClient(pending.request(), original) : original;
+        Response response = hello.maxVersion() < Hello.VERSION
+                ? OlderClients.adapt(pending.request(), original, hello.maxVersion())
+                : original;
         inFlight.decrementAndGet();
         pending.reservation().release();
         server.metrics().recordResponse(pending.request(), response, pending.receivedNs());
@@ -339,20 +340,6 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
             FrameCodec.write(responseBuffer, new Frame.Answer(pending.correlationId(), response));
             server.addBufferedResponseBytes(responseBuffer.size() - before);
         }
-    }
-
-    /** Adapts a response for an older client that does not support TTLs. */
-    private static Response adaptForOlderClient(Request request, Response original) {
-        Response plain = original instanceof Response.Relaxed relaxed ? relaxed.answer() : original;
-        if (plain instanceof Response.ViewPage view
-                && Response.Row.anyEnds(view.page().rows())) {
-            String message =
-                    "Some keys have a TTL, which a backup by this older kvctl would lose: use the newer" + " kvctl.";
-            return new Response.Refused(Response.Code.BAD_REQUEST, message, 0);
-        } else if (plain instanceof Response.Counted && ((Request.Scan) request).limit() != Request.Scan.COUNT) {
-            return new Response.Refused(Response.Code.BUSY, "Many keys have expired and are being deleted.", 0);
-        }
-        return original.withoutTtls();
     }
 
     /** Writes the responses that were buffered during this iteration of the main loop. */

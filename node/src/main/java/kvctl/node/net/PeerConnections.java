@@ -166,7 +166,8 @@ public final class PeerConnections implements NodeCore.PeerTransport {
     @Override
     public void send(int to, ControlMessage controlMessage) {
         PeerLink link = findLink(to);
-        if (link != null) {
+        int version = controlMessage instanceof ControlMessage.OfPlacement ? Hello.PLACEMENT_VERSION : 0;
+        if (link != null && link.protocolVersion >= version) {
             link.bufferMessage(controlMessage);
         }
     }

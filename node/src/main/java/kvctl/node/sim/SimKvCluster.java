@@ -283,6 +283,18 @@ public final class SimKvCluster {
         return this;
     }
 
+    /**
+     * Turns on automatic placement, without which leaders and replicas move only as a scenario says. Must be called
+     * before the nodes start.
+     *
+     * @param intervalMs the interval between polls, of which all other delays are multiples
+     * @param log receives the description of each action
+     */
+    public SimKvCluster enableAutomaticPlacement(long intervalMs, Consumer<String> log) {
+        servers.values().forEach(server -> server.enableAutomaticPlacement(intervalMs, log));
+        return this;
+    }
+
     /** Enables recording of the simulation trace as text. */
     public SimKvCluster enableTraceRecording() {
         simulation.trace().startRecording(servers.size(), this::describeNode);

@@ -8,6 +8,7 @@ import java.util.SortedMap;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import java.util.random.RandomGenerator;
 import kvctl.node.auth.KnownPeers;
@@ -117,6 +118,8 @@ public final class SimServer extends SimProcess {
     private final Set<Integer> connectedPeers = new TreeSet<>();
     private int diskLossCount;
     private long diskMeanUs = 300;
+    private long placementIntervalMs;
+    private Consumer<String> placementLog = message -> {};
 
     SimServer(
             Topology topology,
@@ -169,6 +172,12 @@ public final class SimServer extends SimProcess {
         diskMeanUs = meanUs;
     }
 
+    /** Turns automatic placement on from the next start; see {@link SimKvCluster#enableAutomaticPlacement}. */
+    void enableAutomaticPlacement(long intervalMs, Consumer<String> log) {
+        placementIntervalMs = intervalMs;
+        placementLog = log;
+    }
+
     // --- lifecycle ---
 
     @Override
@@ -190,6 +199,8 @@ public final class SimServer extends SimProcess {
             NodeCore.Dependencies ports = new NodeCore.Dependencies(
                     storage, new SimPeerTransport(), random, this::processStats, memoryBudget, limits.core());
             core = new NodeCore(topology, self.id(), limits.migration(), ports, nowMs());
+            core.setPlacementIntervalMs(placementIntervalMs);
+            core.setPlacementLog(placementLog);
             driver = new IterationDriver(inbox, core, new SimulatedEnvironment());
             listener.onIterationFinished(this);
             finishStartup();

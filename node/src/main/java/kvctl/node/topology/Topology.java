@@ -118,6 +118,10 @@ public record Topology(
                     : name;
         }
 
+        ShardMap.Node toShardMapNode() {
+            return new ShardMap.Node(id, firstName(), host, port, settings.zone());
+        }
+
         private Node renameIfRemovedAndNameReused(String reusedName) {
             return removed && name.equals(reusedName)
                     ? new Node(id, name + nameSuffixForRemovedNode(), host, port, settings, added, removed)
@@ -153,6 +157,8 @@ public record Topology(
      *     that the launcher specifies
      * @param names additional host names, in lower case, by which browsers and other HTTP clients reach the nodes
      * @param program the external program that serves clients, or null for kvctl's built-in store
+     * @param replaceAfterMs the silence after which a node's replicas move to other nodes. They never move if it is
+     *     {@link Integer#MAX_VALUE}, or 0, which means that the file does not have the setting
      */
     public record Service(
             Freshness.Level read,
@@ -163,7 +169,22 @@ public record Topology(
             String tls,
             String tokens,
             List<String> names,
-            @Nullable Program program) {
+            @Nullable Program program,
+            int replaceAfterMs) {
+        /** Creates settings with which the replicas of a silent node stay where they are. */
+        public Service(
+                Freshness.Level read,
+                Ack ack,
+                StorageKind storage,
+                RedisRoute redis,
+                int answerMs,
+                String tls,
+                String tokens,
+                List<String> names,
+                @Nullable Program program) {
+            this(read, ack, storage, redis, answerMs, tls, tokens, names, program, 0);
+        }
+
         public static final Service DEFAULT = new Service(
                 Freshness.Level.LINEARIZABLE,
                 Ack.QUORUM,
@@ -177,16 +198,16 @@ public record Topology(
 
         /** Returns a copy with different TLS certificate and token directories. */
         public Service guardedBy(String newTls, String newTokens) {
-            return new Service(read, ack, storage, redis, answerMs, newTls, newTokens, names, program);
+            return new Service(read, ack, storage, redis, answerMs, newTls, newTokens, names, program, replaceAfterMs);
         }
 
         /** Returns a copy with a different storage engine. */
         public Service withStorage(StorageKind newStorage) {
-            return new Service(read, ack, newStorage, redis, answerMs, tls, tokens, names, program);
+            return new Service(read, ack, newStorage, redis, answerMs, tls, tokens, names, program, replaceAfterMs);
         }
 
         Service withExternalProgram(@Nullable Program newProgram) {
-            return new Service(read, ack, storage, redis, answerMs, tls, tokens, names, newProgram);
+            return new Service(read, ack, storage, redis, answerMs, tls, tokens, names, newProgram, replaceAfterMs);
         }
 
         /**
@@ -233,20 +254,42 @@ public record Topology(
      * @param electionMs the minimum election timeout; the actual timeout is random, between this value and twice this
      *     value
      * @param faults whether the node accepts fault injection commands, such as those that break its links
+     * @param zone the name of the node's zone, or an empty string if it has none
      */
     public record Settings(
-            long heapBytes, long snapshotEntries, long snapshotBytes, int heartbeatMs, int electionMs, boolean faults) {
+            long heapBytes,
+            long snapshotEntries,
+            long snapshotBytes,
+            int heartbeatMs,
+            int electionMs,
+            boolean faults,
+            String zone) {
+        /** Creates the settings of a node that has no zone. */
+        public Settings(
+                long heapBytes,
+                long snapshotEntries,
+                long snapshotBytes,
+                int heartbeatMs,
+                int electionMs,
+                boolean faults) {
+            this(heapBytes, snapshotEntries, snapshotBytes, heartbeatMs, electionMs, faults, "");
+        }
+
         public static final Settings DEFAULT =
                 new Settings(MemoryBudget.DEFAULT_HEAP_BYTES, 10_000, 16L << 20, 100, 500, false);
 
         /** Returns a copy with fault injection enabled. */
         Settings withFaultInjection() {
-            return new Settings(heapBytes, snapshotEntries, snapshotBytes, heartbeatMs, electionMs, true);
+            return new Settings(heapBytes, snapshotEntries, snapshotBytes, heartbeatMs, electionMs, true, zone);
+        }
+
+        Settings withZone(String newZone) {
+            return new Settings(heapBytes, snapshotEntries, snapshotBytes, heartbeatMs, electionMs, faults, newZone);
         }
 
         /** Returns a copy with fault injection disabled. */
         public Settings withoutFaults() {
-            return new Settings(heapBytes, snapshotEntries, snapshotBytes, heartbeatMs, electionMs, false);
+            return new Settings(heapBytes, snapshotEntries, snapshotBytes, heartbeatMs, electionMs, false, zone);
         }
 
         /**
@@ -390,9 +433,12 @@ public record Topology(
     }
 
     /** Returns the nodes of one group when {@code groupCount} groups are placed as in {@link #defaults}. */
-    static List<Integer> defaultReplicas(int groupIndex, int groupCount, List<Integer> nodeIds) {
-        int replicas = groupCount == 1 && nodeIds.size() >= 5 ? 5 : Math.min(nodeIds.size(), 3);
-        return placeReplicas(groupIndex, replicas, nodeIds);
+    private static List<Integer> defaultReplicas(int groupIndex, int groupCount, List<Integer> nodeIds) {
+        return placeReplicas(groupIndex, defaultReplicaCount(groupCount, nodeIds.size()), nodeIds);
+    }
+
+    static int defaultReplicaCount(int groupCount, int nodeCount) {
+        return groupCount == 1 && nodeCount >= 5 ? 5 : Math.min(nodeCount, 3);
     }
 
     /** Returns the nodes of one group when groups of {@code replicas} nodes each are placed round robin. */
@@ -494,16 +540,21 @@ public record Topology(
     }
 
     /**
-     * Returns a copy with an additional node, which gets the settings of the first node. It may reuse the name of a
+     * Returns a copy with an additional node, which has no zone and otherwise the settings of the first node. It may reuse the name of a
      * removed node.
      */
     public Topology adding(int id, String name, String host, int port) {
+        return adding(id, name, host, port, "");
+    }
+
+    /** Returns a copy with an additional node in the given zone, or in none if that is empty. */
+    public Topology adding(int id, String name, String host, int port, String zone) {
         List<Node> all = new ArrayList<>(nodes);
         throwUnless(
                 id == all.size() + 1,
                 "Node '" + name + "' has the id " + id + ", but " + all.size() + " nodes are known here.");
         all.replaceAll(node -> node.renameIfRemovedAndNameReused(name));
-        all.add(new Node(id, name, host, port, nodes.get(0).settings(), true, false));
+        all.add(new Node(id, name, host, port, nodes.get(0).settings().withZone(zone), true, false));
         return new Topology(cluster, shards, all, controller, groups, service, placement);
     }
 
@@ -549,10 +600,7 @@ public record Topology(
                 initialShardGroups(),
                 new int[shards],
                 all,
-                nodes.stream()
-                        .filter(n -> !n.added())
-                        .map(n -> new ShardMap.Node(n.id(), n.firstName(), n.host(), n.port()))
-                        .toList(),
+                nodes.stream().filter(n -> !n.added()).map(Node::toShardMapNode).toList(),
                 ShardMap.Steering.FREE);
     }
 

@@ -43,6 +43,7 @@ final class TopologyReader {
         "storage",
         "redis",
         "answer_within",
+        "replace_after",
         "tls",
         "tokens",
         "names",
@@ -51,7 +52,7 @@ final class TopologyReader {
     private static final List<String> FIELDS_ALLOWED_WITH_PROGRAM = List.of("cluster", "base_port", "nodes", "program");
     private static final String[] SETTINGS_FIELDS = {"heap", "snapshot", "heartbeat", "election", "faults"};
     private static final String[] NODE_FIELDS = {
-        "host", "port", "heap", "snapshot", "heartbeat", "election", "faults", "added", "removed"
+        "host", "port", "zone", "heap", "snapshot", "heartbeat", "election", "faults", "added", "removed"
     };
     private static final String CLUSTER_ALIAS = "name";
     private static final long MIN_HEAP_BYTES = 32L << 20;
@@ -99,10 +100,11 @@ final class TopologyReader {
         nodes.stream()
                 .filter(node -> node.removed() && !node.added())
                 .forEach(node -> recordReusedNodeName(node, nodes));
+        InitialPlacement initial = new InitialPlacement(nodes);
         List<Integer> controller = top.containsKey("controller")
                 ? parseReplicaList(top.get("controller"), "'controller'")
-                : Topology.firstNodes(nodes.size());
-        List<Group> groups = parseGroups(top, nodes);
+                : initial.placeController();
+        List<Group> groups = parseGroups(top, nodes, initial);
         if (groups.size() * placement.vnodes() > HashRing.MAX_VIRTUAL_NODES) {
             source.reportProblem(
                     top.getOrDefault("vnodes", top.get("placement")).value().position(),
@@ -207,7 +209,8 @@ final class TopologyReader {
                 source.parseScalarField(top, "tls", defaults.tls(), Function.identity()),
                 source.parseScalarField(top, "tokens", defaults.tokens(), Function.identity()),
                 top.containsKey("names") ? parseHostNames(top.get("names")) : defaults.names(),
-                null);
+                null,
+                source.parseScalarField(top, "replace_after", 0, TopologyValueCodec::parseReplacementDelayMs));
     }
 
     private List<String> parseHostNames(Field field) {
@@ -333,7 +336,8 @@ final class TopologyReader {
                         "election",
                         defaults.electionMs(),
                         t -> TopologyValueCodec.parseDurationMs(t, 10, 60_000)),
-                source.parseScalarField(entries, "faults", defaults.faults(), TopologyValueCodec::parseBoolean));
+                source.parseScalarField(entries, "faults", defaults.faults(), TopologyValueCodec::parseBoolean),
+                source.parseScalarField(entries, "zone", "", TopologyValueCodec::parseName));
         Field timing = entries.getOrDefault("election", entries.get("heartbeat"));
         if (timing != null && settings.electionMs() < 2 * settings.heartbeatMs()) {
             source.reportProblem(
@@ -344,14 +348,12 @@ final class TopologyReader {
         return settings;
     }
 
-    private List<Group> parseGroups(Map<String, Field> top, List<Node> nodes) {
+    private List<Group> parseGroups(Map<String, Field> top, List<Node> nodes, InitialPlacement initial) {
         Position start = new Position(1, 1);
         Field defaultSection = new Field(start, "groups", new Scalar(start, "" + Topology.DEFAULT_GROUPS), false);
         Collection<Field> fields = parseUserNamedEntries(
                 top.getOrDefault("groups", isHandwritten ? defaultSection : null), "groups", Topology.MAX_GROUPS);
-        // Nodes that were added later get no default replicas, because the initial configuration must never change.
-        List<Integer> initialIds =
-                nodes.stream().filter(node -> !node.added()).map(Node::id).toList();
+        List<Integer> initialIds = initial.nodeIds();
         int replicaCount = source.parseScalarField(
                 top, "replicas", 0, text -> TopologyValueCodec.parseInt(text, 1, Topology.MAX_REPLICAS));
         if (replicaCount > initialIds.size() && !initialIds.isEmpty()) {
@@ -377,14 +379,12 @@ final class TopologyReader {
                         top.get("nodes").position(),
                         "every node has 'added: true', so the groups have no initial nodes.");
             }
-            List<Integer> replicas;
-            if (!hasDefaultNodes) {
-                replicas = parseReplicaList(field, "group '" + field.name() + "'");
-            } else if (replicaCount == 0) {
-                replicas = Topology.defaultReplicas(groups.size(), fields.size(), initialIds);
-            } else {
-                replicas = Topology.placeReplicas(groups.size(), Math.min(replicaCount, initialIds.size()), initialIds);
-            }
+            int size = replicaCount == 0
+                    ? Topology.defaultReplicaCount(fields.size(), initialIds.size())
+                    : Math.min(replicaCount, initialIds.size());
+            List<Integer> replicas = hasDefaultNodes
+                    ? initial.placeGroup(groups.size(), size)
+                    : parseReplicaList(field, "group '" + field.name() + "'");
             groups.add(new Group(groups.size() + 1, field.name(), replicas));
         }
         return groups;
@@ -547,7 +547,7 @@ final class TopologyReader {
         Map<String, Field> fields = indexFieldsByName(mapping);
         List<String> names = List.of(allowed);
         for (Field field : List.copyOf(fields.values())) {
-            if (allowed == TOP_LEVEL_FIELDS && field.isAnchored() && resemblesReplicasField(field.name())) {
+            if (allowed == TOP_LEVEL_FIELDS && field.isAnchored() && resemblesLaterField(field.name())) {
                 fields.remove(field.name()); // Existing files may use such a key only to define an anchor.
                 continue;
             }
@@ -574,6 +574,12 @@ final class TopologyReader {
         }
         fields.values().removeIf(TopologyReader::hasNoValue);
         return fields;
+    }
+
+    /** Returns whether a key resembles a setting that the first releases did not have. */
+    private static boolean resemblesLaterField(String name) {
+        return resemblesReplicasField(name)
+                || !formatSpellingSuggestion(name, List.of("replace_after")).isEmpty();
     }
 
     private static boolean resemblesReplicasField(String name) {

@@ -18,6 +18,9 @@ final class TopologyValueCodec {
     private static final Pattern HOST = Pattern.compile("[A-Za-z0-9._:%-]{1,253}");
     private static final Pattern SIZE = Pattern.compile("(\\d{1,15})\\s*([kmgKMG]i?[bB]?|[bB])?");
 
+    private static final int MIN_REPLACEMENT_DELAY_MS = 5_000;
+    private static final int MAX_REPLACEMENT_DELAY_MS = 7 * 86_400_000;
+
     private TopologyValueCodec() {}
 
     static String parseName(String text) {
@@ -93,6 +96,23 @@ final class TopologyValueCodec {
             throw new IllegalArgumentException(rule + " (such as 300ms or 2s), not '" + text + "'.");
         }
         return (int) checkRange(ms, minMs, maxMs, rule, text);
+    }
+
+    /** Parses {@code replace_after}; see {@link Topology.Service#replaceAfterMs}. */
+    static int parseReplacementDelayMs(String text) {
+        if (text.matches("(?i)never|off|no|false")) {
+            return Integer.MAX_VALUE;
+        }
+        long ms = DurationFormat.parseMs(text);
+        if (ms < MIN_REPLACEMENT_DELAY_MS || ms > MAX_REPLACEMENT_DELAY_MS) {
+            throw new IllegalArgumentException(
+                    "must be a time from 5s to 7d (such as 10m), or 'never', not '" + text + "'.");
+        }
+        return (int) ms;
+    }
+
+    static String formatReplacementDelay(int ms) {
+        return ms == Integer.MAX_VALUE ? "never" : DurationFormat.format(ms);
     }
 
     /** Formats a size in the shortest exact form that {@link #parseSize} accepts. */

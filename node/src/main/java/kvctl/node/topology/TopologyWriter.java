@@ -73,7 +73,7 @@ final class TopologyWriter {
     }
 
     private static Map<String, Object> kvStoreTopologyToMap(Topology topology) {
-        Settings common = topology.nodes().get(0).settings();
+        Settings common = topology.nodes().get(0).settings().withZone("");
         Map<String, Object> top = new LinkedHashMap<>();
         top.put("cluster", topology.cluster());
         top.put("shards", topology.shards());
@@ -86,7 +86,10 @@ final class TopologyWriter {
             Map<String, Object> nodeFields = new LinkedHashMap<>();
             nodeFields.put("host", node.host());
             nodeFields.put("port", node.port());
-            if (!node.settings().equals(common)) {
+            if (!node.settings().zone().isEmpty()) {
+                nodeFields.put("zone", node.settings().zone());
+            }
+            if (!node.settings().withZone("").equals(common)) {
                 nodeFields.putAll(nodeSettingsToMap(node.settings()));
             }
             if (node.added()) {
@@ -138,6 +141,9 @@ final class TopologyWriter {
         top.put("storage", TopologyValueCodec.formatEnum(service.storage()));
         top.put("redis", TopologyValueCodec.formatEnum(service.redis()));
         top.put("answer_within", service.answerMs() + "ms");
+        if (service.replaceAfterMs() != 0) {
+            top.put("replace_after", TopologyValueCodec.formatReplacementDelay(service.replaceAfterMs()));
+        }
         if (!service.tls().isEmpty()) {
             top.put("tls", service.tls());
         }

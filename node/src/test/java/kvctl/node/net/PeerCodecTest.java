@@ -66,6 +66,16 @@ class PeerCodecTest {
                 new ControlMessage.ShardChunkResponse(7, 3, 1, 2, false, KvStateMachine.createEmptyShardChunk(7, 3)),
                 new ControlMessage.ShardMigrationReport(4095, 9, 3),
                 new ControlMessage.LinkProbe(MAX_LONG),
+                new ControlMessage.PlacementPoll(-5, List.of(2), true),
+                new ControlMessage.PlacementReport(
+                        -5,
+                        9,
+                        200,
+                        MAX_LONG,
+                        List.of(0, 2),
+                        List.of(new ControlMessage.LedGroup(
+                                2, 7, true, 99, List.of(1, 2, 3), List.of(1, 2), List.of(1)))),
+                new ControlMessage.LeadershipTransferRequest(2, 7, 1),
                 new ControlMessage.FreeSpaceReport(DiskSpaceTracker.Level.LITTLE));
     }
 
@@ -75,7 +85,7 @@ class PeerCodecTest {
         ReplicaAssignment replicas = new ReplicaAssignment(List.of(1, 2, 3), List.of(other), List.of(three), 77, false);
         return new DesiredMembership(
                 new TreeMap<>(Map.of(2, replicas)),
-                new TreeMap<>(Map.of(6, new ShardMap.Node(6, "n6", "::1", 7106))),
+                new TreeMap<>(Map.of(6, new ShardMap.Node(6, "n6", "::1", 7106, "a"))),
                 new TreeSet<>(Set.of(4)),
                 new TreeMap<>(Map.of(3, MAX_LONG)));
     }
@@ -132,7 +142,10 @@ class PeerCodecTest {
         assertThat(kinds).contains(Message.class.getPermittedSubclasses());
         kinds.clear();
         sampleControlMessages().forEach(controlMessage -> kinds.add(controlMessage.getClass()));
-        assertThat(kinds).contains(ControlMessage.class.getPermittedSubclasses());
+        kinds.add(ControlMessage.OfPlacement.class);
+        assertThat(kinds)
+                .contains(ControlMessage.class.getPermittedSubclasses())
+                .contains(ControlMessage.OfPlacement.class.getPermittedSubclasses());
     }
 
     @Test

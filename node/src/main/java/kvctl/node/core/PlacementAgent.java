@@ -1,0 +1,248 @@
+package kvctl.node.core;
+
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+import kvctl.node.control.ControlMessage;
+import kvctl.node.control.ControlMessageSender;
+import kvctl.node.control.DiskSpaceTracker;
+import kvctl.node.controller.Controller;
+import kvctl.node.kv.KvStateMachine;
+import kvctl.node.kv.ShardState;
+import kvctl.node.placement.PlacementManager;
+import kvctl.protocol.Change;
+import kvctl.protocol.Hello;
+import kvctl.protocol.Request;
+import kvctl.protocol.ShardMap;
+import kvctl.raft.CompletionCallback;
+import kvctl.raft.Members;
+import kvctl.raft.MultiRaft;
+import kvctl.raft.RaftStatus;
+import kvctl.storage.Storage;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A node's part in automatic placement. It responds to the polls of the controller's leader and carries out its
+ * leadership transfers. While this node leads the controller, it also runs the {@link PlacementManager}. Only the
+ * node's event loop thread uses this class.
+ */
+final class PlacementAgent implements PlacementManager.Actions {
+    /** The reported time per sync is the median of this many syncs, so that a single stall does not count. */
+    private static final int SYNC_SAMPLES = 5;
+
+    /** New replicas leave at least one in this many bytes of the node's space free. */
+    private static final int RESERVE_DIVISOR = 5;
+
+    private final int nodeId;
+    private final MultiRaft raft;
+    private final ReplicaManager replicas;
+    private final LeaderTracker leaders;
+    private final Storage storage;
+    private final ControlMessageSender sender;
+    private final long startMs;
+    private final ArrayDeque<Integer> syncTimesMs = new ArrayDeque<>();
+    private long intervalMs = PlacementManager.POLL_INTERVAL_MS;
+    private Consumer<String> log = message -> {};
+    private @Nullable PlacementManager manager;
+    private long lastSyncMs;
+    private boolean isProbeDue;
+    private long nowMs;
+
+    /** The commit index of each group at the last check of the replicas' progress. */
+    private Map<Integer, Long> earlierCommitIndexes = Map.of();
+
+    private List<Integer> readyGroupIds = List.of();
+    private long nextProgressCheckMs;
+
+    PlacementAgent(LocalGroups groups, NodeCore.Dependencies dependencies, long nowMs) {
+        this.nodeId = groups.replicaManager().localNode().id();
+        this.raft = groups.raft();
+        this.replicas = groups.replicaManager();
+        this.leaders = groups.leaders();
+        this.storage = dependencies.storage();
+        this.sender = dependencies.transport();
+        this.startMs = nowMs;
+        this.lastSyncMs = nowMs;
+        this.nextProgressCheckMs = nowMs;
+    }
+
+    void setIntervalMs(long newIntervalMs) {
+        intervalMs = newIntervalMs;
+    }
+
+    void setLog(Consumer<String> newLog) {
+        log = newLog;
+    }
+
+    // --- The manager, on the controller's leader ---
+
+    /** Runs the manager if that is due. Must be called before Raft collects the iteration's output. */
+    void tick(ShardMap map, long newNowMs) {
+        nowMs = newNowMs;
+        if (intervalMs == 0 || !raft.isLeaderWithNoopApplied(ShardMap.CONTROLLER)) {
+            manager = null;
+            return;
+        } else if (manager == null) {
+            manager = new PlacementManager(
+                    intervalMs, replicas.clusterServiceSettings().replaceAfterMs(), leaders.slowNodeIds(), this);
+        }
+        if (nowMs >= manager.nextTickMs()) {
+            boolean mayAct = sender.findOutdatedNode(Hello.PLACEMENT_VERSION, true) == null;
+            manager.tick(map, replicas.controllerStateMachine().desiredMembership(), mayAct, nowMs);
+        }
+    }
+
+    long nextDeadlineMs() {
+        return manager == null ? Long.MAX_VALUE : manager.nextTickMs();
+    }
+
+    @Override
+    public void send(int toNodeId, ControlMessage message) {
+        if (toNodeId == nodeId) {
+            handleMessage(nodeId, (ControlMessage.OfPlacement) message, nowMs);
+        } else {
+            sender.send(toNodeId, message);
+        }
+    }
+
+    @Override
+    public void propose(Change change, long expectedNumber) {
+        // The number serves as the request id, because at most one change can follow a configuration.
+        Request.Reconfigure request = new Request.Reconfigure(0, expectedNumber, expectedNumber, false, change);
+        long lastIndex = raft.replicaStatus(ShardMap.CONTROLLER).lastLogIndex();
+        if (lastIndex == replicas.controllerStateMachine().lastApplied()) {
+            raft.propose(ShardMap.CONTROLLER, Controller.encodeReconfigure(request), CompletionCallback.IGNORE);
+        }
+    }
+
+    @Override
+    public void log(String message) {
+        log.accept(message);
+    }
+
+    // --- Messages ---
+
+    void handleMessage(int from, ControlMessage.OfPlacement message, long newNowMs) {
+        nowMs = newNowMs;
+        if (message instanceof ControlMessage.PlacementPoll poll) {
+            leaders.setSlowNodeIds(poll.slowNodeIds());
+            isProbeDue |= poll.needsProbes() && nowMs - lastSyncMs >= intervalMs / 2;
+            send(from, buildReport(poll.pollMs()));
+        } else if (message instanceof ControlMessage.LeadershipTransferRequest request) {
+            transferLeadership(request);
+        } else if (manager != null) {
+            manager.onReport(from, (ControlMessage.PlacementReport) message, nowMs);
+        }
+    }
+
+    /** Starts a transfer unless the request is outdated. A transfer to a node that lags would block writes. */
+    private void transferLeadership(ControlMessage.LeadershipTransferRequest request) {
+        int groupId = request.groupId();
+        if (!leaders.isLeader(groupId)
+                || leaders.isPinned(groupId) && !leaders.slowNodeIds().contains(nodeId)) {
+            return;
+        }
+        RaftStatus status = raft.replicaStatus(groupId);
+        if (status.currentTerm() == request.term() && findCandidateIds(status).contains(request.toNodeId())) {
+            raft.transferLeadership(groupId, request.toNodeId(), nowMs);
+        }
+    }
+
+    private List<Integer> findCandidateIds(RaftStatus status) {
+        List<Integer> voterIds = voterIds(status);
+        return status.peers().stream()
+                .filter(peer -> voterIds.contains(peer.nodeId())
+                        && leaders.canTakeOver(status, peer, DiskSpaceTracker.Level.ENOUGH, nowMs))
+                .map(RaftStatus.FollowerStatus::nodeId)
+                .toList();
+    }
+
+    private static List<Integer> voterIds(RaftStatus status) {
+        return status.members().voters().stream().map(Members.Member::nodeId).toList();
+    }
+
+    private ControlMessage.PlacementReport buildReport(long pollMs) {
+        if (nowMs >= nextProgressCheckMs) {
+            nextProgressCheckMs = nowMs + intervalMs / 2;
+            checkProgress();
+        }
+        List<Integer> times = syncTimesMs.stream().sorted().toList();
+        return new ControlMessage.PlacementReport(
+                pollMs,
+                Math.max(0, nowMs - startMs),
+                times.isEmpty() ? 0 : times.get(times.size() / 2),
+                spareBytes(),
+                readyGroupIds,
+                raft.groupIds().stream()
+                        .filter(leaders::isLeader)
+                        .map(this::describeLedGroup)
+                        .toList());
+    }
+
+    /**
+     * Finds the replicas that vote, and have applied all that their group had committed at the previous check. Unlike a
+     * limit on the lag, this test does not depend on the load.
+     */
+    private void checkProgress() {
+        Map<Integer, Long> commitIndexes = new TreeMap<>();
+        List<Integer> ready = new ArrayList<>();
+        for (int groupId : raft.groupIds()) {
+            RaftStatus status = raft.replicaStatus(groupId);
+            commitIndexes.put(groupId, status.groupCommitIndex());
+            if (!status.recovering()
+                    && status.leaderId() != 0
+                    && status.lastApplied() >= earlierCommitIndexes.getOrDefault(groupId, Long.MAX_VALUE)) {
+                ready.add(groupId);
+            }
+        }
+        earlierCommitIndexes = commitIndexes;
+        readyGroupIds = List.copyOf(ready);
+    }
+
+    private long spareBytes() {
+        DiskSpaceTracker space = replicas.diskWatermarks();
+        long reserveBytes =
+                space.freeBytes() / RESERVE_DIVISOR + storage.diskUsage().bytes() / RESERVE_DIVISOR;
+        return Math.max(0, space.freeBytes() - Math.max(reserveBytes, 2 * space.lowWatermarkBytes()));
+    }
+
+    private ControlMessage.LedGroup describeLedGroup(int groupId) {
+        RaftStatus status = raft.replicaStatus(groupId);
+        KvStateMachine machine = replicas.stateMachinesByGroup().get(groupId);
+        long bytes = machine == null
+                ? 0
+                : machine.shardStates().stream()
+                        .mapToLong(ShardState::estimatedBytes)
+                        .sum();
+        return new ControlMessage.LedGroup(
+                groupId,
+                status.currentTerm(),
+                leaders.isPinned(groupId),
+                Math.max(0, bytes),
+                voterIds(status),
+                status.peers().stream()
+                        .filter(peer -> leaders.isFollowerResponsive(peer, nowMs))
+                        .map(RaftStatus.FollowerStatus::nodeId)
+                        .toList(),
+                findCandidateIds(status));
+    }
+
+    // --- Disk measurements ---
+
+    /** Returns whether this iteration must sync even if it has nothing to save, so that the disk is measured. */
+    boolean isProbeDue() {
+        return isProbeDue;
+    }
+
+    void recordSync(long durationMs, long newNowMs) {
+        if (syncTimesMs.size() == SYNC_SAMPLES) {
+            syncTimesMs.removeFirst();
+        }
+        syncTimesMs.addLast((int) Math.min(Integer.MAX_VALUE, Math.max(0, durationMs)));
+        lastSyncMs = newNowMs;
+        isProbeDue = false;
+    }
+}
