@@ -1,0 +1,76 @@
+package kvctl.cli.core.diagnosis;
+
+import java.util.ArrayList;
+import java.util.List;
+import kvctl.node.topology.FailureDomains;
+import kvctl.node.topology.Topology;
+import kvctl.protocol.ShardMap;
+
+/**
+ * The nodes that store no data, and the commands that make the cluster use them. On several hosts, the commands also
+ * give each node a group to lead, because a leader does most of its group's work.
+ *
+ * @param names the nodes that have no replica of a data group
+ * @param description says what is unused, in full sentences; empty if nothing is
+ * @param commands the commands to run in this order, without {@code kvctl}; empty if none would help
+ */
+public record IdleNodes(List<String> names, String description, List<String> commands) {
+    public static IdleNodes of(ShardMap map) {
+        NewGroupPlacer placer = new NewGroupPlacer(map);
+        List<String> names = placer.idleNodeIds().stream().map(map::nodeName).toList();
+        boolean isOnOneHost = FailureDomains.isOnOneHost(map.nodes());
+        int groupCount = map.dataGroups().size();
+        int minGroups = isOnOneHost ? 0 : map.nodes().size();
+        if (map.isOfPrograms() || names.isEmpty() && groupCount >= minGroups) {
+            return new IdleNodes(List.of(), "", List.of());
+        }
+        int maxGroups = Math.min(map.shardGroups().length, Topology.MAX_GROUPS);
+        boolean canRebalance = rebalanceUsesAllNodes(map);
+        List<String> newGroups = new ArrayList<>();
+        boolean needsGroup = groupCount < minGroups || !canRebalance;
+        for (int number = groupCount + 1; needsGroup && groupCount + newGroups.size() < maxGroups; number++) {
+            if (map.group("g" + number) == null) {
+                newGroups.add("g" + number);
+                placer.placeGroup(id -> 0);
+                needsGroup = groupCount + newGroups.size() < minGroups
+                        || !placer.idleNodeIds().isEmpty() && !canRebalance;
+            }
+        }
+        List<String> commands = new ArrayList<>();
+        if (!newGroups.isEmpty()) {
+            commands.add("join " + String.join(" ", newGroups) + " --wait");
+        }
+        if (!placer.idleNodeIds().isEmpty() || !isOnOneHost && !newGroups.isEmpty()) {
+            commands.add("rebalance --wait");
+        }
+        List<String> sentences = new ArrayList<>();
+        if (!names.isEmpty()) {
+            sentences.add(DiagnosisText.list(names, "and") + (names.size() == 1 ? " stores" : " store") + " no data.");
+        }
+        if (groupCount < minGroups) {
+            sentences.add("Only " + groupCount + " of the " + minGroups + " nodes can lead a group.");
+        }
+        if (needsGroup) {
+            sentences.add("The number of shards limits the number of groups to " + maxGroups + ".");
+        }
+        return new IdleNodes(names, String.join(" ", sentences), commands);
+    }
+
+    /** Returns whether a rebalance is certain to give each node two replicas, of which one must then hold data. */
+    private static boolean rebalanceUsesAllNodes(ShardMap map) {
+        int replicaCount =
+                map.groups().stream().mapToInt(group -> group.nodeIds().size()).sum();
+        return replicaCount >= 2 * map.nodes().size()
+                && !FailureDomains.of(map.nodes()).isAnyShared();
+    }
+
+    /** Returns the description and the commands as lines, or no lines if nothing is unused. */
+    public List<String> format(String commandPrefix) {
+        List<String> lines = new ArrayList<>();
+        if (!description.isEmpty()) {
+            lines.add(description + (commands.isEmpty() ? "" : " To use more of the nodes:"));
+            commands.forEach(command -> lines.add("  " + commandPrefix + " " + command));
+        }
+        return lines;
+    }
+}
