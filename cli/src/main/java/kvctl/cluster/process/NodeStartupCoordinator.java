@@ -65,7 +65,7 @@ public final class NodeStartupCoordinator {
     private final Map<Topology.Node, LogTail> outputTails = new LinkedHashMap<>();
 
     private final Topology topology;
-    private int groupCount;
+    private @Nullable ShardMap reportedMap;
 
     /** The elapsed time at which all started nodes had first responded, or a negative value if they have not yet. */
     private long allRespondedAtMs = -1;
@@ -84,7 +84,6 @@ public final class NodeStartupCoordinator {
     public NodeStartupCoordinator(ClusterDir dir, Topology topology, NodeLauncher launcher, ProgressListener progress) {
         this.dir = dir;
         this.topology = topology;
-        this.groupCount = topology.groups().size();
         this.launcher = launcher;
         this.progress = progress;
     }
@@ -99,7 +98,14 @@ public final class NodeStartupCoordinator {
      * reported rather than the one in the topology.
      */
     public int dataGroupCount() {
-        return groupCount;
+        return reportedMap == null
+                ? topology.groups().size()
+                : reportedMap.dataGroups().size();
+    }
+
+    /** Returns the shard map that the nodes reported during the wait, or null if there was none. */
+    public @Nullable ShardMap reportedMap() {
+        return reportedMap;
     }
 
     public void start(List<Topology.Node> nodes) throws IOException {
@@ -196,7 +202,7 @@ public final class NodeStartupCoordinator {
      */
     private boolean canStopWaiting(Survey survey, long waitMs) {
         ShardMap map = survey.mapOr(topology);
-        groupCount = map.dataGroups().size();
+        reportedMap = survey.map();
         for (ShardMap.Group group : map.dataGroups()) {
             String leader = survey.leader(group.name());
             if (leader != null) {

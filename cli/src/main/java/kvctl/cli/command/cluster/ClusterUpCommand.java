@@ -12,6 +12,7 @@ import kvctl.cli.command.launch.LocalNodeStarter;
 import kvctl.cli.command.launch.StartupProgressPrinter;
 import kvctl.cli.command.topology.TopologyDiff;
 import kvctl.cli.command.topology.UnappliedChanges;
+import kvctl.cli.core.diagnosis.IdleNodes;
 import kvctl.cli.core.options.TildeExpansion;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.OutputFormat;
@@ -32,8 +33,10 @@ import kvctl.cluster.local.StoredTopology;
 import kvctl.cluster.process.NodeLauncher;
 import kvctl.cluster.process.NodeProcessManager;
 import kvctl.cluster.process.NodeStartupCoordinator;
+import kvctl.cluster.view.Survey;
 import kvctl.node.topology.Program;
 import kvctl.node.topology.Topology;
+import kvctl.protocol.ShardMap;
 import kvctl.text.Durations;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
@@ -222,6 +225,7 @@ final class ClusterUpCommand implements Callable<Integer> {
                 : shell.errorReporter().report(appendNodesKeepRunningNote(boot.readinessError()));
         if (code == 0) {
             printResult(plan, boot.dataGroupCount(), readyMs);
+            reportIdleNodes(plan.dir(), plan.existing() ? boot.reportedMap() : plan.topology().shardMap());
         }
         UnappliedChanges.warnIfAny(shell, plan.dir(), true);
         CurrentCluster.reportChange(shell, before, CurrentCluster.resolve(shell));
@@ -255,7 +259,30 @@ final class ClusterUpCommand implements Callable<Integer> {
         if (!apply) {
             throw diff.applyOptionRequiredError();
         }
-        return diff.apply(shell, commands, waitMs);
+        shell.setApplyingTopology(true);
+        try {
+            int code = diff.apply(shell, commands, waitMs);
+            if (code == 0) {
+                long timeoutMs = shell.settings().requestTimeoutMs();
+                reportIdleNodes(
+                        diff.dir(),
+                        Survey.of(diff.dir(), diff.dir().endpoints().nodes(), timeoutMs).map());
+            }
+            return code;
+        } finally {
+            shell.setApplyingTopology(false);
+        }
+    }
+
+    private void reportIdleNodes(ClusterDir dir, @Nullable ShardMap map) {
+        IdleNodes idle = map == null ? null : IdleNodes.of(map);
+        if (idle != null && !idle.names().isEmpty()) {
+            idle.format("kvctl" + formatClusterOption(dir)).forEach(shell::printInfo);
+        }
+    }
+
+    private String formatClusterOption(ClusterDir dir) {
+        return CurrentCluster.resolve(shell).filter(dir::equals).isPresent() ? "" : " -c " + dir.name();
     }
 
     /** Fails, or warns in a dry run, if the running cluster has other settings than the topology file. */
@@ -444,7 +471,7 @@ final class ClusterUpCommand implements Callable<Integer> {
         }
         shell.printInfo("data  " + dir.dataDir("NODE"));
         shell.printInfo("logs  " + NodeLauncher.logFile(dir, "NODE"));
-        String option = CurrentCluster.resolve(shell).filter(dir::equals).isPresent() ? "" : " -c " + dir.name();
+        String option = formatClusterOption(dir);
         // Many external programs accept only numbers as keys and values.
         shell.printInfo("next  kvctl" + option + (topology.program() == null ? " put city Delhi" : " put 1 2"));
         shell.printInfo("      kvctl" + option + " ui");

@@ -166,7 +166,7 @@ final class LocalMembershipManager {
     private static Topology appendNodeOrPlaceholder(Topology topology, int id, List<ShardMap.Node> members) {
         for (ShardMap.Node node : members) {
             if (node.nodeId() == id) {
-                return topology.adding(id, node.name(), node.host(), node.port());
+                return topology.adding(id, node.name(), node.host(), node.port(), node.zone());
             }
         }
         // The node with this id was added and later removed, and this machine never learned its name, so use a

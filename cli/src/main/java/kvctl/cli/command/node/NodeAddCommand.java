@@ -13,6 +13,7 @@ import java.util.concurrent.Callable;
 import kvctl.cli.command.certs.NodeCertificates;
 import kvctl.cli.command.launch.ClusterStartPlan;
 import kvctl.cli.command.launch.LocalNodeStarter;
+import kvctl.cli.core.diagnosis.IdleNodes;
 import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
@@ -48,6 +49,8 @@ import picocli.CommandLine.Parameters;
             "    kvctl node add n8 n9",
             "  Choose the port:",
             "    kvctl node add n5 --port 7205",
+            "  Add a node in a zone:",
+            "    kvctl node add n4 --zone b",
             "  Add a node without replicas, then give it one:",
             "    kvctl node add n6 --empty && kvctl replica add g1 n6",
             "  Add a node on another machine; this shows what to run there:",
@@ -72,8 +75,15 @@ public final class NodeAddCommand implements Callable<Integer> {
             paramLabel = "HOST",
             description =
                     "The node runs on another machine, which the other nodes reach at this address. The command shows "
-                            + "how to start it there.")
+                            + "how to start it there. In a local cluster, a loopback address such as 127.0.0.14 starts the"
+                            + " node here.")
     private @Nullable String host;
+
+    @Option(
+            names = "--zone",
+            paramLabel = "NAME",
+            description = "The node's zone, such as a rack or a data center. Each group is spread over the zones.")
+    private String zone = "";
 
     @Option(
             names = "--empty",
@@ -99,7 +109,11 @@ public final class NodeAddCommand implements Callable<Integer> {
         if (names.size() > 1) {
             validateSeveralNames();
         }
-        if (host != null) {
+        if (!zone.isEmpty() && !Topology.isName(zone)) {
+            throw UserException.usage(
+                    "'" + zone + "' is not a valid zone name.", "use letters, digits, '.', '_' and '-'");
+        }
+        if (host != null && (shell.connection().targetCluster().dir() == null || !isLoopback(host))) {
             return addRemoteNode(names.get(0));
         }
         LocalMembershipManager cluster = new LocalMembershipManager(shell);
@@ -130,8 +144,23 @@ public final class NodeAddCommand implements Callable<Integer> {
                 throw e;
             }
         }
+        ShardMap map = LocalMembershipManager.committedShardMap(shell);
         printResult(cluster);
+        warnIfZoneIsMissing(map);
+        if (!shell.isApplyingTopology()) {
+            IdleNodes.of(map).format(shell.settings().commandPrefix()).forEach(shell::printInfo);
+        }
         return 0;
+    }
+
+    private void warnIfZoneIsMissing(ShardMap map) {
+        boolean hasZones = map.nodes().stream().anyMatch(node -> !node.zone().isEmpty());
+        for (ShardMap.Node node : map.nodes()) {
+            if (hasZones && node.zone().isEmpty() && names.contains(node.name())) {
+                shell.printInfo("Unlike other nodes, " + node.name() + " has no zone, so its host counts as one."
+                        + " --zone NAME, or 'zone' in the topology, sets it.");
+            }
+        }
     }
 
     /** Removes the nodes and files that this command has added, and returns the error to report. */
@@ -174,7 +203,8 @@ public final class NodeAddCommand implements Callable<Integer> {
 
     void rebalanceReplicas() {
         shell.printInfo("Spreading the replicas evenly over all nodes; with --empty, 'node add' moves none.");
-        LocalMembershipManager.rebalanceAndWait(shell, "rebalance", List.of());
+        LocalMembershipManager.rebalanceAndWait(
+                shell, "rebalance", shell.connection().addEmptyUnresponsiveNodes(List.of()));
     }
 
     /** Rejects invalid arguments before the first of several nodes is added. */
@@ -202,14 +232,13 @@ public final class NodeAddCommand implements Callable<Integer> {
         }
         Topology.Node node = cluster.findNode(name);
         if (isInitialOrStartedNode(cluster, name)) {
-            if (port != null && port != node.port()
-                    || !cluster.dir().state(name).alive()) {
+            if (differsFromOptions(node) || !cluster.dir().state(name).alive()) {
                 throw alreadyExistsError(name);
             }
             return false;
         } else if (node == null) {
             node = registerLocalNode(cluster, name);
-        } else if (port != null && port != node.port()) {
+        } else if (differsFromOptions(node)) {
             throw new UserException(
                     ExitCode.CONFLICT,
                     "The cluster already expects node '" + name + "' at " + node.address()
@@ -221,6 +250,12 @@ public final class NodeAddCommand implements Callable<Integer> {
         }
         cluster.startNode(node, waitMs);
         return true;
+    }
+
+    private boolean differsFromOptions(Topology.Node node) {
+        return port != null && port != node.port()
+                || host != null && !host.equals(node.host())
+                || !zone.isEmpty() && !zone.equals(node.settings().zone());
     }
 
     /**
@@ -249,13 +284,14 @@ public final class NodeAddCommand implements Callable<Integer> {
                                 .mapToInt(Topology.Node::port)
                                 .max()
                                 .orElse(Topology.DEFAULT_BASE_PORT);
+        String nodeHost = host != null ? host : Topology.DEFAULT_HOST;
         Topology next = LocalMembershipManager.validateTopology(
-                before.adding(before.nodes().size() + 1, name, Topology.DEFAULT_HOST, nodePort));
+                before.adding(before.nodes().size() + 1, name, nodeHost, nodePort, zone));
         createdFiles.put(name, NodeCertificates.issueForNewNode(shell, cluster.dir(), next, next.node(name)));
         Launch launch = cluster.dir().launch().map(Launch::now).orElse(Launch.PLAIN);
         ClusterStartPlan.checkPortsAndDataDirsAvailable(cluster.dir(), next, next.node(name), launch);
         try {
-            registerWithController(name, Topology.DEFAULT_HOST, nodePort);
+            registerWithController(name, nodeHost, nodePort);
         } catch (UserException e) {
             if (e.getCause() instanceof Shell.CancelledException) {
                 addedNodes.add(name); // The request was sent, so the controller may have registered the node.
@@ -268,7 +304,7 @@ public final class NodeAddCommand implements Callable<Integer> {
     }
 
     private void registerWithController(String name, String nodeHost, int nodePort) {
-        shell.connection().reconfigure("node add " + name, new Change.AddNode(name, nodeHost, nodePort), 0);
+        shell.connection().reconfigure("node add " + name, new Change.AddNode(name, nodeHost, nodePort, zone), 0);
     }
 
     /** Registers a node on another machine with the controller and prints instructions for starting it there. */
@@ -294,9 +330,10 @@ public final class NodeAddCommand implements Callable<Integer> {
         }
         ShardMap map = LocalMembershipManager.committedShardMap(shell);
         ShardMap.Node added = NodeSelector.requireNode(map, name);
-        if (!added.host().equals(host) || added.port() != nodePort) {
+        if (!added.host().equals(host) || added.port() != nodePort || !zone.isEmpty() && !zone.equals(added.zone())) {
             throw alreadyExistsError(name);
         }
+        warnIfZoneIsMissing(map);
         RemoteNodeInstructions.printForAddedNode(shell, map, added);
         try (RowWriter rows = shell.openSingleRowWriter(
                 "node-add", Column.ofText("node"), Column.ofText("addr"), Column.ofInteger("pid"))) {

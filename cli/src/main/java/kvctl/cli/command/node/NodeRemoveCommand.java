@@ -102,6 +102,13 @@ final class NodeRemoveCommand implements Callable<Integer> {
         if (remaining == 0) {
             throw new UserException(ExitCode.UNSAFE, "'" + name + "' is the last node.", "kvctl cluster down");
         }
+        boolean hasReplicas = shell.connection().fetchShardMap().groups().stream()
+                .anyMatch(group -> group.nodeIds().contains(node.nodeId()));
+        List<Integer> excluded = List.of(node.nodeId());
+        if (hasReplicas) {
+            excluded = shell.connection().addEmptyUnresponsiveNodes(excluded);
+            remaining -= excluded.size() - 1;
+        }
         if (!yes && remaining < QuorumHealth.MIN_FAULT_TOLERANT_SIZE) {
             throw new UserException(
                     ExitCode.UNSAFE,
@@ -109,9 +116,8 @@ final class NodeRemoveCommand implements Callable<Integer> {
                             + " would remain: losing one more would make groups unavailable.",
                     "add another node first: kvctl node add NAME; --yes removes it anyway");
         }
-        if (shell.connection().fetchShardMap().groups().stream()
-                .anyMatch(group -> group.nodeIds().contains(node.nodeId()))) {
-            LocalMembershipManager.rebalanceAndWait(shell, "node remove " + name, List.of(node.nodeId()));
+        if (hasReplicas) {
+            LocalMembershipManager.rebalanceAndWait(shell, "node remove " + name, excluded);
         }
         shell.connection().reconfigure("node remove " + name, new Change.RemoveNode(node.nodeId()), 0);
     }

@@ -1,21 +1,26 @@
 package kvctl.cli.command.node;
 
+import java.util.ArrayList;
 import java.util.List;
 import kvctl.cli.command.deploy.DeploymentBundle;
 import kvctl.cli.command.deploy.SystemdExporter;
+import kvctl.cli.core.diagnosis.IdleNodes;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.Credentials;
 import kvctl.protocol.ShardMap;
 
 /** Prints the steps that the operator must take on other machines after a node was added or removed. */
 final class RemoteNodeInstructions {
+    private static final String REBALANCE = "rebalance --wait";
+
     private RemoteNodeInstructions() {}
 
     static void printForAddedNode(Shell shell, ShardMap map, ShardMap.Node node) {
         String name = node.name();
         shell.printInfo("Add this line at the end of the nodes in topology.yaml, where it must be number "
                 + node.nodeId() + ":");
-        shell.printInfo("  " + name + ": { host: " + node.host() + ", port: " + node.port() + ", added: true }");
+        shell.printInfo("  " + name + ": { host: " + node.host() + ", port: " + node.port()
+                + (node.zone().isEmpty() ? "" : ", zone: " + node.zone()) + ", added: true }");
         if (node.nodeId() > map.nodes().size()) {
             shell.printInfo("If a removed node has the same name, rename that one to " + name + ".removed-NUMBER, where"
                     + " NUMBER is its position among the nodes. Rename it in controller: and groups: too.");
@@ -41,7 +46,13 @@ final class RemoteNodeInstructions {
             SystemdExporter.startCommands(name).forEach(command -> shell.printInfo("  " + command));
         }
         shell.printInfo("When the node runs, give it its share of the replicas:");
-        shell.printInfo("  " + shell.settings().commandPrefix() + " rebalance --wait");
+        List<String> commands = new ArrayList<>(IdleNodes.of(map).commands());
+        commands.remove(REBALANCE);
+        commands.add(REBALANCE);
+        commands.forEach(command -> shell.printInfo("  " + shell.settings().commandPrefix() + " " + command));
+        if (commands.size() > 1) {
+            shell.printInfo(IdleNodes.of(map).description());
+        }
     }
 
     static void printForRemovedNode(Shell shell, String name) {

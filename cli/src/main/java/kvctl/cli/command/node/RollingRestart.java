@@ -16,6 +16,7 @@ import kvctl.client.KvException;
 import kvctl.cluster.local.Endpoints;
 import kvctl.cluster.local.NodeRun.State;
 import kvctl.cluster.view.ClusterView;
+import kvctl.node.topology.FailureDomains;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Role;
@@ -236,16 +237,22 @@ final class RollingRestart implements AutoCloseable {
     /**
      * Chooses the follower that should take over a group's leadership, or returns null if there is none. It prefers a
      * node that has already been restarted, so that leadership need not move again, and then the node that leads the
-     * most groups, because nodes that share a machine perform best with co-located leaders.
+     * most groups, because nodes that share a machine perform best with co-located leaders. On several hosts, it prefers
+     * the node that leads the fewest groups.
      */
     private ClusterView.@Nullable Node chooseSuccessor(ClusterView view, ShardMap.Group group, int nodeId) {
+        Comparator<ClusterView.Node> restartedFirst =
+                Comparator.comparing(node -> !restarted.contains(node.info().nodeId()));
+        Comparator<ClusterView.Node> idlestFirst =
+                Comparator.comparing(node -> countLedGroups(view, node.info().nodeId()));
         return group.nodeIds().stream()
                 .filter(id -> id != nodeId)
                 .map(view::node)
                 .filter(node -> node != null && isEligibleSuccessor(node, group.groupId(), nodeId))
-                .min(Comparator.comparing((ClusterView.Node node) ->
-                                !restarted.contains(node.info().nodeId()))
-                        .thenComparing(node -> -countLedGroups(view, node.info().nodeId())))
+                .min(
+                        FailureDomains.isOnOneHost(view.map().nodes())
+                                ? restartedFirst.thenComparing(idlestFirst.reversed())
+                                : idlestFirst.thenComparing(restartedFirst))
                 .orElse(null);
     }
 
@@ -254,6 +261,7 @@ final class RollingRestart implements AutoCloseable {
         return replica != null
                 && replica.leaderId() == leaderId
                 && Role.of(replica.role()).votes()
+                && !node.status().hasSlowDisk()
                 && !node.status().store().isFull();
     }
 

@@ -1,7 +1,6 @@
 package kvctl.cli.command.shard;
 
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -12,10 +11,12 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import kvctl.cli.core.diagnosis.Diagnosis;
 import kvctl.cli.core.diagnosis.DiagnosisText;
+import kvctl.cli.core.diagnosis.NewGroupPlacer;
 import kvctl.cli.core.diagnosis.NodeCondition;
 import kvctl.cli.core.diagnosis.NodeDiagnosis;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
+import kvctl.cluster.view.ClusterView;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Change;
 import kvctl.protocol.Configuration;
@@ -32,14 +33,16 @@ import picocli.CommandLine.Parameters;
         name = "join",
         header = "Add a group of nodes; it takes over its share of the shards.",
         description = "%nThe first argument is the new group's name, the following ones are its nodes; any"
-                + " argument that is not a node of the cluster starts another group. A name alone gets the least"
-                + " loaded nodes, as many as the other groups have. Only as many shards"
+                + " argument that is not a node of the cluster starts another group. Names alone get the least"
+                + " loaded nodes in different zones or hosts, as many as the other groups have. Only as many shards"
                 + " move as the placement requires, and the old groups serve them while they are copied. In a pipe, it"
                 + " prints the number of the new configuration. On a terminal it shows the progress; Ctrl-C"
                 + " stops only the display.",
         footer = {
             "  Add group g3 on the least loaded nodes:",
             "    kvctl join g3",
+            "  Add three groups in the same way:",
+            "    kvctl join g3 g4 g5",
             "  Add group g3 on three nodes:",
             "    kvctl join g3 n1 n2 n3",
             "  Only show what would move:",
@@ -113,8 +116,8 @@ public final class JoinGroupCommand implements Callable<Integer> {
         ShardMap map = shell.connection().fetchShardMap();
         List<String> names =
                 tokens.stream().flatMap(JoinGroupCommand::splitAtCommas).toList();
-        List<Change.NewGroup> groups = names.size() == 1 && isGroupName(map, names.get(0))
-                ? List.of(new Change.NewGroup(names.get(0), chooseNodes(map, names.get(0)), weight))
+        List<Change.NewGroup> groups = names.stream().allMatch(name -> isGroupName(map, name))
+                ? chooseNodes(map, names)
                 : parseGroups(map, names);
         if (!skipQuorumCheck.yes && !runner.isPlanOnly()) {
             requireQuorums(groups, diagnose(map));
@@ -139,26 +142,29 @@ public final class JoinGroupCommand implements Callable<Integer> {
     }
 
     /**
-     * Chooses as many nodes as the largest group has, preferring those that are up and then those with the fewest
-     * replicas. A group that exists keeps its nodes, so that the command can be repeated.
+     * Chooses the nodes of each group, and avoids those that are slow or not up. A group that exists keeps its nodes,
+     * so that the command can be repeated.
      */
-    private List<Integer> chooseNodes(ShardMap map, String name) {
-        if (map.group(name) != null) {
-            return map.group(name).nodeIds();
+    private List<Change.NewGroup> chooseNodes(ShardMap map, List<String> names) {
+        ClusterView view = shell.connection().fetchClusterView(map);
+        Map<Integer, Integer> ranks = new LinkedHashMap<>();
+        for (NodeDiagnosis node : shell.connection().diagnose(view).nodes()) {
+            if (node.condition() == NodeCondition.UP) {
+                ranks.put(node.nodeId(), view.node(node.nodeId()).status().hasSlowDisk() ? 1 : 0);
+            }
         }
-        int size = map.dataGroups().stream()
-                .mapToInt(group -> group.nodeIds().size())
-                .max()
-                .orElse(map.group(ShardMap.CONTROLLER).nodeIds().size());
-        return diagnose(map).nodes().stream()
-                .sorted(Comparator.comparing((NodeDiagnosis node) -> node.condition() != NodeCondition.UP)
-                        .thenComparingLong(node -> map.groups().stream()
-                                .filter(group -> group.nodeIds().contains(node.nodeId()))
-                                .count()))
-                .limit(size)
-                .map(NodeDiagnosis::nodeId)
-                .sorted()
-                .toList();
+        NewGroupPlacer placer = new NewGroupPlacer(map);
+        List<Change.NewGroup> groups = new ArrayList<>();
+        for (String name : names) {
+            if (names.indexOf(name) != names.lastIndexOf(name)) {
+                throw UserException.usage("Group '" + name + "' is named twice.", null);
+            }
+            List<Integer> nodeIds = map.group(name) != null
+                    ? map.group(name).nodeIds()
+                    : placer.placeGroup(id -> ranks.getOrDefault(id, 2));
+            groups.add(new Change.NewGroup(name, nodeIds, weight));
+        }
+        return groups;
     }
 
     /** Splits an argument such as {@code n4,n5}. An argument without any name is kept, so that it is reported. */

@@ -3,18 +3,18 @@ package kvctl.cli.command.shard;
 import java.util.List;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.shell.Shell;
-import kvctl.protocol.Change;
 import kvctl.protocol.ShardMap;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** The {@code rebalance} command, which distributes the replicas of all groups evenly over the nodes. */
+/** The {@code rebalance} command, which distributes the replicas and leaders evenly over the nodes. */
 @Command(
         name = "rebalance",
         header = "Spread the replicas of all groups evenly over the nodes.",
         description = "%nAs few replicas as possible move. A group with fewer than three replicas gets up to three, if "
-                + "there are enough nodes. Shards stay in their groups; 'join' and 'leave' balance those."
+                + "there are enough nodes. Each group is spread over the zones or hosts. If the nodes have different"
+                + " hosts, the leaders are spread too. Shards stay in their groups; 'join' and 'leave' balance those."
                 + " To move one shard, use 'move'.",
         footer = {
             "  Show what would move:",
@@ -41,6 +41,6 @@ public final class RebalanceReplicasCommand implements Callable<Integer> {
         List<Integer> nodeIds = excludedNodes.stream()
                 .map(name -> ReplicaCommand.resolveNodeId(map, name))
                 .toList();
-        return runner.submit(shell, "rebalance", String.join(" ", excludedNodes), new Change.Spread(nodeIds), true);
+        return runner.rebalance(shell, String.join(" ", excludedNodes), nodeIds);
     }
 }

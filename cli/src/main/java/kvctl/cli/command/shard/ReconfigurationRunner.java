@@ -14,6 +14,7 @@ import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.client.KvException;
 import kvctl.cluster.view.Time;
+import kvctl.node.topology.FailureDomains;
 import kvctl.protocol.ByteSizeFormat;
 import kvctl.protocol.Change;
 import kvctl.protocol.Configuration;
@@ -32,6 +33,9 @@ import picocli.CommandLine.Option;
  * commands share.
  */
 final class ReconfigurationRunner {
+    /** The controller's explanation of a change that has no effect. It is the same in all releases. */
+    private static final String ALREADY_DONE = "Already done; nothing changed.";
+
     @Option(names = "--plan", description = "Only show what would move.")
     private boolean plan;
 
@@ -95,6 +99,37 @@ final class ReconfigurationRunner {
         return 0;
     }
 
+    /** Spreads the replicas, and on several hosts also the leaders once the replicas are in place. */
+    int rebalance(Shell shell, String args, List<Integer> excludedNodeIds) {
+        validateOptions();
+        ClusterConnection connection = shell.connection();
+        Change change = new Change.Spread(connection.addEmptyUnresponsiveNodes(excludedNodeIds));
+        if (FailureDomains.isOnOneHost(connection.shardMap().nodes())) {
+            return submit(shell, "rebalance", args, change, true);
+        }
+        LeaderBalancer leaders = new LeaderBalancer(shell);
+        boolean wasMoving = connection.fetchShardConfiguration(0).movesLeft() > 0;
+        Response.Reconfigured result =
+                planOrCommitChange(shell, "rebalance " + args, change, expectedNumber == null ? 0 : expectedNumber);
+        boolean isUnchanged = result.why().equals(ALREADY_DONE);
+        if (isUnchanged && (wasMoving || !leaders.isBalanced())) {
+            String why = wasMoving ? "The replicas are already moving." : "Only leaders need to move.";
+            result = new Response.Reconfigured(result.before(), result.after(), why);
+        }
+        reportResult(shell, "rebalance", result, true);
+        boolean replicasMove = wasMoving || !isUnchanged;
+        if (replicasMove && (plan || !waits(shell))) {
+            shell.printInfo("The leaders spread by themselves once the replicas are in place.");
+            return 0;
+        } else if (plan) {
+            leaders.printPlan();
+        } else if (replicasMove || !leaders.isBalanced()) {
+            leaders.balance();
+        }
+        leaders.reportPinnedLeaders();
+        return 0;
+    }
+
     /**
      * Submits a change that lists all replicas of a group, and prints the result. The change is computed from a shard
      * map and would undo anything committed since then, so it is conditional on that map's configuration number. If a
@@ -132,7 +167,7 @@ final class ReconfigurationRunner {
         return reportResult(
                 shell,
                 commandName,
-                new Response.Reconfigured(current, current, "Already done; nothing changed."),
+                new Response.Reconfigured(current, current, ALREADY_DONE),
                 true);
     }
 

@@ -15,7 +15,8 @@ import picocli.CommandLine.Parameters;
         name = "transfer",
         header = "Make another node the leader of a group.",
         description = "%nNo data is lost; clients only wait for a moment. Only the leadership moves; to move a shard,"
-                + " use 'move'.",
+                + " use 'move'. The node remains the leader, even after 'rebalance', until it fails, restarts or has a"
+                + " slow disk.",
         footer = {"  Make n2 the leader of g1:", "    kvctl transfer g1 n2", "  Check who leads:", "    kvctl status"})
 public final class TransferLeadershipCommand implements Callable<Integer> {
     private final Shell shell;
@@ -47,6 +48,8 @@ public final class TransferLeadershipCommand implements Callable<Integer> {
                     node + " does not lead " + groupName + " yet.",
                     "kvctl status shows the leader");
         }
+        // A request to the node that already leads pins its leadership for the current term.
+        shell.connection().sendAndAwait(client -> client.admin().transferLeadershipAsync(group.groupId(), nodeId));
         try (RowWriter rows = shell.openConfirmationRowWriter(
                 "transfer", Column.ofText("group"), Column.ofText("from"), Column.ofText("to"))) {
             rows.writeRow(groupName, previousLeaderId == 0 ? null : map.nodeName(previousLeaderId), node);

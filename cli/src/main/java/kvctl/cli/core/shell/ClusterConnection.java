@@ -1,6 +1,7 @@
 package kvctl.cli.core.shell;
 
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
@@ -227,6 +228,30 @@ public final class ClusterConnection implements AutoCloseable {
      */
     public ClusterView fetchClusterViewWithFullTimeout() {
         return await(ClusterView.fetch(client(), null, shell.settings().requestTimeoutMs()));
+    }
+
+    /**
+     * Returns the nodes that must get no replicas in a rebalance: the given ones, and those that do not respond and
+     * have none now. Prints the names of the latter.
+     */
+    public List<Integer> addEmptyUnresponsiveNodes(List<Integer> excludedNodeIds) {
+        ShardMap current = fetchShardMap();
+        List<Integer> emptyIds = current.nodes().stream()
+                .map(ShardMap.Node::nodeId)
+                .filter(id -> !excludedNodeIds.contains(id)
+                        && current.groups().stream()
+                                .noneMatch(group -> group.nodeIds().contains(id)))
+                .toList();
+        List<Integer> nodeIds = new ArrayList<>(excludedNodeIds);
+        if (!emptyIds.isEmpty()) {
+            for (ClusterView.Node node : fetchClusterViewWithFullTimeout().nodes()) {
+                if (!node.isUp() && emptyIds.contains(node.info().nodeId())) {
+                    nodeIds.add(node.info().nodeId());
+                    shell.printInfo(node.info().name() + " does not respond, so it gets no replicas.");
+                }
+            }
+        }
+        return nodeIds;
     }
 
     /**

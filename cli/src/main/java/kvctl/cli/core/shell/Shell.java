@@ -49,6 +49,7 @@ public final class Shell implements AutoCloseable {
     private boolean isConfinedToCluster;
     private boolean isProcessCommandLine;
     private boolean outputClosed;
+    private boolean isApplyingTopology;
     private @Nullable ResultWithLatency lastResult;
     private @Nullable ReplListener replListener;
     private int colocatedNodeId;
@@ -203,6 +204,15 @@ public final class Shell implements AutoCloseable {
 
     void setOutputClosed(boolean closed) {
         outputClosed = closed;
+    }
+
+    /** Returns whether the command is a step of {@code cluster up --apply}, so that later steps may outdate its advice. */
+    public boolean isApplyingTopology() {
+        return isApplyingTopology;
+    }
+
+    public void setApplyingTopology(boolean isApplying) {
+        isApplyingTopology = isApplying;
     }
 
     public ErrorReporter errorReporter() {

@@ -383,7 +383,8 @@ final class ShardCommandsTest extends FakeNodeTestBase {
                 .isZero();
         assertThat(cluster.receivedRequests)
                 .filteredOn(Request.TransferLeadership.class::isInstance)
-                .hasSize(2);
+                .as("two attempts, and the request that pins the leader")
+                .hasSize(3);
     }
 
     @Test

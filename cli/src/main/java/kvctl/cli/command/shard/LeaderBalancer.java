@@ -1,0 +1,154 @@
+package kvctl.cli.command.shard;
+
+import java.util.List;
+import kvctl.cli.core.diagnosis.DiagnosisText;
+import kvctl.cli.core.shell.ClusterConnection;
+import kvctl.cli.core.shell.Shell;
+import kvctl.client.KvException;
+import kvctl.cluster.view.ClusterView;
+import kvctl.node.placement.LeaderPlanner;
+import kvctl.node.placement.LeaderPlanner.Leadership;
+import kvctl.node.placement.LeaderPlanner.Transfer;
+import kvctl.protocol.NodeStatus;
+import kvctl.protocol.Role;
+import kvctl.protocol.ShardMap;
+
+/** Spreads the leaders of the data groups evenly over the nodes for {@code rebalance}, without pinning them. */
+final class LeaderBalancer {
+    /** The number of entries that a follower may lag behind and still take over at once. */
+    private static final long MAX_LAG_ENTRIES = 10_000;
+
+    /** A transfer can fail, and the controller may move leaders at the same time, so the plan is computed again. */
+    private static final int MAX_ROUNDS = 3;
+
+    private static final long TRANSFER_TIMEOUT_MS = 3_000;
+    private static final long POLL_INTERVAL_MS = 50;
+
+    private final Shell shell;
+    private ClusterView view;
+
+    LeaderBalancer(Shell shell) {
+        this.shell = shell;
+        this.view = shell.connection().fetchClusterViewWithFullTimeout();
+    }
+
+    boolean isBalanced() {
+        return plan().isEmpty();
+    }
+
+    void printPlan() {
+        plan().forEach(transfer -> print(transfer, " would lead instead of "));
+    }
+
+    void balance() {
+        for (int round = 0; round < MAX_ROUNDS; round++) {
+            // A group whose leader's replica has just moved may still be electing a new one.
+            view = shell.pollUntil(
+                    TRANSFER_TIMEOUT_MS,
+                    POLL_INTERVAL_MS,
+                    shell.connection()::fetchClusterViewWithFullTimeout,
+                    now -> now.map().dataGroups().stream().allMatch(group -> now.leaderId(group.groupId()) != 0));
+            if (isBalanced()) {
+                return;
+            }
+            plan().forEach(this::transfer);
+        }
+        if (!isBalanced()) {
+            shell.printInfo("Some leaders could not move yet; they spread by themselves later.");
+        }
+    }
+
+    /** Names the groups whose pinned leaders prevent a more even distribution. */
+    void reportPinnedLeaders() {
+        List<Transfer> planned = plan();
+        List<Leadership> unpinned = ledGroups().stream()
+                .map(group -> new Leadership(
+                        group.groupId(),
+                        planned.stream()
+                                .filter(transfer -> transfer.groupId() == group.groupId())
+                                .map(Transfer::toNodeId)
+                                .findFirst()
+                                .orElse(view.leaderId(group.groupId())),
+                        findCandidates(group)))
+                .toList();
+        if (!LeaderPlanner.plan(unpinned).isEmpty()) {
+            List<String> names = ledGroups().stream()
+                    .filter(this::isPinned)
+                    .map(ShardMap.Group::name)
+                    .toList();
+            shell.printInfo("The leaders remain uneven, because 'transfer' chose those of "
+                    + DiagnosisText.list(names, "and") + ".");
+        }
+    }
+
+    /** Requests a transfer only once, and only from the planned leader, because a request to the new one pins it. */
+    private void transfer(Transfer transfer) {
+        ClusterConnection connection = shell.connection();
+        int groupId = transfer.groupId();
+        if (view.leaderId(groupId) != transfer.fromNodeId()) {
+            return;
+        }
+        try {
+            connection.sendAndAwait(client -> client.admin().transferLeadershipAsync(groupId, transfer.toNodeId()));
+        } catch (KvException e) {
+            if (!ClusterConnection.isRetryable(e)) {
+                throw e;
+            }
+        }
+        view = shell.pollUntil(
+                TRANSFER_TIMEOUT_MS,
+                POLL_INTERVAL_MS,
+                () -> connection.fetchClusterView(view.map()),
+                now -> now.leaderId(groupId) == transfer.toNodeId());
+        if (view.leaderId(groupId) == transfer.toNodeId()) {
+            print(transfer, " now leads instead of ");
+        }
+    }
+
+    private void print(Transfer transfer, String verb) {
+        ShardMap map = view.map();
+        shell.printInfo(map.group(transfer.groupId()).name() + ": " + map.nodeName(transfer.toNodeId()) + verb
+                + map.nodeName(transfer.fromNodeId()));
+    }
+
+    private List<Transfer> plan() {
+        return LeaderPlanner.plan(ledGroups().stream()
+                .map(group -> new Leadership(
+                        group.groupId(),
+                        view.leaderId(group.groupId()),
+                        isPinned(group) ? List.of() : findCandidates(group)))
+                .toList());
+    }
+
+    private List<ShardMap.Group> ledGroups() {
+        return view.map().dataGroups().stream()
+                .filter(group -> view.leaderId(group.groupId()) != 0)
+                .toList();
+    }
+
+    private boolean isPinned(ShardMap.Group group) {
+        return view.leader(group.groupId()).status().pinnedGroupIds().contains(group.groupId());
+    }
+
+    private List<Integer> findCandidates(ShardMap.Group group) {
+        NodeStatus.Replica leader = view.leader(group.groupId()).replica(group.groupId());
+        return group.nodeIds().stream()
+                .filter(id -> canLead(view.node(id), leader))
+                .toList();
+    }
+
+    private static boolean canLead(ClusterView.Node node, NodeStatus.Replica leader) {
+        int nodeId = node.info().nodeId();
+        NodeStatus.Replica replica = node.replica(leader.groupId());
+        if (replica == null || node.status().store().isFull() || node.status().hasSlowDisk()) {
+            return false;
+        }
+        return nodeId == leader.leaderId()
+                || replica.is(Role.FOLLOWER)
+                        && !leader.owesSnapshot(nodeId)
+                        && leader.peers().stream()
+                                .anyMatch(peer -> peer.nodeId() == nodeId
+                                        && peer.alive()
+                                        && leader.lastLogIndex() - peer.matchIndex() <= MAX_LAG_ENTRIES);
+    }
+}

@@ -1,0 +1,108 @@
+package kvctl.cli.command.shard;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import kvctl.cli.SimulatedShell;
+import kvctl.cli.core.diagnosis.IdleNodes;
+import kvctl.cluster.view.ClusterView;
+import kvctl.protocol.ShardMap;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Tests where commands place replicas and leaders in a simulated cluster, whose nodes have different hosts. */
+final class PlacementCommandsTest {
+    @TempDir
+    Path home;
+
+    private SimulatedShell kvctl;
+
+    @AfterEach
+    void close() {
+        kvctl.close();
+    }
+
+    private SimulatedShell.CommandResult run(String line) {
+        return kvctl.run(line).assertSuccess();
+    }
+
+    private ClusterView view() {
+        kvctl.cluster().runFor(1_000);
+        CompletableFuture<ClusterView> view = ClusterView.fetch(kvctl.client(), null);
+        assertThat(kvctl.cluster().await(view, 10_000)).isTrue();
+        return view.join();
+    }
+
+    private List<Integer> leaderIds() {
+        ClusterView view = view();
+        return view.map().dataGroups().stream()
+                .map(group -> view.leaderId(group.groupId()))
+                .toList();
+    }
+
+    private List<Integer> pinnedGroupIds() {
+        return view().nodes().stream()
+                .flatMap(node -> node.status().pinnedGroupIds().stream())
+                .toList();
+    }
+
+    private void startThreeGroupsLedByFirstNode() {
+        kvctl = new SimulatedShell(1, 3, home);
+        run("join g2 g3 --wait");
+        ClusterView view = view();
+        for (ShardMap.Group group : view.map().dataGroups()) {
+            if (view.leaderId(group.groupId()) != 1) {
+                kvctl.cluster().await(kvctl.client().admin().transferLeadershipAsync(group.groupId(), 1), 10_000);
+            }
+        }
+        assertThat(leaderIds()).containsExactly(1, 1, 1);
+    }
+
+    @Test
+    void suggestedCommandsGiveEachNodeAGroupToLead() {
+        kvctl = new SimulatedShell(1, 7, home);
+        IdleNodes.of(view().map()).commands().forEach(this::run);
+        assertThat(leaderIds()).containsExactlyInAnyOrder(1, 2, 3, 4, 5, 6, 7);
+        assertThat(IdleNodes.of(view().map()).format("kvctl")).isEmpty();
+    }
+
+    @Test
+    void rebalanceSpreadsLeadersWithoutPinningThem() {
+        startThreeGroupsLedByFirstNode();
+        assertThat(run("rebalance --plan").err())
+                .contains("n2 would lead instead of n1", "n3 would lead instead of n1")
+                .doesNotContain("Already done");
+        assertThat(leaderIds()).containsExactly(1, 1, 1);
+        SimulatedShell.CommandResult result = run("rebalance");
+        assertThat(result.err()).contains("n2 now leads instead of n1", "n3 now leads instead of n1");
+        assertThat(result.out()).startsWith("configuration ").doesNotContain("Already done");
+        assertThat(leaderIds()).containsExactlyInAnyOrder(1, 2, 3);
+        assertThat(pinnedGroupIds()).isEmpty();
+        assertThat(run("rebalance").out()).contains("Already done");
+    }
+
+    @Test
+    void leadersChosenWithTransferStay() {
+        startThreeGroupsLedByFirstNode();
+        run("transfer g1 n1");
+        run("transfer g2 n2");
+        run("transfer g3 n2");
+        assertThat(pinnedGroupIds()).containsExactlyInAnyOrder(1, 2, 3);
+        assertThat(run("rebalance").err()).contains("remain uneven", "g1, g2 and g3");
+        assertThat(leaderIds()).containsExactly(1, 2, 2);
+    }
+
+    @Test
+    void emptyNodeThatIsDownGetsNoReplicas() {
+        kvctl = new SimulatedShell(1, 5, home);
+        run("kill n5");
+        run("join g2 g3 --wait");
+        assertThat(run("rebalance --wait").err()).contains("n5 does not respond, so it gets no replicas.");
+        assertThat(run("node remove n1").err()).contains("n5 does not respond");
+        assertThat(view().groups()).allMatch(group -> group.nodeIds().equals(List.of(2, 3, 4)));
+        assertThat(kvctl.run("node remove n2").assertExitCode(9).err()).contains("Only 2 nodes would remain");
+    }
+}
