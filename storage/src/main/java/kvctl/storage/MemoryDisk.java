@@ -156,6 +156,13 @@ public final class MemoryDisk {
         failingWrite = writes + n;
     }
 
+    /** Cancels the failures of writes and syncs that were requested and have not happened yet. */
+    public void cancelPendingFailures() {
+        failNthWrite(0);
+        failNthSync(0);
+        segments.tearNextWrite(null);
+    }
+
     /** Makes the n-th sync from now fail, counting from 1. The data of that sync may or may not survive a crash. */
     public void failNthSync(int n) {
         failingSync = syncs + n;

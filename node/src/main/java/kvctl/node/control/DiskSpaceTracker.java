@@ -62,7 +62,7 @@ public final class DiskSpaceTracker {
     private static final long APPEND_RETRY_INTERVAL_MS = 200;
 
     static final long REPORT_INTERVAL_MS = 1000;
-    static final long REPORT_TTL_MS = 5 * REPORT_INTERVAL_MS;
+    public static final long REPORT_TTL_MS = 5 * REPORT_INTERVAL_MS;
 
     /** The free-space level of a node, from best to worst. */
     public enum Level {

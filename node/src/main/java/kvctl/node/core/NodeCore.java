@@ -489,6 +489,16 @@ public final class NodeCore {
         return leaders.isLeader(groupId);
     }
 
+    /** Returns whether this node leads the group because a user chose it. */
+    public boolean isLeadershipPinned(int groupId) {
+        return leaders.isPinned(groupId);
+    }
+
+    /** Returns the nodes with a slow disk, as last announced by the controller's leader. */
+    public List<Integer> slowNodeIds() {
+        return leaders.slowNodeIds();
+    }
+
     /** Rejects a request that was never started because the node is shutting down. */
     public void rejectOnShutdown(PendingRequest pending) {
         router.rejectOnShutdown(pending);

@@ -69,6 +69,9 @@ final class NodeReports {
         boolean isUnchanged = isResponsive(nodeId)
                 && report.uptimeMs() >= node.report.uptimeMs()
                 && ledTerms(report, transferGroupId).equals(ledTerms(node.report, transferGroupId));
+        if (!isResponsive(nodeId)) {
+            node.settledAtMs = Long.MIN_VALUE; // The outage explains any transfer to this node that has failed.
+        }
         if (!isUnchanged) {
             unsettle(nodeId, 1);
         }

@@ -37,6 +37,7 @@ final class ClusterFaultInjector implements ChaosInjector.Target {
      */
     private static final int MAX_GROUPS = 4;
 
+    private static final int REBALANCE_INTERVAL_MS = 3_000;
     private static final int CLIENT_PARTITION_MS = 700;
     private static final int CLOCK_JUMP_INTERVAL_MS = 700;
     private static final int MAX_DISK_FULL_US = 3_000_000;
@@ -113,6 +114,12 @@ final class ClusterFaultInjector implements ChaosInjector.Target {
         }
         RandomGenerator connections = simulation.newRandom("dead connections");
         chaos.injectPeriodically(connections, swarm.deadConnectionMs(), () -> newDeadConnectionFault(connections));
+        if (cluster.topology().service().replaceAfterMs() != 0) {
+            chaos.injectPeriodically(
+                    REBALANCE_INTERVAL_MS,
+                    () -> newAdminRequestFault(
+                            "rebalance", target -> target.cluster.submitConfigChange(new Change.Spread(List.of()))));
+        }
     }
 
     /** Creates a fault that kills one connection or, like a firewall that loses its state, all of them. */
@@ -389,6 +396,16 @@ final class ClusterFaultInjector implements ChaosInjector.Target {
     private boolean canRollBackDisk(int nodeId) {
         boolean soleMember = cluster.shardMap().groups().stream()
                 .anyMatch(group -> group.nodeIds().equals(List.of(nodeId)));
+        // A group of one that is growing has no other voter yet.
+        soleMember |= cluster.server(nodeId).isUp()
+                && cluster.server(nodeId).core().localGroupIds().stream()
+                        .map(groupId -> cluster.server(nodeId)
+                                .core()
+                                .raftStatus(groupId)
+                                .members())
+                        .anyMatch(members -> members.voters().size() == 1
+                                        && !members.learners().isEmpty()
+                                || members.outgoing().size() == 1);
         return !soleMember && cluster.servers().stream().noneMatch(this::mayBeRecovering);
     }
 

@@ -70,8 +70,12 @@ public record ClusterRunParameters(
     public static ClusterRunParameters generate(RandomGenerator random, ClusterSize size) {
         RandomConfigPicker swarmRandom = new RandomConfigPicker(random, ELECTION_TIMEOUT_MS);
         return new ClusterRunParameters(
-                requestedOrRandom(size.nodes(), swarmRandom.pickOneOf(3, 3, 4, 5)),
-                requestedOrRandom(size.groups(), swarmRandom.pickOneOf(1, 2, 3)),
+                requestedOrRandom(
+                        size.nodes(),
+                        size.hasZones() ? swarmRandom.pickOneOf(4, 5, 6, 7) : swarmRandom.pickOneOf(3, 3, 4, 5)),
+                requestedOrRandom(
+                        size.groups(),
+                        size.hasZones() ? swarmRandom.pickOneOf(2, 4, 6) : swarmRandom.pickOneOf(1, 2, 3)),
                 Math.max(size.groups(), swarmRandom.pickOneOf(2, 5, 8)),
                 swarmRandom.pickOneOf(1_500, 2_500, 4_000),
                 swarmRandom.pickOneOf(4, 20, 100, 10_000),
@@ -128,6 +132,48 @@ public record ClusterRunParameters(
                             .toList()));
         }
         return topology(shards, nodes, snapshotEntries, 16 << 20, groupEntries, onOneMachine);
+    }
+
+    /** Returns the initial topology with the nodes in two to five random zones, and with {@code replace_after}. */
+    Topology topologyWithZones(RandomGenerator random) {
+        Topology plain = topology();
+        int zoneCount = 2 + random.nextInt(4);
+        List<Topology.Node> nodeEntries = new ArrayList<>();
+        for (Topology.Node node : plain.nodes()) {
+            Topology.Settings usual = node.settings();
+            Topology.Settings settings = new Topology.Settings(
+                    usual.heapBytes(),
+                    usual.snapshotEntries(),
+                    usual.snapshotBytes(),
+                    usual.heartbeatMs(),
+                    usual.electionMs(),
+                    usual.faults(),
+                    "z" + random.nextInt(zoneCount));
+            nodeEntries.add(new Topology.Node(node.id(), node.name(), node.host(), node.port(), settings));
+        }
+        return new Topology(
+                plain.cluster(),
+                shards,
+                nodeEntries,
+                plain.controller(),
+                plain.groups(),
+                replacingAfter(PlacementChecker.REPLACE_AFTER_MS));
+    }
+
+    /** Returns the default settings with the given {@code replace_after}, which may be shorter than a file allows. */
+    static Topology.Service replacingAfter(int ms) {
+        Topology.Service usual = Topology.Service.DEFAULT;
+        return new Topology.Service(
+                usual.read(),
+                usual.ack(),
+                usual.storage(),
+                usual.redis(),
+                usual.answerMs(),
+                "",
+                "",
+                List.of(),
+                null,
+                ms);
     }
 
     /**

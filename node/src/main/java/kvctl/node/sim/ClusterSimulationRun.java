@@ -7,7 +7,9 @@ import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
+import kvctl.node.topology.Topology;
 import kvctl.sim.ChaosInjector;
+import kvctl.sim.Fault;
 import kvctl.sim.FaultSchedule;
 import kvctl.sim.SeedResult;
 import kvctl.sim.Simulation;
@@ -48,6 +50,9 @@ public final class ClusterSimulationRun {
 
     /** The client that fills the session tables. Null unless they are small, and in a run with transactions. */
     private final @Nullable SimSessionWorkload sessions;
+
+    /** Null in a run without zones, in which nothing moves automatically. */
+    private final @Nullable PlacementChecker placement;
 
     private final ClusterFaultInjector chaos;
     private final Set<CodeProbe> reachedBranches = EnumSet.noneOf(CodeProbe.class);
@@ -104,8 +109,11 @@ public final class ClusterSimulationRun {
         this.swarm = ClusterRunParameters.generate(simulation.newRandom("swarm"), options.size());
         SimLimits limits = SimLimits.generate(
                 simulation.newRandom("limits"), simulation.newRandom("age"), swarm.migrationLimits());
+        boolean hasZones = options.size().hasZones();
+        Topology topology = hasZones ? swarm.topologyWithZones(simulation.newRandom("zones")) : swarm.topology();
         this.cluster = new SimKvCluster(
-                simulation, swarm.topology().withPlacement(options.size().placement()), limits, true);
+                simulation, topology.withPlacement(options.size().placement()), limits, true);
+        this.placement = hasZones ? new PlacementChecker(cluster, limits) : null;
         cluster.withClientTimeout(swarm.patienceMs());
         this.load = new SimWorkload(cluster, swarm.load())
                 .withDirectReads(swarm.faults().areLeasesSafe())
@@ -203,6 +211,9 @@ public final class ClusterSimulationRun {
             counts.add(new SeedResult.Counter("unknown", load.unknownOutcomeCount()));
         }
         counts.add(new SeedResult.Counter("faults", chaos.faultCount()));
+        if (placement != null) {
+            counts.add(new SeedResult.Counter("automatic decisions", placement.actionCount()));
+        }
         counts.addAll(
                 txnWorkload == null
                         ? List.of(new SeedResult.Counter("direct reads", load.directReadCount()))
@@ -255,6 +266,10 @@ public final class ClusterSimulationRun {
         }
         if (bursts != null) {
             bursts.checkLargeWriteSucceeds(CONVERGENCE_TIMEOUT_MS);
+        }
+        if (placement != null) {
+            placement.run(chaos.faultSchedule().injectedFaults().stream()
+                    .anyMatch(fault -> fault.kind() == Fault.Kind.FULL_DISK));
         }
         cluster.awaitQuiescenceAndVerify(CONVERGENCE_TIMEOUT_MS);
     }

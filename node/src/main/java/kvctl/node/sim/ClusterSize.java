@@ -9,8 +9,9 @@ import kvctl.protocol.Placement;
  * @param groups initial number of groups, from {@value #MIN_GROUPS} to {@value #MAX_GROUPS}; groups join and leave
  *     during the run
  * @param placement the strategy that assigns shards to groups, which the seed never chooses
+ * @param hasZones whether the nodes have zones, and leaders and replicas move automatically
  */
-public record ClusterSize(int nodes, int groups, Placement placement) {
+public record ClusterSize(int nodes, int groups, Placement placement, boolean hasZones) {
     /** The smallest number of nodes. Each group needs three replicas. */
     public static final int MIN_NODES = 3;
 
@@ -22,13 +23,14 @@ public record ClusterSize(int nodes, int groups, Placement placement) {
     public static final ClusterSize RANDOM = new ClusterSize(0, 0);
 
     public ClusterSize(int nodes, int groups) {
-        this(nodes, groups, Placement.BALANCED);
+        this(nodes, groups, Placement.BALANCED, false);
     }
 
     /** Returns the {@code kvctl simulate} options that request this size, each followed by a space. */
     public String toCommandLineOptions() {
         return (nodes == 0 ? "" : "--nodes " + nodes + " ")
                 + (groups == 0 ? "" : "--groups " + groups + " ")
-                + (placement.isRing() ? "--placement ring " : "");
+                + (placement.isRing() ? "--placement ring " : "")
+                + (hasZones ? "--zones " : "");
     }
 }

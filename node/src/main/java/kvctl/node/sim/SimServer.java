@@ -118,6 +118,7 @@ public final class SimServer extends SimProcess {
     private final Set<Integer> connectedPeers = new TreeSet<>();
     private int diskLossCount;
     private long diskMeanUs = 300;
+    private long minSyncMs;
     private long placementIntervalMs;
     private Consumer<String> placementLog = message -> {};
 
@@ -170,6 +171,11 @@ public final class SimServer extends SimProcess {
     /** Sets the mean time that the disk takes to sync an iteration's writes. */
     void setDiskLatency(long meanUs) {
         diskMeanUs = meanUs;
+    }
+
+    /** Makes each sync take at least the given time. */
+    void setMinSyncMs(long ms) {
+        minSyncMs = ms;
     }
 
     /** Turns automatic placement on from the next start; see {@link SimKvCluster#enableAutomaticPlacement}. */
@@ -403,7 +409,7 @@ public final class SimServer extends SimProcess {
         runStepHandlingFailures(() -> {
             saving = driver.begin();
             if (saving) {
-                awaitDiskSync(50 + Simulation.sampleExponential(rng, diskMeanUs), nowMs());
+                awaitDiskSync(50 + minSyncMs * 1000 + Simulation.sampleExponential(rng, diskMeanUs), nowMs());
             } else {
                 finishIteration();
             }

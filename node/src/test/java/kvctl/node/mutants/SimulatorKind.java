@@ -22,6 +22,8 @@ public enum SimulatorKind {
     CLUSTER("cluster", 0),
     /** Simulates a whole cluster whose clients use transactions, TTLs and watches. */
     TXN("txn", 0),
+    /** Simulates a whole cluster with zones and automatic placement. */
+    ZONES("zones", 0),
     /** Simulates crashes of the real storage engine of one node. */
     ENGINE("engine", 1);
 

@@ -4,6 +4,7 @@ import kvctl.node.sim.ClusterSimulationRun;
 import kvctl.node.sim.ClusterSize;
 import kvctl.node.sim.RuleViolationException;
 import kvctl.node.sim.SnapshotUnderLoadTest;
+import kvctl.protocol.Placement;
 import kvctl.sim.SeedRun;
 import kvctl.storage.xodus.ScaledCrashSimulation;
 
@@ -47,6 +48,13 @@ public final class SingleSeedRunner {
                         ClusterSimulationRun.RunOptions.of(seed, new ClusterSize(nodes, 0))
                                 .withTxnWorkload(true),
                         0)
+                .violation();
+    }
+
+    /** Simulates a whole cluster with zones and automatic placement. */
+    public static Throwable zones(long seed, int nodes) {
+        ClusterSize size = new ClusterSize(nodes, 0, Placement.BALANCED, true);
+        return ClusterSimulationRun.runWithTrace(ClusterSimulationRun.RunOptions.of(seed, size), 0)
                 .violation();
     }
 

@@ -54,7 +54,7 @@ class ClusterSeedsTest {
 
     @Test
     void shardsMigrateUnderFaultsOnRing() {
-        ClusterSize ring = new ClusterSize(0, 0, new Placement(Placement.DEFAULT_VNODES));
+        ClusterSize ring = new ClusterSize(0, 0, new Placement(Placement.DEFAULT_VNODES), false);
         List<SeedResult> outcomes = LongStream.rangeClosed(1, 15)
                 .mapToObj(seed ->
                         ClusterSimulationRun.run(ClusterSimulationRun.RunOptions.of(seed, ring), new FaultCoverage()))
@@ -63,6 +63,18 @@ class ClusterSeedsTest {
         assertThat(outcomes.get(0).formatReport()).contains("kvctl simulate --trace --placement ring --seed 1");
         assertThat(outcomes.get(0).traceHash())
                 .isNotEqualTo(ClusterSimulationRun.run(1).traceHash());
+    }
+
+    @Test
+    void M13_M14_automaticPlacementDoesNoHarmAndSettles() {
+        ClusterSize zones = new ClusterSize(0, 0, Placement.BALANCED, true);
+        List<SeedResult> outcomes = SeedRange.fromProperties(System.getProperties(), Rounds.QUICK ? 12 : SEEDS)
+                .seeds()
+                .mapToObj(seed ->
+                        ClusterSimulationRun.run(ClusterSimulationRun.RunOptions.of(seed, zones), new FaultCoverage()))
+                .toList();
+        assertThat(SeedResult.formatFailures(outcomes)).isEmpty();
+        assertThat(outcomes.get(0).formatReport()).contains("kvctl simulate --trace --zones --seed");
     }
 
     @Test

@@ -85,6 +85,12 @@ public final class SimulateCommand implements Callable<Integer> {
                     + " clocks also jump.")
     private boolean txn;
 
+    @Option(
+            names = "--zones",
+            description = "Give each seed 4 to 7 nodes in random zones, and let leaders and replicas move"
+                    + " automatically.")
+    private boolean zones;
+
     @Option(names = "--coverage", description = "Show how many seeds had each operation under each fault.")
     private boolean coverage;
 
@@ -176,7 +182,8 @@ public final class SimulateCommand implements Callable<Integer> {
         return new ClusterSize(
                 requireInRange("--nodes", nodes, ClusterSize.MIN_NODES, ClusterSize.MAX_NODES),
                 requireInRange("--groups", groups, ClusterSize.MIN_GROUPS, ClusterSize.MAX_GROUPS),
-                parsePlacement());
+                parsePlacement(),
+                zones);
     }
 
     private Placement parsePlacement() {

@@ -1,0 +1,67 @@
+package kvctl.node.sim;
+
+import java.nio.charset.StandardCharsets;
+import java.util.Set;
+import java.util.TreeSet;
+import kvctl.protocol.ShardMap;
+import kvctl.protocol.Shards;
+
+/**
+ * Writes to one shard of each group, again and again. Once a write to a group has succeeded, each further one must
+ * succeed within the minimum election timeout and the time for its disk waits, which a leadership transfer does not need and any other outage does.
+ */
+final class AvailabilityProbe {
+    private static final int PAUSE_MS = 80;
+
+    /** The number of disk operations for which a write may have to wait if it meets a leadership transfer. */
+    private static final int DISK_WAITS_PER_TRANSFER = 14;
+
+    private static final int MAX_KEY_TRIALS = 200;
+
+    private final SimKvCluster cluster;
+    private final SimKvCluster.Client client;
+    private final long limitUs;
+    private boolean isStopped;
+
+    /** Starts to write, and allows for disks that need the given time for each operation. */
+    AvailabilityProbe(SimKvCluster cluster, int diskWaitMs) {
+        this.cluster = cluster;
+        this.client = cluster.newClient();
+        this.limitUs = 1000L * (ClusterRunParameters.ELECTION_TIMEOUT_MS + DISK_WAITS_PER_TRANSFER * diskWaitMs);
+        ShardMap map = cluster.shardMap();
+        Set<Integer> groupIds = new TreeSet<>();
+        for (int i = 0; i < MAX_KEY_TRIALS; i++) {
+            byte[] key = ("probe" + i).getBytes(StandardCharsets.UTF_8);
+            ShardMap.Group group = map.owner(Shards.forKey(key, map.shardGroups().length));
+            if (groupIds.add(group.groupId())) {
+                write(group.name(), key, false);
+            }
+        }
+    }
+
+    private void write(String groupName, byte[] key, boolean wasAvailable) {
+        if (isStopped) {
+            return;
+        }
+        long startUs = cluster.simulation().nowUs();
+        client.kv().putAsync(key, key).whenComplete((result, failure) -> {
+            long tookUs = cluster.simulation().nowUs() - startUs;
+            // The check runs as an event of its own, because the future would swallow its exception.
+            cluster.simulation().schedule(PAUSE_MS * 1000L, () -> {
+                RuleViolationException.throwUnless(
+                        !wasAvailable || failure == null && tookUs <= limitUs,
+                        ClusterRule.HARMLESS_PLACEMENT,
+                        "a write to %s, which was available, %s after %d ms; %s",
+                        groupName,
+                        failure == null ? "succeeded only" : "failed",
+                        tookUs / 1000,
+                        cluster);
+                write(groupName, key, failure == null);
+            });
+        });
+    }
+
+    void stop() {
+        isStopped = true;
+    }
+}

@@ -1,0 +1,198 @@
+package kvctl.node.sim;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.ArrayList;
+import java.util.IntSummaryStatistics;
+import java.util.List;
+import java.util.function.BooleanSupplier;
+import java.util.function.IntFunction;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import kvctl.node.placement.PlacementManager;
+import kvctl.node.topology.Topology;
+import kvctl.protocol.Change;
+import kvctl.protocol.ShardMap;
+import kvctl.sim.Simulation;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** Tests automatic placement with the timing of real nodes. */
+class PlacementScenarioTest {
+    private static final long MINUTE_MS = 60_000;
+
+    private final List<String> log = new ArrayList<>();
+    private SimKvCluster cluster;
+
+    private void start(String settings, int nodes, IntFunction<String> entry) {
+        String yaml = IntStream.rangeClosed(1, nodes)
+                .mapToObj(id -> "  n" + id + ": {" + entry.apply(id) + "}\n")
+                .collect(Collectors.joining("", settings + "\nnodes:\n", ""));
+        cluster = new SimKvCluster(new Simulation(1), Topology.parse("sim", yaml), false)
+                .enableAutomaticPlacement(PlacementManager.POLL_INTERVAL_MS, log::add)
+                .startAllNodes();
+        await("leaders", this::hasAllLeaders);
+    }
+
+    /** Waits for a condition that is too expensive to check after every event, and returns the time taken. */
+    private long await(String description, BooleanSupplier condition) {
+        long waitedMs = 0;
+        for (; !condition.getAsBoolean(); waitedMs += 100) {
+            assertThat(waitedMs).as("%s: %s", description, log).isLessThan(MINUTE_MS);
+            cluster.runFor(100);
+        }
+        return waitedMs;
+    }
+
+    private boolean hasAllLeaders() {
+        return cluster.shardMap().groups().stream().allMatch(group -> cluster.leaderId(group.groupId()) != 0);
+    }
+
+    private long countLedBy(int nodeId) {
+        SimServer server = cluster.server(nodeId);
+        return server.core().localGroupIds().stream()
+                .filter(id -> id != ShardMap.CONTROLLER && server.core().isLeader(id))
+                .count();
+    }
+
+    private boolean areLeadersEven() {
+        IntSummaryStatistics counts = cluster.servers().stream()
+                .filter(SimServer::isUp)
+                .mapToInt(server -> (int) countLedBy(server.nodeId()))
+                .summaryStatistics();
+        return counts.getSum() == cluster.shardMap().dataGroups().size() && counts.getMax() - counts.getMin() <= 1;
+    }
+
+    private boolean hasReplicas(int nodeId) {
+        return cluster.shardMap().groups().stream()
+                .anyMatch(group -> group.nodeIds().contains(nodeId));
+    }
+
+    private void transfer(int groupId, int nodeId) {
+        cluster.await(cluster.newClient().kv().admin().transferLeadershipAsync(groupId, nodeId), MINUTE_MS);
+        await("the transfer", () -> cluster.leaderId(groupId) == nodeId);
+    }
+
+    @Test
+    void leadersReturnToARestartedNodeWithoutAFailedRequest() {
+        start("groups: 12\nshards: 24", 3, id -> "host: db" + id);
+        cluster.crashNode(1);
+        await("an even spread over two nodes", this::areLeadersEven);
+        cluster.startNode(1);
+        SimWorkload load = new SimWorkload(cluster, new SimWorkload.Options(2, 30, 40, 0.3, 0)).start();
+
+        cluster.runFor(9_000);
+        assertThat(countLedBy(1))
+                .as("leaderships of a node that has just started")
+                .isZero();
+        await("an even spread over three nodes", this::areLeadersEven);
+
+        load.stop();
+        cluster.awaitQuiescenceAndVerify(MINUTE_MS);
+        assertThat(load.failedCount() + load.unknownOutcomeCount()).isZero();
+        assertThat(log).anyMatch(line -> line.matches("n[23] hands g\\d+ over to n1 to balance the leaders"));
+    }
+
+    @Test
+    void nothingMovesOnOneHostUntilTheLeadersDiskIsSlow() {
+        start("groups: 3", 3, id -> "");
+        IntStream.rangeClosed(0, 3).forEach(groupId -> transfer(groupId, 1));
+        transfer(1, 1);
+        cluster.runFor(20_000);
+        assertThat(log).isEmpty();
+
+        cluster.server(1).setMinSyncMs(200);
+        SimWorkload load = new SimWorkload(cluster, SimWorkload.Options.DEFAULT).start();
+        await("the handover", () -> countLedBy(2) == 3 || countLedBy(3) == 3);
+        load.stop();
+        await("the controller's handover", () -> cluster.leaderId(ShardMap.CONTROLLER) > 1);
+        cluster.runFor(20_000);
+        assertThat(cluster.server(1).core().slowNodeIds()).containsExactly(1);
+
+        cluster.server(1).setMinSyncMs(0);
+        await(
+                "the recovery of an idle disk",
+                () -> cluster.server(1).core().slowNodeIds().isEmpty());
+        assertThat(log.get(0)).startsWith("n1 has a slow disk: a sync takes 20");
+    }
+
+    @Test
+    void replacementWaitsDuringAPartitionAndTheReplacedNodeCanReturn() {
+        start("groups: 5\nreplace_after: 5s", 5, id -> "host: db" + id);
+        cluster.network().partition(List.of(List.of(1, 2, 3), List.of(4, 5)));
+        cluster.runFor(20_000);
+        assertThat(cluster.shardMap().number()).isEqualTo(1);
+        assertThat(log).contains("no replica is replaced while 2 of 5 nodes are silent");
+
+        cluster.crashNode(5);
+        cluster.network().healAll();
+        await("the replacement", () -> !hasReplicas(5));
+        cluster.awaitDesiredMembership(MINUTE_MS);
+        assertThat(cluster.shardMap().groups())
+                .allMatch(group -> group.nodeIds().size() == 3);
+
+        cluster.startNode(5);
+        cluster.awaitQuiescenceAndVerify(MINUTE_MS);
+        cluster.reconfigure(new Change.Spread(List.of()), MINUTE_MS);
+        await("a leadership for the returned node", () -> countLedBy(5) == 1);
+    }
+
+    @Test
+    void replicaThatIsMovingToALostNodeGetsAnotherOne() {
+        start("groups: 1\nreplicas: 3\nreplace_after: 5s", 5, id -> "host: db" + id);
+        cluster.crashNode(5);
+
+        cluster.reconfigure(new Change.Place(List.of(new Change.Placed("g1", List.of(1, 2, 5)))), MINUTE_MS);
+
+        await("the replacement", () -> !hasReplicas(5));
+        cluster.awaitDesiredMembership(MINUTE_MS);
+    }
+
+    @Test
+    void rebalanceSpreadsGroupsOverHostsAndEveryNodeLearnsTheZoneOfAnAddedOne() {
+        start("groups: {g1: [n1, n2, n3], g2: [n4, n5, n6]}", 6, id -> "host: db" + (id + 1) / 2);
+
+        cluster.reconfigure(new Change.Spread(List.of()), MINUTE_MS);
+        cluster.reconfigure(new Change.AddNode("n7", "db4", 7101, "east"), MINUTE_MS);
+
+        cluster.awaitDesiredMembership(MINUTE_MS);
+        assertThat(cluster.shardMap().groups())
+                .allSatisfy(group ->
+                        assertThat(group.nodeIds()).map(id -> (id + 1) / 2).containsExactly(1, 2, 3));
+        cluster.awaitQuiescenceAndVerify(MINUTE_MS);
+        cluster.nodeIds().forEach(cluster::crashNode);
+        cluster.startAllNodes();
+        assertThat(cluster.servers())
+                .allMatch(
+                        server -> server.core().shardMap().nodes().get(6).zone().equals("east"));
+    }
+
+    /** Prints the figures for the manual's table on large clusters. */
+    @Tag("slow")
+    @ParameterizedTest
+    @CsvSource({"10, 25", "100, 250"})
+    void largeClusterRecoversFromALostZoneAndBalancesWithinAMinute(int nodes, int groups) {
+        start(
+                "shards: 1000\nreplace_after: 10m\ngroups: " + groups,
+                nodes,
+                id -> "host: db" + id + ", zone: z" + id % 3);
+        long firstBalanceMs = await("the first balance", this::areLeadersEven);
+        long sentBefore = cluster.network().sentMessageCount();
+        cluster.runFor(4_000);
+        double idleRate = (cluster.network().sentMessageCount() - sentBefore) / 4.0 / nodes;
+
+        cluster.nodeIds().stream().filter(id -> id % 3 == 0).forEach(cluster::crashNode);
+        long electionMs = await("new leaders", this::hasAllLeaders);
+        long balanceMs = electionMs + await("the balance in two zones", this::areLeadersEven);
+        cluster.startAllNodes();
+        long returnMs = await("the balance in three zones", this::areLeadersEven);
+
+        System.out.printf(
+                "%d nodes: %.0f messages/s per idle node; balanced %d ms after the start; zone lost: leaders after %d ms,"
+                        + " balanced after %d ms; balanced %d ms after its return%n",
+                nodes, idleRate, firstBalanceMs, electionMs, balanceMs, returnMs);
+        assertThat(cluster.shardMap().number()).isEqualTo(1);
+    }
+}
