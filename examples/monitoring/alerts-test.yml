@@ -140,6 +140,21 @@ tests:
               summary: "c is out of space and rejects writes."
               description: "Free up disk space, enlarge the disk, or delete keys."
 
+  - name: One disk stays slow, and one recovers
+    interval: 1m
+    input_series:
+      - { series: 'kvctl_disk_slow{job="kvctl", instance="a"}', values: 1x10 }
+      - { series: 'kvctl_disk_slow{job="kvctl", instance="b"}', values: 1x2 0x7 }
+    alert_rule_test:
+      - { eval_time: 2m, alertname: KvctlDiskIsSlow }
+      - eval_time: 6m
+        alertname: KvctlDiskIsSlow
+        exp_alerts:
+          - exp_labels: { severity: warning, job: kvctl, instance: a }
+            exp_annotations:
+              summary: "a has a slow disk, and leads no group until it has recovered."
+              description: "Check the disk, and what else uses it."
+
   - name: A refused peer is not reported as unreachable
     interval: 1m
     input_series:

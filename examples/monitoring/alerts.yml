@@ -88,6 +88,14 @@ groups:
           summary: "{{ $labels.instance }} is running out of space."
           description: "Free up disk space, enlarge the disk, or delete keys."
 
+      - alert: KvctlDiskIsSlow
+        expr: kvctl_disk_slow == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has a slow disk, and leads no group until it has recovered."
+          description: "Check the disk, and what else uses it."
+
       - alert: KvctlPeerIsRefused
         expr: kvctl_peer_refused == 1
         for: 2m

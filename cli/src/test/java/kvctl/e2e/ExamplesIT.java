@@ -51,6 +51,21 @@ final class ExamplesIT {
         assertThat(tour.out()).contains("hello, world", "INDIA GATE", "That was the tour.");
     }
 
+    @Test
+    void threeZonesSurviveLossOfOneZone() throws Exception {
+        kvctl.startCluster("-f", copyTopologyWithFreePorts("three-zones.yaml"));
+        assertThat(kvctl.run("doctor").assertSuccess().out()).contains("would survive the loss of any one zone");
+        kvctl.run("-e", "put city Delhi", "-e", "kill zone:a").assertSuccess();
+        assertThat(kvctl.run("scan", "", "--count").assertSuccess().out()).isEqualTo("1\n");
+        assertThat(kvctl.run("cluster", "logs", "zone:b", "-o", "tsv")
+                        .assertSuccess()
+                        .out())
+                .contains("\nb1\t", "\nb2\t")
+                .doesNotContain("\nc1\t");
+        kvctl.run("-e", "kill all", "-e", "start zone:a zone:b", "-e", "get city")
+                .assertSuccess();
+    }
+
     /**
      * Uses three groups of three nodes. The second and third group join under load, then the first group leaves and its
      * nodes stop.

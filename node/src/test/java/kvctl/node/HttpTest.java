@@ -448,6 +448,7 @@ final class HttpTest {
         assertThat(httpGetBody(1, "/healthz")).isEqualTo("ok\n");
         await().until(() -> httpGetBody(4, "/readyz").equals("ready\n"));
         assertThat(httpGetBody(1, "/v1/status"))
+                .contains("\"hasSlowDisk\":false", "\"zone\":\"\"")
                 .startsWith("{\"nodeId\":1,\"name\":\"n1\"")
                 .contains("\"group\":\"g1\"");
         assertThat(httpGetBody(1, "/v1/config")).contains("\"shardGroups\":[1,1,1,1,2,2,2,2]");

@@ -89,7 +89,10 @@ final class AdminRoutes {
                         gateway,
                         status -> readinessResponse(status, gateway.cluster().shardMap()));
             case "/metrics" -> serveMetrics(gateway);
-            case "/v1/status" -> withLocalStatus(gateway, AdminRoutes::jsonResponse);
+            case "/v1/status" ->
+                withLocalStatus(
+                        gateway,
+                        status -> statusResponse(status, gateway.cluster().shardMap()));
             case "/v1/config" ->
                 CompletableFuture.completedFuture(jsonResponse(gateway.cluster().shardMap()));
             case "/v1/events", "/v1/watch" -> throw KeyRequest.methodNotAllowed(request.method(), "GET");
@@ -114,6 +117,18 @@ final class AdminRoutes {
                 ? null
                 : CompletableFuture.completedFuture(
                         HttpReply.of(HttpResponseStatus.OK, asset.contentType() + "; charset=utf-8", asset.bytes()));
+    }
+
+    private static HttpReply statusResponse(NodeStatus status, ShardMap map) {
+        Map<String, Object> fields = Json.toMap(status);
+        fields.put(
+                "zone",
+                map.nodes().stream()
+                        .filter(node -> node.nodeId() == status.nodeId())
+                        .map(ShardMap.Node::zone)
+                        .findFirst()
+                        .orElse(""));
+        return jsonResponse(fields);
     }
 
     private static CompletableFuture<HttpReply> withLocalStatus(

@@ -101,11 +101,7 @@ final class Json {
             }
             out.writeEndObject();
         } else if (value instanceof Record fields) {
-            out.writeStartObject();
-            for (RecordComponent component : fields.getClass().getRecordComponents()) {
-                writeField(component.getName(), readRecordComponent(fields, component));
-            }
-            out.writeEndObject();
+            writeValue(toMap(fields));
         } else {
             out.writeString(value == null ? null : value.toString());
         }
@@ -120,6 +116,15 @@ final class Json {
         } else {
             out.writeBinaryField(name + "_base64", bytes);
         }
+    }
+
+    /** Returns the components of a record in their order, as a map to which the caller may add fields. */
+    static Map<String, Object> toMap(Record fields) {
+        Map<String, Object> map = new LinkedHashMap<>();
+        for (RecordComponent component : fields.getClass().getRecordComponents()) {
+            map.put(component.getName(), readRecordComponent(fields, component));
+        }
+        return map;
     }
 
     private static Object readRecordComponent(Record fields, RecordComponent component) {

@@ -217,8 +217,8 @@ final class PrometheusFormatter {
     }
 
     /**
-     * Writes the metrics about the build, certificates, process and backups. Names that start with {@code process}
-     * follow the conventions of the official Prometheus client libraries.
+     * Writes the metrics about the build, certificates, process, disk and backups. Names that start with
+     * {@code process} follow the conventions of the official Prometheus client libraries.
      */
     private void writeHostMetrics(MetricsSnapshot snapshot) {
         BuildInfo build = snapshot.host().build();
@@ -247,6 +247,11 @@ final class PrometheusFormatter {
         writeFamilyHeader(
                 "kvctl_pause_seconds", "histogram", "Pauses of the node's main loop that were longer than 0.2 s.");
         writeHistogram("kvctl_pause_seconds", snapshot.metrics().loopStallHistogram());
+        writeMetric(
+                "kvctl_disk_slow",
+                GAUGE,
+                "1 while the node's disk is much slower than those of its peers.",
+                snapshot.status().hasSlowDisk() ? 1 : 0);
         writeMetric(
                 "kvctl_last_backup_timestamp_seconds",
                 GAUGE,

@@ -468,7 +468,7 @@ class TopologyTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"three-nodes.yaml", "five-cities.yaml"})
+    @ValueSource(strings = {"three-nodes.yaml", "five-cities.yaml", "three-zones.yaml"})
     void shippedExamplesAreValidWithoutWarnings(String name) {
         Topology topology = Topology.read(Path.of("..", "examples", name));
         assertThat(topology.warnings()).isEmpty();

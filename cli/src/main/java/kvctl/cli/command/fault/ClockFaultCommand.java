@@ -35,7 +35,8 @@ public final class ClockFaultCommand implements Callable<Integer> {
     @Parameters(
             index = "0",
             paramLabel = "NODE",
-            description = "The nodes, separated by commas: names, leader:GROUP, leader-of:KEY, random or all.")
+            description =
+                    "The nodes, separated by commas: names, zone:NAME, leader:GROUP, leader-of:KEY, random or all.")
     private String nodeArg;
 
     @Parameters(

@@ -29,7 +29,7 @@ public final class IsolateNodesCommand implements Callable<Integer> {
     @Parameters(
             arity = "1..*",
             paramLabel = "NODE",
-            description = "The nodes: names, random, leader:GROUP or " + "leader-of:KEY.")
+            description = "The nodes: names, zone:NAME, random, leader:GROUP or leader-of:KEY.")
     private List<String> nodeArgs;
 
     @Mixin

@@ -32,8 +32,8 @@ final class LinkFaultCommand implements Callable<Integer> {
             paramLabel = "LINK",
             description =
                     "A for all links of a node, A B or A-B for the link between two, 'A>B' for one direction, or all. A and B are"
-                            + " nodes, separated by commas: names, leader, leader:GROUP, leader-of:KEY or random. For drop and"
-                            + " duplicate, a percentage follows, such as 10%%.")
+                            + " nodes, separated by commas: names, zone:NAME, leader, leader:GROUP, leader-of:KEY or"
+                            + " random. For drop and duplicate, a percentage follows, such as 10%%.")
     private List<String> args;
 
     @Mixin

@@ -113,6 +113,9 @@ final class LinkSelector {
     }
 
     private List<Integer> findSeparatorHyphens(String token) {
+        if (selector.zoneSelectors().contains(token)) {
+            return List.of(); // The name of a zone may end with a hyphen and the name of a node.
+        }
         return IntStream.range(0, token.length())
                 .filter(at -> token.charAt(at) == '-'
                         && isNodeList(token.substring(0, at))
@@ -128,6 +131,7 @@ final class LinkSelector {
                 && items.stream()
                         .allMatch(token -> nodes.contains(token)
                                 || List.of("all", "random", "leader").contains(token)
+                                || NodeSelector.isZoneSelector(token)
                                 || NodeSelector.isRoleSelector(token));
     }
 

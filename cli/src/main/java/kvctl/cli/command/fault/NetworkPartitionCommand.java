@@ -41,8 +41,9 @@ public final class NetworkPartitionCommand implements Callable<Integer> {
     @Parameters(
             arity = "1..*",
             paramLabel = "SIDE",
-            description = "The nodes of a side, separated by commas: names, leader:GROUP, leader-of:KEY or random. Or "
-                    + "a shape: halves, bridge or ring.")
+            description =
+                    "The nodes of a side, separated by commas: names, zone:NAME, leader:GROUP, leader-of:KEY or random. Or "
+                            + "a shape: halves, bridge or ring.")
     private List<String> args;
 
     @Option(names = "--one-way", description = "Cut only what the first side sends; it still receives from the others.")

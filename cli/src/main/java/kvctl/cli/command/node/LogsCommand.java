@@ -18,6 +18,7 @@ import kvctl.cluster.local.Endpoints;
 import kvctl.cluster.local.KvctlHome;
 import kvctl.cluster.process.LogTail;
 import kvctl.cluster.process.NodeLauncher;
+import kvctl.node.topology.Topology;
 import kvctl.text.UserException;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -44,7 +45,7 @@ final class LogsCommand implements Callable<Integer> {
     @Parameters(
             paramLabel = "NODE",
             arity = "0..1",
-            description = "The node: its name, leader:GROUP or leader-of:KEY (default: all nodes).")
+            description = "The nodes: a name, zone:NAME, leader:GROUP or leader-of:KEY (default: all nodes).")
     private @Nullable String node;
 
     @Option(
@@ -70,20 +71,19 @@ final class LogsCommand implements Callable<Integer> {
                 KvctlHome.locate(shell.console().env()), shell.settings().cluster());
         List<String> names =
                 dir.endpoints().nodes().stream().map(Endpoints.Node::name).toList();
-        if (node != null && NodeSelector.isRoleSelector(node)) {
-            node = NodeProcessCommand.selectNodes(shell, dir, List.of(node))
-                    .nodes()
-                    .get(0)
-                    .name();
-        }
-        if (node != null && !names.contains(node)) {
+        List<String> selected = node == null ? names : List.of(node);
+        if (node != null && (NodeSelector.isRoleSelector(node) || NodeSelector.isZoneSelector(node))) {
+            selected = NodeProcessCommand.selectNodes(shell, dir, selected).nodes().stream()
+                    .map(Topology.Node::name)
+                    .toList();
+        } else if (node != null && !names.contains(node)) {
             throw UserException.usage(
                     "Cluster '" + dir.name() + "' has no node '" + node + "'." + CliText.didYouMean(node, names),
                     CliText.formatNodeList(names));
         }
         Map<LogTail, String> tails = new LinkedHashMap<>();
         List<String[]> lines = new ArrayList<>();
-        for (String name : node == null ? names : List.of(node)) {
+        for (String name : selected) {
             for (Path file : List.of(NodeLauncher.jvmOutputFile(dir, name), NodeLauncher.logFile(dir, name))) {
                 LogTail tail = new LogTail(file);
                 tails.put(tail, name);

@@ -65,7 +65,8 @@ public final class NodeProcessCommand implements Callable<Integer> {
     @Parameters(
             paramLabel = "NODE",
             arity = "1..*",
-            description = "Nodes by name, all, or random; leader, if one node leads all groups that store keys; "
+            description = "Nodes by name, zone:NAME, all, or random; "
+                    + "leader, if one node leads all groups that store keys; "
                     + "leader:GROUP or follower:GROUP, where GROUP is a group's name or "
                     + "a shard's number; leader-of:KEY or follower-of:KEY.")
     private List<String> selectors;

@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import kvctl.cli.core.monitor.NodeState;
+import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.options.TildeExpansion;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.MessageWrapper;
@@ -297,6 +298,7 @@ public final class ReplCompleter implements Completer {
             }
             case "NODE" -> {
                 addNodeCandidates(candidates);
+                addZoneCandidates("", candidates);
                 addLeaderSelectorCandidates("", partial, candidates);
             }
             case "GROUP NODE", "NODE NAME", "FROM", "TO" -> addNodeCandidates(candidates);
@@ -376,7 +378,25 @@ public final class ReplCompleter implements Completer {
                     .forEach(node -> addLiteralCandidates(
                             candidates, prefix + node.info().name()));
             addLeaderSelectorCandidates(prefix, partial, candidates);
+            // A hyphen in the zone name that is being typed does not separate the endpoints either.
+            int zoneStart = partial.lastIndexOf(NodeSelector.ZONE_PREFIX);
+            if (zoneStart >= 0 && zoneStart < end) {
+                addZoneCandidates(partial.substring(0, zoneStart), candidates);
+            }
+            addZoneCandidates(prefix, candidates);
             addLiteralCandidates(candidates, prefix + "all");
+        }
+    }
+
+    private void addZoneCandidates(String prefix, List<Candidate> candidates) {
+        ClusterView view = cluster.view();
+        if (view != null) {
+            view.map().nodes().stream()
+                    .map(ShardMap.Node::zone)
+                    .filter(zone -> !zone.isEmpty())
+                    .distinct()
+                    .forEach(zone -> candidates.add(createCandidate(
+                            prefix + NodeSelector.ZONE_PREFIX + zone, "nodes", "the nodes of zone " + zone)));
         }
     }
 

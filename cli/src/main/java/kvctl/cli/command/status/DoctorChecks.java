@@ -15,7 +15,9 @@ import java.util.function.BinaryOperator;
 import java.util.stream.Collectors;
 import kvctl.cli.core.diagnosis.Diagnosis;
 import kvctl.cli.core.diagnosis.DiagnosisText;
+import kvctl.cli.core.diagnosis.DomainDiagnosis;
 import kvctl.cli.core.diagnosis.GroupDiagnosis;
+import kvctl.cli.core.diagnosis.IdleNodes;
 import kvctl.cli.core.diagnosis.NodeCondition;
 import kvctl.cli.core.diagnosis.NodeDiagnosis;
 import kvctl.cli.core.syntax.CliText;
@@ -120,6 +122,8 @@ final class DoctorChecks {
         DoctorChecks checks = new DoctorChecks(local, samples);
         checks.checkNodes(view, diagnosis);
         checks.checkGroups(view, diagnosis);
+        checks.checkFailureDomains(diagnosis);
+        checks.checkIdleNodes(view);
         checks.checkPeerConnections(diagnosis);
         checks.checkFilePermissions();
         checks.checkDiskSpace(view, diagnosis);
@@ -330,6 +334,38 @@ final class DoctorChecks {
         }
     }
 
+    private void checkFailureDomains(Diagnosis diagnosis) {
+        currentCheck = "domains";
+        DomainDiagnosis domains = diagnosis.domains();
+        String sentence = domains.describe();
+        if (sentence != null && domains.survivesAnyLoss()) {
+            addFinding(OK, null, sentence, null);
+        } else if (sentence != null) {
+            String remedy = domains.remedy(describe(diagnosis));
+            addFinding(
+                    WARNING,
+                    null,
+                    sentence,
+                    remedy != null ? remedy : formatSuggestedCommand("status") + " shows which replicas are missing.");
+        }
+    }
+
+    /** Warns of nodes that store no data. The commands that use them would wait for a node that does not respond. */
+    private void checkIdleNodes(ClusterView view) {
+        currentCheck = "placement";
+        IdleNodes idle = IdleNodes.of(view.map());
+        if (!idle.names().isEmpty() && view.upNodeCount() == view.nodes().size()) {
+            String commands = idle.commands().stream()
+                    .map(command -> "\n" + local.commandPrefix() + " " + command)
+                    .collect(Collectors.joining());
+            addFinding(
+                    WARNING,
+                    null,
+                    idle.description(),
+                    commands.isEmpty() ? null : "To use more of the nodes, run:" + commands);
+        }
+    }
+
     private void checkPeerConnections(Diagnosis diagnosis) {
         currentCheck = "links";
         // A link is also refused if one end has lost its disk, which has already been reported.
@@ -440,6 +476,13 @@ final class DoctorChecks {
                         name + " has only " + free + " free, and holds " + ByteSizeFormat.format(store.bytes()) + ".",
                         advice);
             }
+        }
+        for (int nodeId : diagnosis.slowDiskNodeIds()) {
+            addFinding(
+                    WARNING,
+                    view.map().nodeName(nodeId),
+                    describe(diagnosis).describeSlowDisk(nodeId),
+                    "Check the disk, and what else uses it.");
         }
         if (view.upNodeCount() > 0) {
             addOkResultIfNoFindings("Each node has at least " + ByteSizeFormat.format(minFreeBytes) + " free.");

@@ -18,6 +18,7 @@ import kvctl.cluster.view.ClusterView;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
+import org.jspecify.annotations.Nullable;
 
 /** Prints the nodes for {@code status}, as a table for people or as records for scripts. */
 final class NodeStatusPrinter {
@@ -37,6 +38,7 @@ final class NodeStatusPrinter {
                 Column.ofText("state"),
                 Column.ofText("role"),
                 Column.ofText("behind"),
+                Column.ofText("zone"),
                 Column.ofText("addr").withHeading("ADDRESS"),
                 Column.ofByteSize("data_bytes", "DATA").asOptional(),
                 Column.ofText("version").asOptional())) {
@@ -54,11 +56,16 @@ final class NodeStatusPrinter {
                         condition.word(),
                         node.isUp() ? describeRole(node, leads) : null,
                         lag == 0 ? null : lag + (lag == 1 ? " entry" : " entries"),
+                        zoneOf(node),
                         row.address(),
                         row.dataBytes(),
                         versions.get(node.info().nodeId()));
             }
         }
+    }
+
+    private static @Nullable String zoneOf(ClusterView.Node node) {
+        return node.info().zone().isEmpty() ? null : node.info().zone();
     }
 
     /** Returns the groups that a responding node leads or, if there are none, the roles of its replicas. */
@@ -77,7 +84,12 @@ final class NodeStatusPrinter {
 
     /** Prints one row per node in a machine-readable format. */
     void printRecords(ClusterView view, Map<Integer, String> versions) {
-        try (RowWriter rows = shell.openRowWriter("status", recordColumns())) {
+        boolean hasZones = view.nodes().stream().anyMatch(node -> zoneOf(node) != null);
+        List<Column> columns = new ArrayList<>(List.of(recordColumns()));
+        if (hasZones) {
+            columns.add(Column.ofText("zone"));
+        }
+        try (RowWriter rows = shell.openRowWriter("status", columns.toArray(Column[]::new))) {
             for (ClusterView.Node node : view.nodes()) {
                 NodeRow row = NodeRow.forNode(view, node);
                 List<Object> cells = new ArrayList<>(Arrays.asList(
@@ -95,6 +107,9 @@ final class NodeStatusPrinter {
                 cells.addAll(groupNamesByReplicaRole(view, node));
                 String version = versions.get(node.info().nodeId());
                 cells.addAll(Arrays.asList(NodeRow.versionNumber(version), version));
+                if (hasZones) {
+                    cells.add(zoneOf(node));
+                }
                 rows.writeRow(List.of(), cells.toArray());
             }
         }

@@ -3,9 +3,11 @@ package kvctl.cli.command.status;
 import java.util.Comparator;
 import java.util.Map;
 import kvctl.cli.core.diagnosis.Diagnosis;
+import kvctl.cli.core.diagnosis.DomainDiagnosis;
 import kvctl.cli.core.diagnosis.GroupDiagnosis;
 import kvctl.cli.core.output.JsonWriter;
 import kvctl.cluster.view.ClusterView;
+import kvctl.node.topology.FailureDomains;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
@@ -42,6 +44,9 @@ final class StatusJsonEncoder {
                     .writeString(row.state().text())
                     .writeFieldName("addr")
                     .writeString(row.address());
+            if (!node.info().zone().isEmpty()) {
+                json.writeFieldName("zone").writeString(node.info().zone());
+            }
             String version = versions.get(node.info().nodeId());
             json.writeFieldName("version")
                     .writeString(NodeRow.versionNumber(version))
@@ -68,7 +73,20 @@ final class StatusJsonEncoder {
         }
         json.endContainer(']').writeFieldName("groups").beginContainer('[');
         diagnosis.groups().forEach(group -> writeGroup(json, view, group.group(), group.state()));
-        return json.endContainer(']').endContainer('}').toString();
+        writeFailureDomains(json.endContainer(']'), diagnosis.domains());
+        return json.endContainer('}').toString();
+    }
+
+    private static void writeFailureDomains(JsonWriter json, DomainDiagnosis domains) {
+        json.writeFieldName("failure_domains").beginContainer('[');
+        for (FailureDomains.Domain domain : domains.zonesAndHosts()) {
+            json.beginContainer('{').writeFieldName("kind").writeString(DomainDiagnosis.kindOf(domain));
+            json.writeFieldName("name").writeString(domain.name());
+            json.writeFieldName("needed_by").beginContainer('[');
+            domains.groupsThatNeed(domain).forEach(json::writeString);
+            json.endContainer(']').endContainer('}');
+        }
+        json.endContainer(']');
     }
 
     /** Writes the JSON fields that only a responding node has. */
@@ -84,6 +102,7 @@ final class StatusJsonEncoder {
         lag.writeFieldName("data_bytes").writeNumber(row.dataBytes());
         json.writeFieldName("rss_bytes").writeNumber(node.status().rssBytes());
         writeStoreStats(json, node.status().store());
+        json.writeFieldName("slow_disk").writeBoolean(node.status().hasSlowDisk());
         json.writeFieldName("uptime_ms").writeNumber(node.status().uptimeMs());
         json.writeFieldName("incarnation").writeNumericId(node.status().incarnation());
         if (expiry != null) {

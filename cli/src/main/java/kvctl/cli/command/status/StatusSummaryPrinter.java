@@ -42,9 +42,14 @@ final class StatusSummaryPrinter {
         if (shell.isTableOutput()) {
             shell.console().println("");
             printAvailability(target);
+            String tolerance = text.domainTolerance();
+            if (tolerance != null) {
+                printProblem(tolerance);
+            }
         }
         List<String> wiped = WipedNodeDetector.findWipedNodes(view, target.dir());
         text.causesExcept(wiped).forEach(this::printProblem);
+        diagnosis.slowDiskNodeIds().forEach(id -> printProblem(text.describeSlowDisk(id)));
         wiped.forEach(node -> printProblem(WipedNodeDetector.dataLossMessageWithHint(node)));
         if (shell.isTableOutput() && !view.map().isOfPrograms()) {
             view.groups().forEach(this::printBlockedReplicaMove);

@@ -185,6 +185,15 @@ public final class Diagnosis {
                 .orElse(null);
     }
 
+    public DomainDiagnosis domains() {
+        return new DomainDiagnosis(this);
+    }
+
+    /** Returns the nodes whose disk has stayed much slower than those of their peers. */
+    public List<Integer> slowDiskNodeIds() {
+        return nodeIds(NodeReport::hasSlowDisk);
+    }
+
     /** Returns the sides into which the responding nodes are divided. Without a partition there is at most one. */
     public List<List<Integer>> sides() {
         return sides;

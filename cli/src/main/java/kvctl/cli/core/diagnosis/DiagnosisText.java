@@ -274,14 +274,32 @@ public final class DiagnosisText {
                 : "majority of " + (groups.size() == diagnosis.groups().size() ? "every group" : groupNames(groups));
     }
 
-    /** Returns the availability followed by the causes, or nothing if the cluster is healthy. */
+    /** Returns the availability and the causes unless the cluster is healthy, followed by any risks. */
     public List<String> problemSummary() {
         List<String> sentences = new ArrayList<>();
         if (!diagnosis.isHealthy()) {
             sentences.add(availability());
             sentences.addAll(causes());
         }
+        diagnosis.slowDiskNodeIds().forEach(id -> sentences.add(describeSlowDisk(id)));
+        String tolerance = diagnosis.domains().survivesAnyLoss() ? null : domainTolerance();
+        if (tolerance != null) {
+            sentences.add(tolerance);
+        }
         return sentences;
+    }
+
+    /** Returns {@link DomainDiagnosis#describe} followed by the remedy, or null if there is nothing to say. */
+    public @Nullable String domainTolerance() {
+        DomainDiagnosis domains = diagnosis.domains();
+        String sentence = domains.describe();
+        String remedy = sentence == null || domains.survivesAnyLoss() ? null : domains.remedy(this);
+        return remedy == null ? sentence : sentence + " " + remedy;
+    }
+
+    public String describeSlowDisk(int nodeId) {
+        return diagnosis.map().nodeName(nodeId)
+                + " has a slow disk, so it leads no group until the disk has recovered.";
     }
 
     // --- the causes ---

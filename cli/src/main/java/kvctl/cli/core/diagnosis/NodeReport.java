@@ -24,6 +24,7 @@ import org.jspecify.annotations.Nullable;
  * @param disconnectedPeers the ids of the nodes to which it reports no connection
  * @param hasJustStarted whether it may still be opening its connections, so that missing ones prove nothing
  * @param isInMemory whether a restart loses its data
+ * @param hasSlowDisk whether its disk has stayed much slower than those of its peers
  */
 public record NodeReport(
         NodeCondition condition,
@@ -31,7 +32,8 @@ public record NodeReport(
         Map<Integer, Replica> replicas,
         Set<Integer> disconnectedPeers,
         boolean hasJustStarted,
-        boolean isInMemory) {
+        boolean isInMemory,
+        boolean hasSlowDisk) {
     /** The time within which a node that has started is connected to all peers that it can reach. */
     public static final long CONNECT_TIME_MS = 3_000;
 
@@ -56,7 +58,7 @@ public record NodeReport(
 
     /** Returns the report of a node that does not respond. */
     public static NodeReport ofUnresponsive(NodeCondition condition, NodeRun.@Nullable State process) {
-        return new NodeReport(condition, process, Map.of(), Set.of(), false, false);
+        return new NodeReport(condition, process, Map.of(), Set.of(), false, false, false);
     }
 
     /** Returns the report for the result of a status request. */
@@ -78,7 +80,8 @@ public record NodeReport(
                 replicas,
                 disconnectedPeers,
                 status.uptimeMs() > 0 && status.uptimeMs() < CONNECT_TIME_MS,
-                !status.store().lasts());
+                !status.store().lasts(),
+                status.hasSlowDisk());
     }
 
     /** Returns the condition of a node that responds. */
@@ -103,6 +106,7 @@ public record NodeReport(
     }
 
     NodeReport withCondition(NodeCondition newCondition, Map<Integer, Replica> newReplicas) {
-        return new NodeReport(newCondition, process, newReplicas, disconnectedPeers, hasJustStarted, isInMemory);
+        return new NodeReport(
+                newCondition, process, newReplicas, disconnectedPeers, hasJustStarted, isInMemory, hasSlowDisk);
     }
 }

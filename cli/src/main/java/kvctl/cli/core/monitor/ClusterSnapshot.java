@@ -92,7 +92,8 @@ public record ClusterSnapshot(
                     replicas,
                     NodeReport.idsOf(map, health.disconnectedPeers()),
                     health.hasJustStarted(),
-                    false);
+                    false,
+                    health.hasSlowDisk());
         }
     }
 
@@ -102,9 +103,9 @@ public record ClusterSnapshot(
      * @param disconnectedPeers the names of the nodes to which it reports no connection
      * @param hasJustStarted whether it may still be opening its connections, so that missing ones prove nothing
      */
-    public record Health(boolean isFull, List<String> disconnectedPeers, boolean hasJustStarted) {
+    public record Health(boolean isFull, List<String> disconnectedPeers, boolean hasJustStarted, boolean hasSlowDisk) {
         /** The health of a node that has not been asked. Only injected faults count as blocking its links. */
-        public static final Health UNKNOWN = new Health(false, List.of(), true);
+        public static final Health UNKNOWN = new Health(false, List.of(), true, false);
     }
 
     public ClusterSnapshot(

@@ -188,7 +188,10 @@ final class NodePoller {
                 || latest.uptimeMs() > 0 && latest.uptimeMs() < SETTLE_TIME_MS
                 || sinceMs != null && Math.abs(diagnostics.nowMs() - sinceMs) < SETTLE_TIME_MS;
         ClusterSnapshot.Health health = new ClusterSnapshot.Health(
-                latest != null && latest.store().isFull(), disconnectedPeers, hasJustStarted);
+                latest != null && latest.store().isFull(),
+                disconnectedPeers,
+                hasJustStarted,
+                latest != null && latest.hasSlowDisk());
         return new ClusterSnapshot.ObservedNode(state, diagnostics, faults, shards, entries, migrations, health);
     }
 }

@@ -34,6 +34,11 @@ public final class LiveClusterInfo implements NodeSelector.ClusterInfo {
         return map.nodes().stream().map(ShardMap.Node::name).toList();
     }
 
+    @Override
+    public String zoneOf(String node) {
+        return NodeSelector.requireNode(map, node).zone();
+    }
+
     /**
      * Returns the id of a node.
      *

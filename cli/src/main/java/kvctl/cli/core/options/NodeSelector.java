@@ -21,6 +21,7 @@ import org.jspecify.annotations.Nullable;
  * Resolves node selector expressions to node names. A selector is one of:
  * <ul>
  * <li>a node name, {@code all} or {@code random};
+ * <li>{@code zone:NAME}, for all nodes of a zone;
  * <li>{@code leader}, if one node leads all data groups;
  * <li>{@code leader:GROUP} or {@code follower:GROUP}, where GROUP is a group name ({@code controller} for the
  *     controller) or the number of one of the group's shards;
@@ -30,6 +31,8 @@ import org.jspecify.annotations.Nullable;
  * <p>{@code leader(GROUP)} is equivalent to {@code leader:GROUP}, but needs quotes in a system shell.
  */
 public final class NodeSelector {
+    public static final String ZONE_PREFIX = "zone:";
+
     private static final Pattern ROLE_SELECTOR =
             Pattern.compile("(leader|follower)(?:\\((?<old>[^()]*)\\)|:(?<group>.*)|-of:(?<key>.*))", Pattern.DOTALL);
 
@@ -41,12 +44,15 @@ public final class NodeSelector {
             Pattern.compile("(?:leader|follower)-of:(?:(?:'[^']*'|\"[^\"]*\")(?=\\s*(?:,|$))|[^,]*)|[^,\\s]+");
 
     /**
-     * The cluster information that is needed to resolve selectors. All methods except {@link #nodeNames} may have to
-     * query the nodes.
+     * The cluster information that is needed to resolve selectors. All methods except {@link #nodeNames} and {@link #zoneOf}
+     * may have to query the nodes.
      */
     public interface ClusterInfo {
         /** Returns the names of all nodes in the order in which the cluster lists them. */
         List<String> nodeNames();
+
+        /** Returns the zone of a node, or an empty string if it has none. */
+        String zoneOf(String node);
 
         ShardMap shardMap();
 
@@ -71,6 +77,12 @@ public final class NodeSelector {
             @Override
             public List<String> nodeNames() {
                 return topology.present().stream().map(Topology.Node::name).toList();
+            }
+
+            @Override
+            public String zoneOf(String node) {
+                // The shard map that is used if no node responds does not have the nodes that were added later.
+                return topology.node(node).settings().zone();
             }
 
             @Override
@@ -125,6 +137,36 @@ public final class NodeSelector {
         return ROLE_SELECTOR.matcher(selector).matches();
     }
 
+    /** Returns whether the selector has the form {@code zone:NAME}. The zone may not exist. */
+    public static boolean isZoneSelector(String selector) {
+        return selector.matches(ZONE_PREFIX + "[^:]*");
+    }
+
+    /** Returns a selector for each zone of the cluster. */
+    public List<String> zoneSelectors() {
+        return cluster.nodeNames().stream()
+                .map(cluster::zoneOf)
+                .filter(zone -> !zone.isEmpty())
+                .distinct()
+                .map(zone -> ZONE_PREFIX + zone)
+                .toList();
+    }
+
+    private List<String> resolveZone(String selector) {
+        String zone = selector.substring(ZONE_PREFIX.length());
+        List<String> known = zoneSelectors();
+        if (!known.contains(selector)) {
+            throw UserException.usage(
+                    "There is no zone '" + zone + "'.",
+                    known.isEmpty()
+                            ? "no node has a zone; the topology file sets one, as in n1: {zone: a}"
+                            : "use one of " + String.join(", ", known));
+        }
+        return cluster.nodeNames().stream()
+                .filter(node -> cluster.zoneOf(node).equals(zone))
+                .toList();
+    }
+
     /**
      * Resolves a single selector to node names.
      *
@@ -134,6 +176,9 @@ public final class NodeSelector {
         List<String> all = cluster.nodeNames();
         if (all.contains(selector)) {
             return List.of(selector);
+        }
+        if (isZoneSelector(selector)) {
+            return resolveZone(selector);
         }
         if (isRoleSelector(selector)) {
             ShardMap.Group group = resolveGroupOfSelector(cluster.shardMap(), selector);
@@ -153,11 +198,16 @@ public final class NodeSelector {
                     "'" + selector + "' is a group, not a node.",
                     "for one of its nodes, write leader:" + selector + " or follower:" + selector);
         }
+        if (zoneSelectors().contains(ZONE_PREFIX + selector)) {
+            return UserException.usage(
+                    "'" + selector + "' is a zone, not a node.", "for its nodes, write " + ZONE_PREFIX + selector);
+        }
         String quotingHint =
                 argument.contains("-of:") ? "; quote a key that contains a comma: 'leader-of:\"a,b\"'" : "";
         return UserException.usage(
                 CliText.unknownNodeMessage(selector, cluster.nodeNames()),
-                CliText.formatNodeList(cluster.nodeNames()) + "; or all, random, leader:GROUP or leader-of:KEY"
+                CliText.formatNodeList(cluster.nodeNames()) + "; or all, random, "
+                        + (zoneSelectors().isEmpty() ? "" : "zone:NAME, ") + "leader:GROUP or leader-of:KEY"
                         + quotingHint);
     }
 

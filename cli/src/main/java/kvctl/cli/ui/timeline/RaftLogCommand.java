@@ -65,7 +65,7 @@ public final class RaftLogCommand implements Callable<Integer> {
             index = "1",
             arity = "0..1",
             paramLabel = "NODE",
-            description = "Names separated by commas, or leader:GROUP (default: all nodes).")
+            description = "Names separated by commas, zone:NAME or leader:GROUP (default: all nodes).")
     private @Nullable String node;
 
     @Option(

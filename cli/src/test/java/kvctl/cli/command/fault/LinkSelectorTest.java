@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.stream.Collectors;
@@ -57,6 +58,31 @@ class LinkSelectorTest {
         Set<LinkSelector.Link> parsed = links.parse(List.of(expressions.split(" ")));
         assertThat(links.format(parsed)).isEqualTo(formatted);
         assertThat(links.parse(List.of(formatted.replace("'", "").split(" ")))).isEqualTo(parsed);
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = ';',
+            value = {
+                "zone:a>b1; a1,a2>b1",
+                "zone:a-b1; a1,a2-b1",
+                "zone:eu-west; b1",
+                "zone:dc-a1; c1",
+                "zone:eu-west-zone:a; b1-a1,a2",
+                "zone:a zone:eu-west; a1,a2-b1",
+            })
+    void zoneStandsForItsNodes(String withZones, String withNames) {
+        LinkSelector links = selectorFor("a1", "a2", "b1", "c1");
+        assertThat(links.parse(List.of(withZones.split(" ")))).isEqualTo(links.parse(List.of(withNames)));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"zone:x", "zone:eu-east", "zone:x-a1", "a1>zone:x", "zone:"})
+    void unknownZoneIsRejectedWithListOfZones(String link) {
+        assertThatThrownBy(() -> selectorFor("a1", "b1").parse(List.of(link)))
+                .hasMessageStartingWith("There is no zone")
+                .isInstanceOfSatisfying(
+                        UserException.class, e -> assertThat(e.hint()).isEqualTo("use one of zone:a, zone:eu-west"));
     }
 
     @Test
@@ -153,6 +179,12 @@ class LinkSelectorTest {
             @Override
             public List<String> nodeNames() {
                 return all;
+            }
+
+            @Override
+            public String zoneOf(String node) {
+                return Map.of("a1", "a", "a2", "a", "b1", "eu-west", "c1", "dc-a1")
+                        .getOrDefault(node, "");
             }
 
             @Override

@@ -52,6 +52,8 @@ final class DoctorCommandTest {
     private List<FileFlaw> permissionProblems = List.of();
     private boolean sendsHealthReport = true;
     private boolean hasSingleController;
+    private boolean hasSlowDisk;
+    private String firstHost = "db1";
 
     private List<DoctorFinding> runChecks() {
         List<ShardMap.Node> mapNodes = new ArrayList<>();
@@ -75,8 +77,10 @@ final class DoctorCommandTest {
                     0,
                     id == 1 ? store : STORE_WITH_FREE_SPACE,
                     List.of(replica),
+                    List.of(),
+                    id == 1 && hasSlowDisk,
                     List.of());
-            mapNodes.add(new ShardMap.Node(id, name, "db" + id, 7101));
+            mapNodes.add(new ShardMap.Node(id, name, id == 1 ? firstHost : "db" + id, 7101));
             nodes.add(new ClusterView.Node(mapNodes.get(id - 1), status, null));
             if (id > 1 || sendsHealthReport) {
                 samples.put(
@@ -131,6 +135,7 @@ final class DoctorCommandTest {
                 .containsExactly(
                         "nodes",
                         "groups",
+                        "domains",
                         "links",
                         "folders",
                         "disk",
@@ -142,6 +147,22 @@ final class DoctorCommandTest {
                         "versions",
                         "faults",
                         "backup");
+    }
+
+    @Test
+    void warnsOfSlowDisk() {
+        hasSlowDisk = true;
+        assertThat(warningsAndProblemsAsText())
+                .containsExactly(
+                        "warning disk: n1 has a slow disk, so it leads no group until the disk has recovered.");
+    }
+
+    @Test
+    void warnsOfHostThatHoldsMajority() {
+        firstHost = "db2";
+        assertThat(warningsAndProblemsAsText())
+                .containsExactly(
+                        "warning domains: The cluster would not survive the loss of host db2 (needed by every group).");
     }
 
     @Test
@@ -284,7 +305,7 @@ final class DoctorCommandTest {
                 .anyMatch(line -> line.startsWith("problem  folders       /var/lib/kvctl/my "))
                 .anyMatch(line -> line.strip().startsWith("sudo chown -R kvctl "));
         assertThat(renderFindings(new TestConsole(), OutputFormat.TSV).lines())
-                .hasSize(14)
+                .hasSize(15)
                 .startsWith("level\tcheck\tnode\tfinding\tadvice", "ok\tnodes\t\tAll 3 nodes respond.\t");
         assertThat(renderFindings(new TestConsole(), OutputFormat.JSON))
                 .startsWith("{\"schema\":\"kvctl/doctor/1\",\"rows\":[")

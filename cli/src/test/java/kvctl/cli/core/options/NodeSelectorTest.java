@@ -45,6 +45,29 @@ class NodeSelectorTest {
     }
 
     @Test
+    void zoneSelectsItsCurrentNodesWhileNoNodeResponds() {
+        Topology topology = Topology.parse("zones.yaml", """
+                cluster: zones
+                nodes:
+                  n1: {zone: a}
+                  n2: {zone: b}
+                  n3: {zone: a, removed: true}
+                  n4: {zone: a, added: true}
+                """);
+        NodeSelector selector = new NodeSelector(
+                NodeSelector.clusterInfoFromStatuses(new Survey(Map.of(), null), topology), new SplittableRandom(1));
+        assertThat(selectUsingSelector(selector, "zone:a")).containsExactly("n1", "n4");
+        assertThatThrownBy(() -> selectUsingSelector(selector, "a")).hasMessage("'a' is a zone, not a node.");
+    }
+
+    @Test
+    void zoneIsRejectedIfNoNodeHasOne() {
+        assertThatThrownBy(() -> select("zone:a"))
+                .isInstanceOfSatisfying(
+                        UserException.class, e -> assertThat(e.hint()).startsWith("no node has a zone"));
+    }
+
+    @Test
     void leaderWithoutGroupSelectsNodeThatLeadsAllDataGroups() {
         Survey oneLeader = createNodeStatusResponses(Map.of("g1", "n3", "g2", "n3"), List.of("n1", "n2", "n3", "n5"));
         NodeSelector selector =

@@ -1,0 +1,165 @@
+package kvctl.cli.command.status;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import kvctl.cli.FakeNode;
+import kvctl.cli.TestConsole;
+import kvctl.cli.core.diagnosis.Diagnosis;
+import kvctl.cli.core.diagnosis.DiagnosisText;
+import kvctl.cli.core.output.OutputFormat;
+import kvctl.cli.core.shell.ClusterDiagnoser;
+import kvctl.cli.core.shell.GlobalSettings;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.shell.Target;
+import kvctl.client.Credentials;
+import kvctl.client.KvClient;
+import kvctl.cluster.view.ClusterView;
+import kvctl.node.topology.Topology;
+import kvctl.protocol.NodeStatus;
+import kvctl.protocol.ShardMap;
+import org.junit.jupiter.api.Test;
+
+/** Tests what {@code status}, {@code doctor} and the live views say about zones, hosts, slow disks and idle nodes. */
+final class FailureDomainStatusTest {
+    private static final String ZONES = """
+            nodes: {a1: {zone: a}, a2: {zone: a}, b1: {zone: b}, b2: {zone: b}, c1: {zone: c}, c2: {zone: c}}
+            """;
+
+    private List<String> down = List.of();
+    private String slow = "";
+
+    /** Creates a view in which each group is led by the first of its members that is up. */
+    private ClusterView viewOf(String topology) {
+        ShardMap map = Topology.parse("test.yaml", "cluster: test\n" + topology).shardMap();
+        List<ClusterView.Node> nodes = new ArrayList<>();
+        for (ShardMap.Node node : map.nodes()) {
+            int id = node.nodeId();
+            List<NodeStatus.Replica> replicas = map.groups().stream()
+                    .filter(group -> group.nodeIds().contains(id))
+                    .map(group -> replicaOf(map, group, id))
+                    .toList();
+            boolean isSlow = node.name().equals(slow);
+            NodeStatus status = new NodeStatus(
+                    id,
+                    node.name(),
+                    id,
+                    60_000,
+                    1,
+                    0,
+                    0,
+                    FakeNode.STORE_STATUS,
+                    replicas,
+                    List.of(),
+                    isSlow,
+                    List.of());
+            nodes.add(
+                    down.contains(node.name())
+                            ? new ClusterView.Node(node, null, KvClient.failure(new IOException("refused")))
+                            : new ClusterView.Node(node, status, null));
+        }
+        return new ClusterView(map, nodes);
+    }
+
+    private NodeStatus.Replica replicaOf(ShardMap map, ShardMap.Group group, int nodeId) {
+        int leaderId = group.nodeIds().stream()
+                .filter(id -> !down.contains(map.nodeName(id)))
+                .findFirst()
+                .orElse(0);
+        String role = leaderId == nodeId ? "leader" : "follower";
+        return new NodeStatus.Replica(group.groupId(), group.name(), role, 1, leaderId, 9, 9, 9, 1, 5, 2, List.of());
+    }
+
+    private String status(String topology, OutputFormat format) {
+        TestConsole kv = new TestConsole();
+        Target target = new Target("test", "id", List.of("127.0.0.1:7101"), null, Credentials.NONE);
+        try (Shell shell =
+                new Shell(kv.console(), GlobalSettings.fromEnvironment(Map.of()).withFormat(format))) {
+            new StatusOverviewCommand(shell).printStatus(viewOf(topology), Map.of(), target);
+        }
+        return kv.out();
+    }
+
+    private String status(String topology) {
+        return status(topology, OutputFormat.TABLE).replaceAll("\\s+", " ");
+    }
+
+    private List<String> liveSummary(String topology) {
+        return new DiagnosisText(new ClusterDiagnoser(null, false).diagnose(viewOf(topology), Map.of()), "")
+                .problemSummary();
+    }
+
+    @Test
+    void oneHostWithoutZonesMentionsNeither() {
+        assertThat(status("nodes: 6")).doesNotContainIgnoringCase("zone").doesNotContain("survive");
+        assertThat(status("nodes: 6", OutputFormat.TSV)).contains("\tbuild\n");
+    }
+
+    @Test
+    void spreadGroupsSurviveLossOfAnyZone() {
+        assertThat(status(ZONES)).contains("ZONE", "The cluster would survive the loss of any one zone.");
+        assertThat(status(ZONES, OutputFormat.TSV)).contains("\tbuild\tzone\n").endsWith("\tc\n");
+        assertThat(liveSummary(ZONES)).isEmpty();
+    }
+
+    @Test
+    void zoneWithMajorityOrHalfOfGroupIsNamed() {
+        String topology = ZONES + "groups: {g1: [a1, a2, b1], g2: [a1, b1, c1, c2]}";
+        String sentence = "The cluster would not survive the loss of zone a (needed by g1) or zone c (needed by g2). ";
+        assertThat(status(topology)).contains(sentence + "'kvctl rebalance' spreads the replicas.");
+        assertThat(liveSummary(topology)).containsExactly(sentence + "'rebalance' spreads the replicas.");
+        assertThat(status(topology, OutputFormat.JSON))
+                .contains("\"zone\":\"b\"", "{\"kind\":\"zone\",\"name\":\"a\",\"needed_by\":[\"g1\"]}");
+    }
+
+    @Test
+    void rebalanceIsNotSuggestedIfDomainsAreTooFew() {
+        assertThat(status("nodes: {n1: {host: x}, n2: {host: x}, n3: {host: y}}"))
+                .contains("loss of host x (needed by every group). It needs more hosts.");
+        assertThat(status(ZONES + "groups: {g1: [a1, b1, c1, c2]}")).contains("It needs more zones.");
+    }
+
+    @Test
+    void nodesThatAreDownCountAsLost() {
+        down = List.of("a1", "a2");
+        assertThat(status(ZONES))
+                .contains("would not survive the additional loss of zone b or zone c (needed by every group).")
+                .doesNotContain("rebalance", "more zones");
+        down = List.of("a1", "a2", "b1", "b2");
+        assertThat(status(ZONES)).doesNotContain("survive");
+    }
+
+    @Test
+    void doctorNotesIdleNodesWithoutFailing() {
+        assertThat(doctorFindings("nodes: 6", "placement")).isEmpty();
+        assertThat(doctorFindings("nodes: 9", "placement")).singleElement().satisfies(finding -> {
+            assertThat(finding.level()).isEqualTo(DoctorFinding.Level.WARNING);
+            assertThat(finding.text()).isEqualTo("n7, n8 and n9 store no data.");
+            assertThat(finding.advice()).contains("\nkvctl join g3");
+        });
+        down = List.of("n9");
+        assertThat(doctorFindings("nodes: 9", "placement")).isEmpty();
+    }
+
+    private List<DoctorFinding> doctorFindings(String topology, String check) {
+        ClusterView view = viewOf(topology);
+        DoctorChecks.LocalDiagnostics local = new DoctorChecks.LocalDiagnostics(
+                "test", "kvctl", "0.1.0", 0, false, Map.of(), List.of(), List.of(), null);
+        Diagnosis diagnosis = new ClusterDiagnoser(null, false).diagnose(view, Map.of());
+        return DoctorChecks.runAll(local, view, diagnosis, Map.of(), Map.of(), Map.of()).stream()
+                .filter(finding -> finding.check().equals(check))
+                .toList();
+    }
+
+    @Test
+    void nodeWithSlowDiskIsNamed() {
+        slow = "n3";
+        String sentence = "n3 has a slow disk, so it leads no group until the disk has recovered.";
+        assertThat(status("nodes: 3")).contains(sentence);
+        assertThat(liveSummary("nodes: 3")).containsExactly(sentence);
+        assertThat(status("nodes: 3", OutputFormat.JSON)).containsOnlyOnce("\"slow_disk\":true");
+    }
+}
