@@ -36,3 +36,4 @@ ack: quorum
 storage: xodus
 redis: proxy
 answer_within: 1500ms
+replace_after: 10m

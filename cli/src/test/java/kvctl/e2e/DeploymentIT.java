@@ -5,14 +5,19 @@ import static kvctl.e2e.OperatorMachine.fromOutput;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
@@ -103,6 +108,9 @@ final class DeploymentIT {
                         DEPLOYMENT,
                         "kvctl topology export -f team.yaml --format systemd --hosts n1=db1:7101,n2=db2:7101,n3=db3:7101 --out ."));
         operator.run(fromOutput(steps, "cluster certs"));
+        if (System.getProperty("kvctl.old") != null) {
+            editTopology(text -> text.replace("replace_after: 10m\n", "")); // Older releases reject this setting.
+        }
         Path executable = Files.createDirectory(temp.resolve("release")).resolve("kvctl");
         Path firstRelease = Path.of(System.getProperty("kvctl.old", BuildArtifacts.COMMAND.toString()));
         Files.copy(firstRelease, executable, StandardCopyOption.COPY_ATTRIBUTES);
@@ -261,6 +269,49 @@ final class DeploymentIT {
         }
         awaitAllStarted();
         operator.run(fromOutput(steps, "restore rest.backup"));
+    }
+
+    @Test
+    void replicasOfALostMachineAreReplacedWithoutACommand() throws Exception {
+        Files.writeString(operator.resolve("team.yaml"), "cluster: team\nnodes: 4\nreplace_after: 5s\n");
+        String steps = operator.run(
+                "kvctl topology export -f team.yaml --format systemd --hosts n1=db1:7101,n2=db2,n3=db3,n4=db4 --out .");
+        operator.run(fromOutput(steps, "cluster certs"));
+        for (int host = 1; host <= HOST_COUNT; host++) {
+            members.put("n" + host, machines.get(host));
+            installAndStart("n" + host, ".", systemctlCommands("n" + host), BuildArtifacts.COMMAND);
+        }
+        operator.run("export KVCTL_CLUSTER=db3:7103,db4:7104 KVCTL_TLS=certs KVCTL_TOKENS=certs");
+        awaitAllStarted();
+        operator.startLoad("db1:7101,db3:7103,db4:7104", "certs", "load");
+        assertThat(fetchNodesOfGroups()).hasSize(3).allMatch(nodes -> nodes.contains("n1"));
+
+        hosts.disconnect(1);
+        machines.get(1).destroy();
+        await().atMost(Duration.ofMinutes(2))
+                .untilAsserted(() -> assertThat(fetchNodesOfGroups()).containsOnly(Set.of("n2", "n3", "n4")));
+        operator.run("kvctl wait migrated");
+
+        // Only a fully replicated cluster survives the loss of another machine.
+        machines.get(2).destroy();
+        operator.awaitWrite();
+        int appends = operator.stopLoad();
+        assertThat(operator.run("kvctl get load").strip())
+                .isEqualTo(
+                        IntStream.rangeClosed(1, appends).mapToObj(i -> i + ";").collect(Collectors.joining()));
+        operator.run("kvctl scan '' --count && kvctl query");
+    }
+
+    /** Returns the nodes of each group, including the controller. */
+    private List<Set<String>> fetchNodesOfGroups() throws Exception {
+        List<Set<String>> groups = new ArrayList<>();
+        String status = operator.run("kvctl status -o json 2>/dev/null || true");
+        for (JsonNode group : new ObjectMapper().readTree(status).path("groups")) {
+            Set<String> nodes = new TreeSet<>();
+            group.path("replicas").forEach(node -> nodes.add(node.asText()));
+            groups.add(nodes);
+        }
+        return groups;
     }
 
     /**

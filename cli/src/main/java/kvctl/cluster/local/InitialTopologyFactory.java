@@ -5,7 +5,7 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.stream.IntStream;
+import kvctl.node.topology.FailureDomains;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.ShardMap;
 
@@ -40,7 +40,7 @@ public final class InitialTopologyFactory {
         List<Topology.Node> present = currentMap.nodes().stream()
                 .sorted(Comparator.comparingInt(ShardMap.Node::nodeId))
                 .map(node -> new Topology.Node(
-                        node.nodeId(), node.name(), node.host(), node.port(), nodeSettings(original, node.nodeId())))
+                        node.nodeId(), node.name(), node.host(), node.port(), nodeSettings(original, node)))
                 .toList();
         List<Topology.Group> groups = new ArrayList<>();
         currentMap.dataGroups().stream()
@@ -51,8 +51,25 @@ public final class InitialTopologyFactory {
                 .buildTopology(original, controller, groups.isEmpty() ? original.groups() : groups);
     }
 
-    private static Topology.Settings nodeSettings(Topology topology, int nodeId) {
-        return topology.node(Math.min(nodeId, topology.nodes().size())).settings();
+    /** Returns the settings of a node, whose zone is the one in the shard map unless the topology gives it one. */
+    private static Topology.Settings nodeSettings(Topology topology, ShardMap.Node node) {
+        Topology.Node listed = topology.present(node.name());
+        String zone = listed == null || listed.settings().zone().isEmpty()
+                ? node.zone()
+                : listed.settings().zone();
+        return withZone(topology.node(Math.min(node.nodeId(), topology.nodes().size())).settings(), zone);
+    }
+
+    /** Returns a copy of the settings with another zone, or with none if that is empty. */
+    public static Topology.Settings withZone(Topology.Settings settings, String zone) {
+        return new Topology.Settings(
+                settings.heapBytes(),
+                settings.snapshotEntries(),
+                settings.snapshotBytes(),
+                settings.heartbeatMs(),
+                settings.electionMs(),
+                settings.faults(),
+                zone);
     }
 
     private Topology buildTopology(Topology original, List<Integer> controller, List<Topology.Group> groups) {
@@ -81,7 +98,7 @@ public final class InitialTopologyFactory {
 
     /**
      * Returns a group's members with their new ids, replacing removed members with the nodes that have the fewest
-     * replicas.
+     * replicas, in other failure domains if possible.
      *
      * @param replicaCounts the number of replicas on each node, indexed by new node id; updated for each replacement
      */
@@ -90,12 +107,13 @@ public final class InitialTopologyFactory {
         if (result.size() == members.size()) {
             return result;
         }
+        FailureDomains domains = FailureDomains.of(nodes.stream()
+                .map(node -> new ShardMap.Node(node.id(), node.name(), node.host(), node.port(), node.settings().zone()))
+                .toList());
+        Map<Integer, Integer> counts = new HashMap<>();
+        nodes.forEach(node -> counts.put(node.id(), replicaCounts[node.id()]));
         while (result.size() < Math.min(members.size(), nodes.size())) {
-            int next = IntStream.rangeClosed(1, nodes.size())
-                    .filter(id -> !result.contains(id))
-                    .boxed()
-                    .min(Comparator.comparingInt(id -> replicaCounts[id]))
-                    .orElseThrow();
+            int next = domains.chooseNode(result, counts);
             result.add(next);
             replicaCounts[next]++;
         }

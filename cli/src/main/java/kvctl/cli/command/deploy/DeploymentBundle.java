@@ -32,6 +32,8 @@ public record DeploymentBundle(Map<String, String> files, boolean hasImage, List
      */
     private static final long OVERHEAD_MIB = 320;
 
+    private static final int DEFAULT_REPLACE_AFTER_MS = 10 * 60_000;
+
     /**
      * Creates a bundle for a container platform by adding the files that all such platforms need: the topology, the
      * Dockerfile and {@code .dockerignore}.
@@ -49,9 +51,10 @@ public record DeploymentBundle(Map<String, String> files, boolean hasImage, List
     /**
      * Returns a copy of the topology for deployment, with each node mapped to its new name and address. Certificate and
      * token paths are cleared, because the platform's configuration supplies them. Fault injection, which a local
-     * cluster allows by default, is disabled.
+     * cluster allows by default, is disabled. Lost nodes are replaced unless the topology says otherwise.
      */
     static Topology toDeploymentTopology(Topology topology, UnaryOperator<Topology.Node> relocation) {
+        Topology.Service service = topology.service();
         return new Topology(
                 topology.cluster(),
                 topology.shards(),
@@ -66,7 +69,17 @@ public record DeploymentBundle(Map<String, String> files, boolean hasImage, List
                         .toList(),
                 topology.controller(),
                 topology.groups(),
-                topology.service().guardedBy("", ""),
+                new Topology.Service(
+                        service.read(),
+                        service.ack(),
+                        service.storage(),
+                        service.redis(),
+                        service.answerMs(),
+                        "",
+                        "",
+                        service.names(),
+                        service.program(),
+                        service.replaceAfterMs() == 0 ? DEFAULT_REPLACE_AFTER_MS : service.replaceAfterMs()),
                 topology.placement());
     }
 

@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
+import kvctl.cluster.local.InitialTopologyFactory;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.BuildInfo;
 import kvctl.text.ExitCode;
@@ -161,10 +162,12 @@ final class KubernetesExporter {
     static DeploymentBundle export(Topology source, String namespace) {
         String name = resourceName(source);
         Topology.Node first = source.nodes().get(0);
+        // The scheduler decides where a pod runs, so the zones of the source do not apply.
+        Topology.Settings settings = InitialTopologyFactory.withZone(first.settings(), "");
         Topology pods = DeploymentBundle.toDeploymentTopology(source, node -> {
             String pod = name + "-" + (node.id() - 1);
             return new Topology.Node(
-                    node.id(), pod, pod + "." + name + "." + namespace + ".svc", first.port(), first.settings());
+                    node.id(), pod, pod + "." + name + "." + namespace + ".svc", first.port(), settings);
         });
         return render(new Topology(
                 pods.cluster(),
@@ -190,7 +193,8 @@ final class KubernetesExporter {
                 settings.tls(),
                 settings.tokens(),
                 List.copyOf(names),
-                settings.program());
+                settings.program(),
+                settings.replaceAfterMs());
     }
 
     private static String resourceName(Topology topology) {

@@ -31,6 +31,7 @@ final class TopologyInitCommand implements Callable<Integer> {
               n1: 127.0.0.1:7101
               n2: 127.0.0.1:7102
               n3: 127.0.0.1:7103
+            # Nodes that can fail together may share a zone, as in { port: 7104, zone: b }.
 
             # Each group stores a share of the keys, with one replica on each of its
             # nodes. It works while a majority of them do. 'groups: 3' lets kvctl choose.
@@ -40,6 +41,9 @@ final class TopologyInitCommand implements Callable<Integer> {
 
             # Keys are hashed into shards, which move between groups. The number is fixed.
             shards: 16
+
+            # Move the replicas of a node that has been silent for this long. The default is never.
+            # replace_after: 10m
 
             # Settings for all nodes, with their defaults.
             # node:

@@ -92,7 +92,14 @@ final class MembershipPlan {
                                     .orElseThrow());
         }
         ports.put(node.name(), port);
-        commands.add(List.of("node", "add", node.name(), "--port", "" + port, "--empty"));
+        List<String> options = new ArrayList<>(List.of("--port", "" + port));
+        if (node.isOnLoopback() && !node.host().equals(Topology.DEFAULT_HOST)) {
+            options.addAll(List.of("--host", node.host()));
+        }
+        if (!node.settings().zone().isEmpty()) {
+            options.addAll(List.of("--zone", node.settings().zone()));
+        }
+        addCommand(List.of("node", "add", node.name()), options, List.of("--empty"));
     }
 
     private void placeReplicas() {

@@ -66,7 +66,7 @@ final class SettingsDiff {
         return names;
     }
 
-    /** Returns the settings that affect a node and differ. These include the addresses of all the other nodes. */
+    /** Returns the settings that affect a node and differ. These include the addresses and zones of all nodes. */
     private static Set<String> changedSettings(Topology current, Topology target, String node) {
         Map<String, Object> after = settingsByName(target, node);
         Set<String> changed = new TreeSet<>();
@@ -91,11 +91,15 @@ final class SettingsDiff {
         values.put("ack", service.ack());
         values.put("redis", service.redis());
         values.put("answer_within", service.answerMs());
+        values.put("replace_after", service.replaceAfterMs());
         values.put("tls", TopologyFiles.realPath(service.tls()));
         values.put("tokens", TopologyFiles.realPath(service.tokens()));
         values.put("names", Set.copyOf(service.names()));
         values.put("program", Optional.ofNullable(service.program()));
-        topology.present().forEach(each -> values.put(ADDRESS_PREFIX + each.name(), each.address()));
+        for (Topology.Node each : topology.present()) {
+            values.put(ADDRESS_PREFIX + each.name(), each.address());
+            values.put("zone of " + each.name(), each.settings().zone());
+        }
         return values;
     }
 

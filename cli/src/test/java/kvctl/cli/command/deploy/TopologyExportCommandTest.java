@@ -11,10 +11,12 @@ import java.util.Map;
 import kvctl.cli.FakeNode;
 import kvctl.cli.TestConsole;
 import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.InitialTopologyFactory;
 import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.local.StoredTopology;
 import kvctl.node.topology.Topology;
+import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -96,7 +98,7 @@ class TopologyExportCommandTest {
 
             Path file = Files.writeString(
                     home.resolve("t.yaml"),
-                    "cluster: fake\nshards: 4\nnodes: { solo: { host: db1 } }\nnode: { heap: 1GiB }\n");
+                    "cluster: fake\nshards: 4\nnodes: { solo: { host: db1 } }\nnode: { heap: 1GiB }\nreplace_after: 1h\n");
             kv.env.put("KVCTL_CLUSTER", node.address());
             assertThat(exportForSystemd("-f", file.toString())).isEqualTo(Topology.read(file));
             Topology renamed = exportForSystemd("-f", file.toString(), "--name", "fake-2", "--hosts", hosts);
@@ -135,8 +137,29 @@ class TopologyExportCommandTest {
     void topologyFileIsExportedUnchanged() throws Exception {
         Path file = Files.writeString(
                 home.resolve("t.yaml"),
-                "cluster: x\nnodes: { b: { host: db1 }, a: { host: db2 } }\ncontroller: [a]\ngroups: { g: [a, b] }\n");
+                "cluster: x\nnodes: { b: { host: db1 }, a: { host: db2 } }\ncontroller: [a]\ngroups: { g: [a, b] }\n"
+ + "replace_after: never\n");
         assertThat(exportForSystemd("-f", file.toString())).isEqualTo(Topology.read(file));
+    }
+
+    @Test
+    void exportTurnsReplacementOnAndKeepsZonesExceptOnKubernetes() throws Exception {
+        Path file = Files.writeString(
+                home.resolve("t.yaml"), "cluster: x\nnodes: { a: { host: db1, zone: z1 }, b: { host: db2, zone: z2 } }");
+        Topology systemd = exportForSystemd("-f", file.toString());
+        assertThat(systemd.nodes()).extracting(node -> node.settings().zone()).containsExactly("z1", "z2");
+        assertThat(systemd.toYaml()).contains("replace_after: 10m");
+        assertThat(KubernetesExporter.export(Topology.read(file), "shop").files().get("topology.yaml"))
+                .contains("replace_after: 10m")
+                .doesNotContain("zone");
+
+        ShardMap map = systemd.shardMap();
+        List<ShardMap.Node> nodes = new ArrayList<>(map.nodes());
+        nodes.add(new ShardMap.Node(3, "c", "db3", 7101, "z3"));
+        nodes.add(new ShardMap.Node(4, "d", "db4", 7101));
+        assertThat(InitialTopologyFactory.fromShardMap(systemd, map.withNodes(nodes)).nodes())
+                .extracting(node -> node.settings().zone())
+                .containsExactly("z1", "z2", "z3", "");
     }
 
     @Test

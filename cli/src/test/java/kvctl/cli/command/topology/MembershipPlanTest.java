@@ -51,6 +51,13 @@ class MembershipPlanTest {
     }
 
     @Test
+    void newNodeGetsItsZoneAndLoopbackAddress() {
+        String nodes = "c: { port: 7203 }, d: { host: 127.0.0.14, port: 7204, zone: east }";
+        assertThat(plannedCommandsFor(ORIGINAL_TOPOLOGY.replace("c: { port: 7203 }", nodes)))
+                .contains("node add d --port 7204 --host 127.0.0.14 --zone east --empty");
+    }
+
+    @Test
     void controllerReplicasChangeLikeThoseOfOtherGroups() {
         assertThat(plannedCommandsFor(ORIGINAL_TOPOLOGY + "controller: [b]\n"))
                 .containsExactly("start b", "replica remove controller a c --yes --wait");
