@@ -133,7 +133,7 @@ final class LeaderBalancer {
     private List<Integer> findCandidates(ShardMap.Group group) {
         NodeStatus.Replica leader = view.leader(group.groupId()).replica(group.groupId());
         return group.nodeIds().stream()
-                .filter(id -> canLead(view.node(id), leader))
+                .filter(id -> view.node(id) != null && canLead(view.node(id), leader))
                 .toList();
     }
 
