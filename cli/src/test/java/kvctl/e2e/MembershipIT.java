@@ -45,16 +45,21 @@ final class MembershipIT {
     @Tag("long")
     @Test
     void clusterGrowsOntoOtherAddressesAndZonesByThePrintedCommands() throws Exception {
-        Path file = Files.writeString(home.resolve("t.yaml"), "cluster: demo\nbase_port: " + kvctl.basePort()
-                + "\nnodes: { n1: { zone: a }, n2: { zone: b }, n3: { zone: c } }\n");
-        assertThat(kvctl.run("cluster", "up", "-f", file.toString(), "-d").assertSuccess().err())
+        Path file = Files.writeString(
+                home.resolve("t.yaml"),
+                "cluster: demo\nbase_port: " + kvctl.basePort()
+                        + "\nnodes: { n1: { zone: a }, n2: { zone: b }, n3: { zone: c } }\n");
+        assertThat(kvctl.run("cluster", "up", "-f", file.toString(), "-d")
+                        .assertSuccess()
+                        .err())
                 .doesNotContain("no data");
         String advice = kvctl.run("node", "add", "n4", "--host", "127.0.0.14", "--zone", "d", "--empty")
                 .assertSuccess()
                 .err();
         assertThat(advice).contains("n4 stores no data.").doesNotContain("no zone");
         assertThat(kvctl.clusterDir("demo").topologyFile()).content().contains("host: 127.0.0.14", "zone: d");
-        for (String line : advice.lines().filter(each -> each.startsWith("  kvctl ")).toList()) {
+        for (String line :
+                advice.lines().filter(each -> each.startsWith("  kvctl ")).toList()) {
             kvctl.run(line.substring("  kvctl ".length()).split(" ")).assertSuccess();
         }
         try (KvClient client = KvctlRunner.newClient(kvctl.basePort())) {
@@ -64,7 +69,8 @@ final class MembershipIT {
                     .extracting(group -> view.leaderId(group.groupId()))
                     .containsExactlyInAnyOrder(1, 2, 3, 4);
         }
-        assertThat(kvctl.run("node", "add", "n5", "--empty").assertSuccess().err()).contains("n5 has no zone");
+        assertThat(kvctl.run("node", "add", "n5", "--empty").assertSuccess().err())
+                .contains("n5 has no zone");
     }
 
     @Tag("long")

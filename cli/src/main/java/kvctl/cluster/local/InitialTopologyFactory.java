@@ -57,7 +57,8 @@ public final class InitialTopologyFactory {
         String zone = listed == null || listed.settings().zone().isEmpty()
                 ? node.zone()
                 : listed.settings().zone();
-        return withZone(topology.node(Math.min(node.nodeId(), topology.nodes().size())).settings(), zone);
+        return withZone(
+                topology.node(Math.min(node.nodeId(), topology.nodes().size())).settings(), zone);
     }
 
     /** Returns a copy of the settings with another zone, or with none if that is empty. */
@@ -108,7 +109,12 @@ public final class InitialTopologyFactory {
             return result;
         }
         FailureDomains domains = FailureDomains.of(nodes.stream()
-                .map(node -> new ShardMap.Node(node.id(), node.name(), node.host(), node.port(), node.settings().zone()))
+                .map(node -> new ShardMap.Node(
+                        node.id(),
+                        node.name(),
+                        node.host(),
+                        node.port(),
+                        node.settings().zone()))
                 .toList());
         Map<Integer, Integer> counts = new HashMap<>();
         nodes.forEach(node -> counts.put(node.id(), replicaCounts[node.id()]));

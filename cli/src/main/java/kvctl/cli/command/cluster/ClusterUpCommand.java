@@ -225,7 +225,9 @@ final class ClusterUpCommand implements Callable<Integer> {
                 : shell.errorReporter().report(appendNodesKeepRunningNote(boot.readinessError()));
         if (code == 0) {
             printResult(plan, boot.dataGroupCount(), readyMs);
-            reportIdleNodes(plan.dir(), plan.existing() ? boot.reportedMap() : plan.topology().shardMap());
+            reportIdleNodes(
+                    plan.dir(),
+                    plan.existing() ? boot.reportedMap() : plan.topology().shardMap());
         }
         UnappliedChanges.warnIfAny(shell, plan.dir(), true);
         CurrentCluster.reportChange(shell, before, CurrentCluster.resolve(shell));
@@ -266,7 +268,8 @@ final class ClusterUpCommand implements Callable<Integer> {
                 long timeoutMs = shell.settings().requestTimeoutMs();
                 reportIdleNodes(
                         diff.dir(),
-                        Survey.of(diff.dir(), diff.dir().endpoints().nodes(), timeoutMs).map());
+                        Survey.of(diff.dir(), diff.dir().endpoints().nodes(), timeoutMs)
+                                .map());
             }
             return code;
         } finally {

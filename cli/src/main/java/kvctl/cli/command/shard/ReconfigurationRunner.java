@@ -164,11 +164,7 @@ final class ReconfigurationRunner {
      */
     int reportAlreadyApplied(Shell shell, String commandName, Configuration current) {
         validateOptions();
-        return reportResult(
-                shell,
-                commandName,
-                new Response.Reconfigured(current, current, ALREADY_DONE),
-                true);
+        return reportResult(shell, commandName, new Response.Reconfigured(current, current, ALREADY_DONE), true);
     }
 
     /**

@@ -138,18 +138,21 @@ class TopologyExportCommandTest {
         Path file = Files.writeString(
                 home.resolve("t.yaml"),
                 "cluster: x\nnodes: { b: { host: db1 }, a: { host: db2 } }\ncontroller: [a]\ngroups: { g: [a, b] }\n"
- + "replace_after: never\n");
+                        + "replace_after: never\n");
         assertThat(exportForSystemd("-f", file.toString())).isEqualTo(Topology.read(file));
     }
 
     @Test
     void exportTurnsReplacementOnAndKeepsZonesExceptOnKubernetes() throws Exception {
         Path file = Files.writeString(
-                home.resolve("t.yaml"), "cluster: x\nnodes: { a: { host: db1, zone: z1 }, b: { host: db2, zone: z2 } }");
+                home.resolve("t.yaml"),
+                "cluster: x\nnodes: { a: { host: db1, zone: z1 }, b: { host: db2, zone: z2 } }");
         Topology systemd = exportForSystemd("-f", file.toString());
         assertThat(systemd.nodes()).extracting(node -> node.settings().zone()).containsExactly("z1", "z2");
         assertThat(systemd.toYaml()).contains("replace_after: 10m");
-        assertThat(KubernetesExporter.export(Topology.read(file), "shop").files().get("topology.yaml"))
+        assertThat(KubernetesExporter.export(Topology.read(file), "shop")
+                        .files()
+                        .get("topology.yaml"))
                 .contains("replace_after: 10m")
                 .doesNotContain("zone");
 
@@ -157,7 +160,8 @@ class TopologyExportCommandTest {
         List<ShardMap.Node> nodes = new ArrayList<>(map.nodes());
         nodes.add(new ShardMap.Node(3, "c", "db3", 7101, "z3"));
         nodes.add(new ShardMap.Node(4, "d", "db4", 7101));
-        assertThat(InitialTopologyFactory.fromShardMap(systemd, map.withNodes(nodes)).nodes())
+        assertThat(InitialTopologyFactory.fromShardMap(systemd, map.withNodes(nodes))
+                        .nodes())
                 .extracting(node -> node.settings().zone())
                 .containsExactly("z1", "z2", "z3", "");
     }
